@@ -81,6 +81,19 @@ impl Course {
         }
     }
 
+    /// Makes the moves that are due by `until`, up to the first that leaves a record on the tape or
+    /// is an input; returns whether any was made.
+    pub(super) fn stride(&mut self, until: Instant, tape: &mut Tape) -> bool {
+        // An input comes before the events of its instant.
+        let events_until = match self.journal.get(self.applied) {
+            Some(placed) => placed.at.0.checked_sub(1).map(|before| until.min(Instant(before))),
+            None => Some(until),
+        };
+        let moves = events_until.map_or(0, |until| self.world.advance_to_record(until, tape));
+        self.moves += moves;
+        moves > 0 || self.step(until, tape)
+    }
+
     /// Makes the next move, if it is due by `until`; returns whether one was made.
     pub fn step(&mut self, until: Instant, tape: &mut Tape) -> bool {
         loop {

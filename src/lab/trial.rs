@@ -49,7 +49,7 @@ impl Trial {
             if self.read(&mut watch).is_break() {
                 return false;
             }
-            if !self.course.step(until, &mut self.tape) {
+            if !self.course.stride(until, &mut self.tape) {
                 return true;
             }
         }

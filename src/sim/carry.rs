@@ -6,16 +6,15 @@ use smallvec::SmallVec;
 
 use super::address::Address;
 use super::chance::{Identity, Purpose};
-use super::client::{Aside, Client, ClientEffect, ClientTimer};
+use super::client::{Aside, CallId, ClientEffect, ClientTimer, Outcome};
+use super::kernel::Kernel;
 use super::lever::{FaultId, Way};
 use super::node::{Armed, Held};
 use super::note::Note;
-use super::protocol::{Effect, Protocol};
-use super::queue::{Letter, Load, Pending};
+use super::pending::{Letter, Load, Pending};
+use super::program::{Parcel, TimerKey, Want};
 use super::record::{Because, Causes, EventId, Tape, What, Withheld};
 use super::time::{Instant, Span};
-use super::world::World;
-use super::writes::says_only_that_it_lives;
 
 /// How many of the network's longest latencies a message is held back at most to be overtaken.
 const REORDER_LATENCIES: u64 = 3;
@@ -30,7 +29,7 @@ const fn in_flight_max(nodes: usize) -> usize {
     if pairs > IN_FLIGHT { pairs } else { IN_FLIGHT }
 }
 
-impl<P: Protocol, C: Client> World<P, C> {
+impl Kernel {
     /// Carries out what a node's step wants, in its order.
     pub(super) fn carry_out(
         &mut self,
@@ -40,35 +39,51 @@ impl<P: Protocol, C: Client> World<P, C> {
         identity: Identity,
         tape: &mut Tape,
     ) {
-        let mut effects = self.outbox.lend();
-        for (place, effect) in effects.drain(..).enumerate() {
-            let child = identity.child(place as u64);
-            match effect {
-                Effect::Send { to, msg } if !to.is_node() => {
-                    if let Some(aside) = P::aside(&msg) {
-                        let letter = Letter::new(me, to, Load::Aside(aside), child);
-                        self.send(letter, (cause, None), tape);
-                    }
+        let mut wants = std::mem::take(&mut self.wants);
+        let mut stopped = false;
+        for (place, want) in wants.drain(..).enumerate() {
+            let child = || identity.child(place as u64);
+            match want {
+                want if stopped => self.discard_want(&want),
+                Want::Send { to, parcel } => self.say(me, to, parcel, child(), cause, tape),
+                Want::Say { to, aside: Some(aside) } => {
+                    let letter = Letter::new(me, to, Load::Aside(aside), child());
+                    self.send(letter, (cause, None), tape);
                 }
-                Effect::Send { to, msg } => self.say(me, to, msg, child, cause, tape),
-                Effect::Answer { call, outcome } => {
-                    self.tally_answer(me, outcome);
-                    let (outcome, bent) = self.tell_client(me, call, outcome);
-                    let (outcome, stale) = self.answer_from_cache(me, call, outcome);
-                    let (outcome, spoilt) = self.spoil_answer(me, outcome, child);
-                    let letter = Letter::new(me, call.client, Load::Answer(call, outcome), child);
-                    self.send(letter, (cause, bent.or(stale).or(spoilt)), tape);
+                Want::Say { aside: None, .. } => {}
+                Want::Answer { call, outcome } => {
+                    self.answer(me, (call, outcome), child(), cause, tape);
                 }
-                Effect::Save(_) if self.stops_for_room(me, cause, tape) => break,
-                Effect::Save(delta) => self.save(me, delta, child, cause, tape),
-                Effect::Arm(timer, wait) => self.arm(me, timer, &wait, child, (cause, fed_by)),
-                Effect::Disarm(timer) => {
-                    self.nodes[me.index()].timers.remove(&timer);
+                Want::Save if self.stops_for_room(me, cause, tape) => stopped = true,
+                Want::Save => self.save(me, child(), cause, tape),
+                Want::Arm { timer, least, most } => {
+                    self.arm(me, timer, &(least..=most), child(), (cause, fed_by));
                 }
-                Effect::Note(note) => self.note(me, note, cause, tape),
+                Want::Disarm(timer) => {
+                    self.program.disarm(me.index(), timer);
+                    self.program.forget(timer);
+                }
+                Want::Note(note) => self.note(me, note, cause, tape),
             }
         }
-        self.outbox.take_back(effects);
+        self.wants = wants;
+    }
+
+    /// Answers a call, as far as no fault makes the node answer otherwise.
+    fn answer(
+        &mut self,
+        me: Address,
+        (call, outcome): (CallId, Outcome),
+        identity: Identity,
+        cause: EventId,
+        tape: &mut Tape,
+    ) {
+        self.tally_answer(me, outcome);
+        let (outcome, bent) = self.tell_client(me, call, outcome);
+        let (outcome, stale) = self.answer_from_cache(me, call, outcome);
+        let (outcome, spoilt) = self.spoil_answer(me, outcome, identity);
+        let letter = Letter::new(me, call.client, Load::Answer(call, outcome), identity);
+        self.send(letter, (cause, bent.or(stale).or(spoilt)), tape);
     }
 
     fn note(&mut self, me: Address, note: Note, cause: EventId, tape: &mut Tape) {
@@ -78,7 +93,7 @@ impl<P: Protocol, C: Client> World<P, C> {
         self.occurs_at(me, &note);
         self.nodes[me.index()].voted = note.vote().or(self.nodes[me.index()].voted);
         let lacked = self.why_strained(me, &note, tape);
-        let said = P::SERVICES.then(|| note.clone());
+        let said = self.services.then(|| note.clone());
         // Who takes the lead by rules of its own does so because of them.
         let turns = &self.nodes[me.index()].holds.turns;
         let turned = turns.last().map(|hold| hold.pulled);
@@ -105,18 +120,12 @@ impl<P: Protocol, C: Client> World<P, C> {
         }
     }
 
-    fn save(
-        &mut self,
-        me: Address,
-        delta: P::Delta,
-        identity: Identity,
-        cause: EventId,
-        tape: &mut Tape,
-    ) {
+    fn save(&mut self, me: Address, identity: Identity, cause: EventId, tape: &mut Tape) {
         let wait = self.disk.sync.draw(self.chance, identity, Purpose::Sync);
         let node = &mut self.nodes[me.index()];
         let wait = node.holds.write(wait);
-        let ticket = node.disk.write(delta);
+        let ticket = self.program.write(me.index());
+        node.written = ticket;
         node.sync_due = node.sync_due.max(self.now + wait);
         let (at, incarnation) = (node.sync_due, node.incarnation);
         let because = || Causes::from_slice(&[Because::Of(cause)]);
@@ -128,28 +137,18 @@ impl<P: Protocol, C: Client> World<P, C> {
     fn arm(
         &mut self,
         me: Address,
-        timer: P::Timer,
+        timer: TimerKey,
         wait: &RangeInclusive<Span>,
         identity: Identity,
         (cause, fed_by): (EventId, Option<Address>),
     ) {
         let wait = self.as_set(me, self.chance.span(identity, Purpose::Timer, wait));
-        let (wait, delayed) = self.at_work(me, &timer, wait);
+        let (wait, delayed) = self.at_work(me, timer, wait);
         let node = &mut self.nodes[me.index()];
         let due = self.now + node.clock.stretch(wait);
-        let queued = node.timers.get(&timer).map(|armed| armed.queued);
-        let queued = queued.filter(|queued| *queued <= due && *queued > self.now);
-        let armed = Armed {
-            due,
-            identity,
-            since: self.now,
-            by: Because::Of(cause),
-            fed_by,
-            delayed,
-            queued: queued.unwrap_or(due),
-        };
-        node.timers.insert(timer.clone(), armed);
-        if queued.is_none() {
+        let by = Because::Of(cause);
+        let armed = Armed { due, identity, since: self.now, by, fed_by, delayed, queued: due };
+        if self.program.arm(me.index(), timer, &armed) {
             self.queue.push(due, Pending::Timer { node: me, timer });
         }
     }
@@ -159,42 +158,42 @@ impl<P: Protocol, C: Client> World<P, C> {
         &mut self,
         me: Address,
         to: Address,
-        msg: P::Msg,
+        parcel: Parcel,
         identity: Identity,
         cause: EventId,
         tape: &mut Tape,
     ) {
         let node = &self.nodes[me.index()];
         if node.holds.lies.is_empty() && node.holds.flips.is_empty() {
-            let letter = Letter::new(me, to, Load::Peer(msg), identity);
+            let letter = Letter::new(me, to, Load::Peer(parcel), identity);
             return self.send(letter, (cause, None), tape);
         }
-        let (mut msg, bent) = self.tell(me, to, msg);
-        self.replay(me, to, &msg, identity, cause, tape);
-        let spoilt = self.spoil(me, &mut msg, identity);
+        let bent = self.tell(me, to, parcel);
+        self.replay(me, to, parcel, identity, cause, tape);
+        let spoilt = self.spoil(me, parcel, identity);
         let lever = bent.or(spoilt.map(|(lever, _)| lever));
         let broken = spoilt.filter(|(_, tells)| *tells).map(|(lever, _)| lever);
-        let letter = Letter { broken, ..Letter::new(me, to, Load::Peer(msg), identity) };
+        let letter = Letter { broken, ..Letter::new(me, to, Load::Peer(parcel), identity) };
         self.send(letter, (cause, lever), tape);
     }
 
     /// Sends, or holds back until the disk has all that was saved before.
     pub(super) fn send(
         &mut self,
-        letter: Letter<P::Msg>,
+        letter: Letter,
         because: (EventId, Option<EventId>),
         tape: &mut Tape,
     ) {
-        let node = &mut self.nodes[letter.from.index()];
+        let body = letter.from.index();
+        let node = &self.nodes[body];
         let mut freed = None;
-        let protocol = node.own.as_deref().unwrap_or(&self.protocol);
-        if !node.disk.is_synced() && !protocol.speaks_first() {
+        if node.synced < node.written && !self.program.speaks_first(body) {
             freed = node.holds.early.first().map(|hold| hold.pulled);
             let late = node.holds.writes.last().map(|hold| hold.pulled);
-            if freed.is_none() && !(late.is_some() && says_only_that_it_lives::<P>(&letter)) {
-                let after = node.disk.written();
+            if freed.is_none() && !(late.is_some() && self.says_only_that_it_lives(&letter)) {
+                let after = node.written;
                 let because = (because.0, because.1.or(late));
-                return node.held.push_back(Held { after, because, letter });
+                return self.nodes[body].held.push_back(Held { after, because, letter });
             }
         }
         self.leave(letter, because, freed, tape);
@@ -204,20 +203,22 @@ impl<P: Protocol, C: Client> World<P, C> {
     #[inline]
     fn leave(
         &mut self,
-        mut letter: Letter<P::Msg>,
+        mut letter: Letter,
         (cause, bent): (EventId, Option<EventId>),
         freed: Option<EventId>,
         tape: &mut Tape,
     ) {
-        let Some(route) = self.route(letter.from, letter.to) else { return };
+        let Some(route) = self.route(letter.from, letter.to) else {
+            return self.discard_load(letter.load);
+        };
         letter.to = route.to;
         let from = &self.nodes[letter.from.index()];
         let (bent, spoilt) = (bent.or(route.lever), from.tainted);
-        let slow = from.stopped.filter(|_| P::SERVICES).map(|(_, id)| id);
+        let slow = from.stopped.filter(|_| self.services).map(|(_, id)| id);
         let others = [freed, bent, spoilt.or(self.misread), slow];
         // What a strained service says, it says as such; nobody else is ever strained.
         let mut strains = SmallVec::<[EventId; 2]>::new();
-        if P::SERVICES {
+        if self.services {
             strains.extend(from.strains.records());
         }
         let because = || {
@@ -232,7 +233,7 @@ impl<P: Protocol, C: Client> World<P, C> {
     pub(super) fn release(&mut self, me: Address, synced: EventId, tape: &mut Tape) {
         loop {
             let node = &mut self.nodes[me.index()];
-            let ready = node.disk.synced();
+            let ready = node.synced;
             let Some(held) = node.held.pop_front_if(|held| held.after <= ready) else { return };
             self.leave(held.letter, held.because, Some(synced), tape);
         }
@@ -253,7 +254,7 @@ impl<P: Protocol, C: Client> World<P, C> {
     /// Puts a message on its link.
     pub(super) fn transmit(
         &mut self,
-        mut letter: Letter<P::Msg>,
+        mut letter: Letter,
         because: &dyn Fn() -> Causes,
         tape: &mut Tape,
     ) {
@@ -261,7 +262,7 @@ impl<P: Protocol, C: Client> World<P, C> {
         letter.from = from;
         letter.sent_at = self.now;
         letter.sent = if super::cause::keeps_messages(tape) {
-            let what = What::Sent { to, detail: letter.load.describe::<P>() };
+            let what = What::Sent { to, detail: self.describe(letter.load) };
             self.emit(tape, Some(from), because, what)
         } else {
             self.skip_record()
@@ -278,7 +279,8 @@ impl<P: Protocol, C: Client> World<P, C> {
             Travel::Arrives { at, again, delayed } => {
                 letter.delayed = delayed;
                 if let Some(again) = again {
-                    let twin = Letter { identity: letter.identity.twin(), ..letter.clone() };
+                    let (load, identity) = (self.copy_load(letter.load), letter.identity.twin());
+                    let twin = Letter { load, identity, ..letter };
                     self.queue.push(again, Pending::Deliver(twin));
                 }
                 self.queue.push(at, Pending::Deliver(letter));
@@ -338,18 +340,14 @@ impl<P: Protocol, C: Client> World<P, C> {
         Travel::Arrives { at: self.now + wait, again, delayed }
     }
 
-    pub(super) fn omitted_on_receipt(&self, letter: &Letter<P::Msg>) -> Option<(FaultId, EventId)> {
+    pub(super) fn omitted_on_receipt(&self, letter: &Letter) -> Option<(FaultId, EventId)> {
         let to = letter.to;
         let holds = to.is_node().then(|| &self.nodes[to.index()].holds)?;
         holds.omits(Way::Receive, letter.identity, self.chance)
     }
 
     /// Lets through a client's call that no gray fault takes or makes late.
-    pub(super) fn pass_gray(
-        &mut self,
-        mut call: Letter<P::Msg>,
-        tape: &mut Tape,
-    ) -> Option<Letter<P::Msg>> {
+    pub(super) fn pass_gray(&mut self, mut call: Letter, tape: &mut Tape) -> Option<Letter> {
         let (from, to, identity) = (call.from, call.to, call.identity);
         let node = &self.nodes[to.index()];
         if let Some(life) = call.left_by {
@@ -448,7 +446,11 @@ impl<P: Protocol, C: Client> World<P, C> {
             queued: due,
         };
         let seat = self.seat(me);
-        self.callers[seat].timers.insert(timer, armed);
+        let timers = &mut self.callers[seat].timers;
+        match timers.get_mut(&timer) {
+            Some(known) => *known = armed,
+            None => timers.add(timer, armed),
+        }
         self.queue.push(due, Pending::ClientTimer { client: me, timer });
     }
 }

@@ -6,13 +6,13 @@
 //! over-blames: it is a proposal, and the run without the fault confirms or refutes it.
 
 use super::address::Address;
-use super::client::{Client, ClientTimer};
+use super::client::ClientTimer;
+use super::kernel::Kernel;
 use super::node::{Armed, LACKS_MAX, Lack};
-use super::protocol::Protocol;
-use super::queue::{Letter, Load};
+use super::pending::{Letter, Load};
+use super::program::TimerKey;
 use super::record::{Because, Causes, EventId, Keep, Record, Tape, What, Withheld};
 use super::time::Instant;
-use super::world::World;
 
 /// How many things a timer is said to have lacked: the newest.
 const LACKS_NAMED_MAX: usize = 8;
@@ -46,14 +46,14 @@ impl Tape {
         }
     }
 
-    /// Keeps a record. No protocol is known here, so that this is compiled once.
     fn put(&mut self, at: Instant, id: EventId, who: Option<Address>, because: Causes, what: What) {
         self.records.push(Record { at, id, who, because, what });
     }
 }
 
-impl<P: Protocol, C: Client> World<P, C> {
+impl Kernel {
     /// Writes a record and returns its number, which is the same whether or not the tape keeps it.
+    #[inline]
     pub(super) fn emit(
         &mut self,
         tape: &mut Tape,
@@ -77,15 +77,15 @@ impl<P: Protocol, C: Client> World<P, C> {
         id
     }
 
-    /// Records that a message did not arrive, and lets both ends lack it.
+    /// Records that a message did not arrive, discards it, and lets both ends lack it.
     pub(super) fn withhold(
         &mut self,
-        letter: &Letter<P::Msg>,
+        letter: &Letter,
         why: Withheld,
         lever: Option<EventId>,
         tape: &mut Tape,
     ) -> EventId {
-        let Letter { from, to, ref load, sent, .. } = *letter;
+        let Letter { from, to, load, sent, .. } = *letter;
         if matches!(load, Load::Peer(_)) {
             for who in [from, to] {
                 if let Some(node) = self.nodes.get_mut(who.index()) {
@@ -99,11 +99,12 @@ impl<P: Protocol, C: Client> World<P, C> {
                 causes.extend(lever.map(Because::Of));
                 causes
             };
-            let what = What::Withheld { from, detail: load.describe::<P>(), why };
+            let what = What::Withheld { from, detail: self.describe(load), why };
             self.emit(tape, Some(to), because, what)
         } else {
             self.skip_record()
         };
+        self.discard_load(load);
         self.lack(to, id, from);
         self.lack(from, id, to);
         id
@@ -124,7 +125,7 @@ impl<P: Protocol, C: Client> World<P, C> {
     pub(super) fn why_fired(
         &self,
         me: Address,
-        (timer, armed): (&P::Timer, &Armed),
+        (timer, armed): (TimerKey, &Armed),
         awaits: bool,
         tape: &Tape,
     ) -> Causes {
@@ -139,7 +140,7 @@ impl<P: Protocol, C: Client> World<P, C> {
         let bent = node.holds.drifts.iter().filter(|hold| hold.ppm != 0);
         causes.extend(bent.map(|hold| Because::Of(hold.pulled)));
         causes.extend(self.slow_timers(me));
-        if awaits && P::SERVICES {
+        if awaits && self.services {
             self.why_unserved(me, (timer, armed), &mut causes);
         } else if awaits {
             let lacks = node.lacks.iter().rev().filter(|lack| lack.at >= armed.since);

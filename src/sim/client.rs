@@ -419,7 +419,7 @@ pub enum ClientEffect {
 }
 
 /// Where a client's step writes what it wants done.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct ClientOutbox {
     now: Instant,
     chance: Chance,

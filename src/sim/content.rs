@@ -7,13 +7,12 @@
 use std::collections::BTreeMap;
 
 use super::address::Address;
-use super::client::{CallId, Client, Op, Outcome};
+use super::client::{CallId, Op, Outcome};
 use super::holds::ContentHold;
+use super::kernel::Kernel;
 use super::lever::Content;
-use super::protocol::Protocol;
 use super::record::EventId;
 use super::time::Rate;
-use super::world::World;
 
 /// The first key of those that health checks write and read.
 pub const CHECKED_KEYS: u64 = 1_000_000;
@@ -49,7 +48,7 @@ impl ContentHold {
     }
 }
 
-impl<P: Protocol, C: Client> World<P, C> {
+impl Kernel {
     /// Remembers what a call reads at a node that answers some keys wrongly.
     pub(super) fn heed(&mut self, me: Address, call: CallId, op: Op) {
         let Op::Read { key } = op else { return };

@@ -6,17 +6,17 @@
 
 use super::address::Address;
 use super::chance::{Identity, Purpose, mix};
-use super::client::{Client, Outcome};
+use super::client::Outcome;
 use super::holds::{Flips, PowerHold};
+use super::kernel::Kernel;
 use super::lever::{FaultId, Spot};
 use super::node::Life;
 use super::note::Note;
-use super::protocol::{Flip, Protocol};
-use super::queue::Pending;
+use super::pending::Pending;
+use super::program::Parcel;
 use super::record::{Because, Causes, EventId, Tape, What};
 use super::service::INBOX_FIRST;
 use super::time::{Rate, Span};
-use super::world::World;
 use super::writes::WATCHDOG;
 
 /// Within what time a scrubber has read a whole disk.
@@ -38,7 +38,7 @@ pub(super) struct Guards {
     pub timers_first: bool,
 }
 
-impl<P: Protocol, C: Client> World<P, C> {
+impl Kernel {
     /// Takes hold of a node's bits; what is flipped once is flipped now.
     pub(super) fn hold_corruption(
         &mut self,
@@ -51,11 +51,8 @@ impl<P: Protocol, C: Client> World<P, C> {
         let identity = Identity(mix(u64::from(fault.0))).child(who.index() as u64);
         let bit = self.chance.number(identity, Purpose::Fault(fault.0), &(0..=u64::MAX - 1));
         let flipped = match spot {
-            Spot::Memory => node.life != Life::Down && P::flip(Flip::State(&mut node.state), bit),
-            Spot::Disk => {
-                node.disk.settle(self.now);
-                node.disk.flip(bit)
-            }
+            Spot::Memory => node.life != Life::Down && self.program.flip_state(who.index(), bit),
+            Spot::Disk => self.program.disk_mut(who.index()).flip_at(self.now, bit),
             Spot::Transit | Spot::Core => {
                 node.holds.flips.push(Flips { fault, pulled, spot, rate });
                 return;
@@ -80,9 +77,9 @@ impl<P: Protocol, C: Client> World<P, C> {
     /// Flips a message that a node's core computed wrongly, or that is bent on its way. Returns the
     /// lever that did it, and whether a checksum over it tells.
     pub(super) fn spoil(
-        &self,
+        &mut self,
         me: Address,
-        msg: &mut P::Msg,
+        parcel: Parcel,
         identity: Identity,
     ) -> Option<(EventId, bool)> {
         let mut found = None;
@@ -92,7 +89,7 @@ impl<P: Protocol, C: Client> World<P, C> {
                 continue;
             }
             let bit = self.chance.number(identity.child(10), purpose, &(0..=u64::MAX - 1));
-            if P::flip(Flip::Msg(msg), bit) {
+            if self.program.flip(parcel, bit) {
                 found = Some((flips.pulled, flips.spot == Spot::Transit));
             }
         }
@@ -138,7 +135,7 @@ impl<P: Protocol, C: Client> World<P, C> {
     /// broken it does not: it stays down until the fault is healed.
     pub(super) fn may_start(&mut self, who: Address, tape: &mut Tape) -> bool {
         let node = &mut self.nodes[who.index()];
-        if node.disk.is_sound() {
+        if self.program.disk(who.index()).is_sound() {
             node.spoilt = None;
             return true;
         }
@@ -157,11 +154,11 @@ impl<P: Protocol, C: Client> World<P, C> {
     /// Lets the scrubber read a node's disk, and mend what is broken on it.
     pub(super) fn scrub(&mut self, who: Address, tape: &mut Tape) {
         let node = &mut self.nodes[who.index()];
-        let Some((_, id)) = node.spoilt.filter(|_| self.guards.scrub && !node.disk.is_sound())
-        else {
+        let disk = self.program.disk_mut(who.index());
+        let Some((_, id)) = node.spoilt.filter(|_| self.guards.scrub && !disk.is_sound()) else {
             return;
         };
-        node.disk.mend();
+        disk.mend();
         node.spoilt = None;
         let because = || Causes::from_slice(&[Because::Of(id)]);
         let contained = Note::Contained { by: SCRUB, from: who };
@@ -170,17 +167,17 @@ impl<P: Protocol, C: Client> World<P, C> {
 
     /// Lets go of what a healed fault flips; what is flipped on a disk is mended by hand.
     pub(super) fn release_corruption(&mut self, fault: FaultId) {
-        for node in &mut self.nodes {
+        for (body, node) in self.nodes.iter_mut().enumerate() {
             node.holds.flips.retain(|flips| flips.fault != fault);
             if node.spoilt.is_some_and(|(by, _)| by == fault) {
-                node.disk.mend();
+                self.program.disk_mut(body).mend();
                 node.spoilt = None;
             }
         }
     }
 
     /// Turns what guards disks, bits and beliefs; returns whether there is a guard of this name.
-    pub fn guard(&mut self, switch: &str, on: bool) -> bool {
+    pub(super) fn guard(&mut self, switch: &str, on: bool) -> bool {
         match switch {
             CHECKSUM => self.guards.checksum = on,
             SCRUB => {

@@ -178,3 +178,52 @@ impl<P: Protocol> Disk<P> {
         gone
     }
 }
+
+/// The object-safe face of a disk: what the kernel does to it.
+pub(super) trait Drive {
+    /// Confirms every write up to a ticket, and makes it stable unless it stays in the cache until
+    /// some instant; returns the newest ticket that is confirmed, where there was a write.
+    fn confirm(&mut self, now: Instant, up_to: Ticket, cached: Option<Instant>) -> Option<Ticket>;
+    /// Goes through a crash in a mood; returns how many writes are gone.
+    fn crash_in(&mut self, mood: Mood, now: Instant) -> u64;
+    /// Flips one bit of what is stable by now; returns whether there was one to flip.
+    fn flip_at(&mut self, now: Instant, bit: u64) -> bool;
+    fn unstable(&self, now: Instant) -> u64;
+    fn is_sound(&self) -> bool;
+    fn mend(&mut self);
+}
+
+impl<P: Protocol> Drive for Disk<P> {
+    fn confirm(&mut self, now: Instant, up_to: Ticket, cached: Option<Instant>) -> Option<Ticket> {
+        let confirmed = match cached {
+            Some(due) => {
+                self.settle(now);
+                self.cache(up_to, due)
+            }
+            None => self.sync(up_to),
+        };
+        confirmed.then_some(self.synced)
+    }
+
+    fn crash_in(&mut self, mood: Mood, now: Instant) -> u64 {
+        self.mood = mood;
+        self.crash(now)
+    }
+
+    fn flip_at(&mut self, now: Instant, bit: u64) -> bool {
+        self.settle(now);
+        self.flip(bit)
+    }
+
+    fn unstable(&self, now: Instant) -> u64 {
+        Disk::unstable(self, now)
+    }
+
+    fn is_sound(&self) -> bool {
+        Disk::is_sound(self)
+    }
+
+    fn mend(&mut self) {
+        Disk::mend(self);
+    }
+}

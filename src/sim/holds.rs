@@ -1,6 +1,4 @@
 //! What faults hold of one node: each lever that was pulled, for as long as its fault lasts.
-//!
-//! Absent on purpose: the protocol. What does not depend on it is compiled once, and not for each.
 
 use super::address::Address;
 use super::chance::{Chance, Identity, Purpose};
@@ -95,6 +93,16 @@ pub(super) struct TurnHold {
     pub pulled: EventId,
     pub switch: Option<String>,
     pub on: Option<bool>,
+}
+
+impl TurnHold {
+    /// Turns its switch among these; the first, where it names none.
+    pub fn apply(&self, switches: Vec<(&'static str, &mut bool)>) {
+        let is_meant = |name| self.switch.as_ref().is_none_or(|switch| switch == name);
+        if let Some((_, place)) = switches.into_iter().find(|(name, _)| is_meant(*name)) {
+            *place = self.on.unwrap_or(!*place);
+        }
+    }
 }
 
 /// A hold of a fault on a setting.

@@ -5,19 +5,19 @@
 //! its own: whom one of them talks to, the other does not. So it can tell two consistent stories
 //! through all phases of any protocol, as long as it likes, and yet sign for nobody but itself.
 
-use std::collections::VecDeque;
-
 use super::address::Address;
 use super::chance::{Identity, Purpose};
-use super::client::{CallId, Client, Outcome};
-use super::disk::Disk;
+use super::client::{CallId, Outcome};
 use super::holds::LieHold;
+use super::kernel::Kernel;
 use super::lever::{FaultId, Lie};
-use super::protocol::Protocol;
-use super::queue::{Letter, Load, Pending};
+use super::node::Mood;
+use super::pending::{Letter, Load, Pending};
+use super::program::Parcel;
+use super::protocol::Ticket;
 use super::record::{EventId, Tape};
+use super::service::Line;
 use super::signed::{Liar, Untruth};
-use super::world::World;
 
 /// How many of its messages a node that says them again remembers: the newest.
 const SAID_MAX: usize = 64;
@@ -54,7 +54,7 @@ pub(super) struct Route {
     pub lever: Option<EventId>,
 }
 
-impl<P: Protocol, C: Client> World<P, C> {
+impl Kernel {
     /// Returns the address that others know: that of a second face is the liar's.
     pub(super) fn public(&self, who: Address) -> Address {
         if who.is_node() && who.index() >= self.size {
@@ -65,7 +65,7 @@ impl<P: Protocol, C: Client> World<P, C> {
     }
 
     /// Lists the bodies of a node: itself, and its second face where it has one.
-    pub(super) fn bodies(&self, who: Address) -> impl Iterator<Item = Address> + use<P, C> {
+    pub(super) fn bodies(&self, who: Address) -> impl Iterator<Item = Address> + use<> {
         let face = self.faces.iter().find(|face| face.of == who).map(|face| face.body);
         std::iter::once(who).chain(face)
     }
@@ -99,14 +99,20 @@ impl<P: Protocol, C: Client> World<P, C> {
         let body = Address::Node(self.nodes.len() as u16 + 1);
         node.held.clear();
         node.inbox.clear();
-        let written = node.disk.written();
-        node.disk.sync(written);
-        for (timer, armed) in node.timers.iter_mut() {
+        node.synced = node.written;
+        for pending in node.lines.iter_mut().flat_map(Line::iter_mut) {
+            self.renumber(pending);
+        }
+        for (_, parcel) in &mut node.said {
+            *parcel = self.program.copy(*parcel);
+        }
+        self.program.grow(of.index());
+        for timer in self.program.timer_keys(body.index()) {
+            let armed = self.program.armed(body.index(), timer).expect("it was listed as armed");
             armed.identity = armed.identity.child(u64::from(fault.0));
             armed.due = armed.due.max(self.now);
             armed.queued = armed.due;
-            let pending = Pending::Timer { node: body, timer: timer.clone() };
-            self.queue.push(armed.due, pending);
+            self.queue.push(armed.due, Pending::Timer { node: body, timer });
         }
         self.nodes.push(node);
         let seen_by = seen_by.to_vec();
@@ -118,18 +124,20 @@ impl<P: Protocol, C: Client> World<P, C> {
         for node in &mut self.nodes {
             node.holds.lies.retain(|hold| hold.fault != fault);
             if !node.holds.lies.iter().any(|hold| matches!(hold.lie, Lie::Replay { .. })) {
-                node.said.clear();
+                node.said.drain(..).for_each(|(_, parcel)| self.program.discard(parcel));
             }
         }
-        for face in self.faces.iter().filter(|face| face.fault == fault) {
+        let faces: Vec<Face> = self.faces.extract_if(.., |face| face.fault == fault).collect();
+        for body in faces.into_iter().map(|face| face.body.index()) {
             // What is still on its way to it finds nobody.
-            let body = &mut self.nodes[face.body.index()];
-            body.timers.clear();
-            body.held.clear();
-            body.disk = Disk::new(None, body.disk.mood);
-            body.gone = true;
+            self.program.disarm_all(body);
+            self.program.disk_mut(body).crash_in(Mood::Wiped, self.now);
+            let node = &mut self.nodes[body];
+            (node.gone, node.written, node.synced) = (true, Ticket(0), Ticket(0));
+            for held in std::mem::take(&mut node.held) {
+                self.discard_load(held.letter.load);
+            }
         }
-        self.faces.retain(|face| face.fault != fault);
     }
 
     /// Returns to which body a message goes; `None` where the face that speaks is not the one that
@@ -155,16 +163,15 @@ impl<P: Protocol, C: Client> World<P, C> {
         Some(Route { to: meets.map_or(to, |face| face.body), lever })
     }
 
-    /// Returns what leaves in the place of a message, and the lever that made it another.
-    pub(super) fn tell(&self, me: Address, to: Address, msg: P::Msg) -> (P::Msg, Option<EventId>) {
-        let node = &self.nodes[me.index()];
-        let (mut msg, mut bent) = (msg, None);
-        for hold in node.holds.lies.iter().filter(|hold| hold.tells(to)) {
-            if let Some(other) = self.protocol.forge(&node.state, &msg, to, &hold.liar) {
-                (msg, bent) = (other, Some(hold.pulled));
+    /// Puts a node's lies in the place of a message; returns the lever that made it another.
+    pub(super) fn tell(&mut self, me: Address, to: Address, parcel: Parcel) -> Option<EventId> {
+        let mut bent = None;
+        for hold in self.nodes[me.index()].holds.lies.iter().filter(|hold| hold.tells(to)) {
+            if self.program.forge(me.index(), parcel, to, &hold.liar) {
+                bent = Some(hold.pulled);
             }
         }
-        (msg, bent)
+        bent
     }
 
     /// Returns the answer that leaves in the place of another, and the lever that made it so.
@@ -192,7 +199,7 @@ impl<P: Protocol, C: Client> World<P, C> {
         &mut self,
         me: Address,
         to: Address,
-        msg: &P::Msg,
+        parcel: Parcel,
         identity: Identity,
         cause: EventId,
         tape: &mut Tape,
@@ -204,22 +211,20 @@ impl<P: Protocol, C: Client> World<P, C> {
         }) else {
             return;
         };
-        remember(&mut node.said, (to, msg.clone()));
+        if node.said.len() == SAID_MAX
+            && let Some((_, oldest)) = node.said.pop_front()
+        {
+            self.program.discard(oldest);
+        }
+        node.said.push_back((to, self.program.copy(parcel)));
         let purpose = Purpose::Fault(hold.0.0);
         if !self.chance.hits(identity.child(7), purpose, rate) {
             return;
         }
         let last = self.nodes[me.index()].said.len() as u64 - 1;
         let pick = self.chance.number(identity.child(8), purpose, &(0..=last));
-        let (to, msg) = self.nodes[me.index()].said[pick as usize].clone();
-        let letter = Letter::new(me, to, Load::Peer(msg), identity.twin());
+        let (to, said) = self.nodes[me.index()].said[pick as usize];
+        let letter = Letter::new(me, to, Load::Peer(self.program.copy(said)), identity.twin());
         self.send(letter, (cause, Some(hold.1)), tape);
     }
-}
-
-fn remember<T>(said: &mut VecDeque<T>, what: T) {
-    if said.len() == SAID_MAX {
-        said.pop_front();
-    }
-    said.push_back(what);
 }

@@ -1,33 +1,18 @@
 //! Drawing a world as plain data that a reader may see.
 
 use super::address::Address;
-use super::client::{
-    ANSWER, Aside, CALL, CallId, Client, JUDGEMENT, Op, Outcome, PING, PONG, REPORT,
-};
+use super::client::{ANSWER, Aside, CALL, CallId, JUDGEMENT, Op, Outcome, PING, PONG, REPORT};
 use super::corrupt::{CHECKSUM, SCRUB};
+use super::kernel::Kernel;
 use super::network::Fate;
 use super::node::{Life, Node};
-use super::protocol::{Detail, Protocol};
-use super::queue::{Load, Pending};
-use super::record::EventId;
+use super::pending::{Load, Pending};
+use super::protocol::Detail;
 use super::rollout::STAGED_ROLLOUT;
 use super::scene::{Flight, Inspection, LinkScene, NodeScene, Scene};
 use super::service::{INBOX_FIRST, Line};
 use super::time::{Instant, Span};
-use super::world::World;
 use super::writes::WATCHDOG;
-
-impl<M> Load<M> {
-    /// Names what a message carries.
-    pub(super) fn describe<P: Protocol<Msg = M>>(&self) -> Detail {
-        match self {
-            Load::Peer(msg) => P::describe(msg),
-            Load::Call(call, op) => of_call(*call, *op),
-            Load::Answer(call, outcome) => of_answer(*call, *outcome),
-            Load::Aside(aside) => describe_aside(*aside),
-        }
-    }
-}
 
 fn of_call(call: CallId, op: Op) -> Detail {
     let (writes, value) = match op {
@@ -83,25 +68,23 @@ fn describe_aside(aside: Aside) -> Detail {
     }
 }
 
-// What sorts is named here, where no protocol is known, so that sorting is compiled once.
+impl Kernel {
+    /// Names what a message carries.
+    pub(super) fn describe(&self, load: Load) -> Detail {
+        match load {
+            Load::Peer(parcel) => self.program.describe(parcel),
+            Load::Call(call, op) => of_call(call, op),
+            Load::Answer(call, outcome) => of_answer(call, outcome),
+            Load::Aside(aside) => describe_aside(aside),
+        }
+    }
 
-fn order(flight: &Flight) -> (Instant, EventId) {
-    (flight.due, flight.sent)
-}
-
-fn due_first((name, due): &(&'static str, Instant)) -> (Instant, &'static str) {
-    (*due, *name)
-}
-
-impl<P: Protocol, C: Client> World<P, C> {
     pub(super) fn draw_scene(&self) -> Scene {
         let nodes = (1..=self.size as u16).map(Address::Node);
         let mut flights: Vec<Flight> =
             self.queue.iter().filter_map(|entry| self.flight(entry)).collect();
-        flights.sort_by_key(order);
-        let mut protocol = self.protocol.clone();
-        let mut switches: Vec<(&'static str, bool)> =
-            protocol.switches().into_iter().map(|(name, on)| (name, *on)).collect();
+        flights.sort_by_key(|flight| (flight.due, flight.sent));
+        let mut switches = self.program.switches();
         switches.push((CHECKSUM, self.guards.checksum));
         switches.push((SCRUB, self.guards.scrub));
         for switch in self.callers.iter().flat_map(|caller| caller.client.switches()) {
@@ -116,7 +99,7 @@ impl<P: Protocol, C: Client> World<P, C> {
         if self.guards.watchdog || self.nodes.iter().any(|node| !node.holds.writes.is_empty()) {
             switches.push((WATCHDOG, self.guards.watchdog));
         }
-        let is_held = |node: &Node<P>| node.life == Life::Paused || !node.holds.services.is_empty();
+        let is_held = |node: &Node| node.life == Life::Paused || !node.holds.services.is_empty();
         if self.guards.timers_first || self.nodes.iter().any(is_held) {
             switches.push((INBOX_FIRST, !self.guards.timers_first));
         }
@@ -145,10 +128,10 @@ impl<P: Protocol, C: Client> World<P, C> {
         faults.dedup();
         NodeScene {
             address: who,
-            glance: self.protocol.glance(&node.state),
+            glance: self.program.glance(who.index()),
             life: node.life,
-            mood: node.disk.mood,
-            unsynced: node.disk.unstable(self.now),
+            mood: node.mood,
+            unsynced: self.program.disk(who.index()).unstable(self.now),
             inbox: node.inbox.len() + node.lines.iter().map(Line::len).sum::<usize>(),
             clock_offset_us: node.clock.offset_us(self.now),
             clock_drift_ppm: node.clock.drift_ppm(),
@@ -158,21 +141,20 @@ impl<P: Protocol, C: Client> World<P, C> {
     }
 
     pub(super) fn look_into(&self, who: Address, rows: usize) -> Option<Inspection> {
-        let node =
-            self.nodes.get(who.index()).filter(|_| who.is_node() && who.index() < self.size)?;
-        let timers = node.timers.iter();
-        let mut timers: Vec<_> =
-            timers.map(|(timer, armed)| (P::timer(timer).name, armed.due)).collect();
-        timers.sort_by_key(due_first);
-        let report = self.protocol.report(&node.state, rows);
+        if !who.is_node() || who.index() >= self.size {
+            return None;
+        }
+        let mut timers = self.program.timers(who.index());
+        timers.sort_by_key(|(name, due)| (*due, *name));
+        let report = self.program.report(who.index(), rows);
         Some(Inspection { node: self.draw_node(who), report, timers })
     }
 
     /// Draws a message on its way, from whom and to whom it seems: a liar's bodies have one name.
-    fn flight(&self, (due, pending): (Instant, &Pending<P>)) -> Option<Flight> {
+    fn flight(&self, (due, pending): (Instant, &Pending)) -> Option<Flight> {
         let Pending::Deliver(letter) = pending else { return None };
         let (from, to) = (self.public(letter.from), self.public(letter.to));
-        let detail = letter.load.describe::<P>();
+        let detail = self.describe(letter.load);
         Some(Flight { from, to, detail, sent_at: letter.sent_at, due, sent: letter.sent })
     }
 }

@@ -5,9 +5,10 @@
 //! any file, any screen, and anything of ours that lies outside of this room.
 //!
 //! To add a lever: a variant of `Lever` and its arm in `pull.rs`. To add an effect that protocols
-//! may have: a variant of `Effect` and its arm in `carry.rs`.
+//! may have: a variant of `Effect`, its like in `Want`, and its arm in `carry.rs`.
 
 pub mod address;
+mod caller;
 mod carry;
 mod cause;
 pub mod chance;
@@ -18,6 +19,7 @@ pub mod content;
 pub mod corrupt;
 pub mod disk;
 mod holds;
+mod kernel;
 pub mod lever;
 mod lies;
 mod look;
@@ -26,11 +28,15 @@ pub mod node;
 pub mod note;
 pub mod occasion;
 pub mod outbox;
+mod parcels;
+mod pending;
+mod program;
 pub mod protocol;
 mod pull;
 mod queue;
 pub mod record;
 pub mod rollout;
+mod running;
 pub mod scene;
 pub mod seam;
 pub mod service;

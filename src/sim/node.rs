@@ -1,25 +1,23 @@
-//! One member of the cluster: its state, disk, clock, timers and life.
+//! One member of the cluster: its clock, its life, what waits at it and what holds it.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use super::address::Address;
 use super::chance::Identity;
 use super::clock::Clock;
-use super::disk::Disk;
 use super::holds::Holds;
 use super::lever::{FaultId, Lever};
 use super::occasion::Vote;
-use super::protocol::{Protocol, Ticket};
-use super::queue::{Letter, Pending};
+use super::pending::{Letter, Pending};
+use super::program::Parcel;
+use super::protocol::Ticket;
 use super::record::{Because, EventId};
 use super::rollout::Tally;
 use super::service::Line;
 use super::services::Strains;
 use super::time::Instant;
-use super::timers::Timers;
 
 /// Whether a node runs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -75,7 +73,7 @@ pub const INBOX_MAX: usize = 10_000;
 pub(super) const LACKS_MAX: usize = 256;
 
 /// A timer that is armed.
-#[derive(Clone, Debug)]
+#[derive(Clone, Copy, Debug)]
 pub(super) struct Armed {
     /// When it runs out, in true time.
     pub due: Instant,
@@ -97,17 +95,24 @@ pub(super) struct Armed {
 impl Armed {
     /// The place in the queue of a timer that ran out while its node was paused.
     pub const PARKED: Instant = Instant(u64::MAX);
+
+    /// Arms it anew; returns whether its place in the queue still comes in time, and is kept.
+    pub fn move_to(&mut self, armed: &Armed) -> bool {
+        let keeps = self.queued <= armed.due && self.queued > armed.since;
+        *self = Armed { queued: if keeps { self.queued } else { armed.due }, ..*armed };
+        keeps
+    }
 }
 
 /// A send that waits for the disk.
 #[derive(Clone, Debug)]
-pub(super) struct Held<P: Protocol> {
+pub(super) struct Held {
     /// The save that it waits for.
     pub after: Ticket,
     /// What caused it, and the lever that made it another.
     pub because: (EventId, Option<EventId>),
     /// What, from whom and to whom.
-    pub letter: Letter<P::Msg>,
+    pub letter: Letter,
 }
 
 /// A message that did not come, or somebody that stopped, as far as this node may miss it.
@@ -122,25 +127,27 @@ pub(super) struct Lack {
     pub whose: Address,
 }
 
-/// One member.
-#[derive(Debug)]
-pub(super) struct Node<P: Protocol> {
-    pub state: P::State,
-    pub disk: Disk<P>,
+/// One member, but for what has the types of its protocol.
+#[derive(Clone, Debug)]
+pub(super) struct Node {
     pub clock: Clock,
     pub life: Life,
     /// Counts lives, so that what was meant for an earlier one is known.
     pub incarnation: u32,
-    pub timers: Timers<P::Timer>,
-    pub held: VecDeque<Held<P>>,
+    /// What a crash takes of its disk.
+    pub mood: Mood,
+    /// The tickets of its newest write, and of the newest that its disk has confirmed.
+    pub written: Ticket,
+    pub synced: Ticket,
+    pub held: VecDeque<Held>,
     /// When the newest write will be stable.
     pub sync_due: Instant,
     /// Writes that a disk which hangs has not confirmed, in their order.
-    pub stuck: Vec<Pending<P>>,
+    pub stuck: Vec<Pending>,
     /// What came while it was paused, in its order.
-    pub inbox: VecDeque<Pending<P>>,
+    pub inbox: VecDeque<Pending>,
     /// What waits for its turn, where work takes time.
-    pub lines: [Line<P>; 2],
+    pub lines: [Line; 2],
     /// Whether it was said that a bulkhead spares its peers' messages.
     pub spared: bool,
     pub lacks: VecDeque<Lack>,
@@ -154,12 +161,10 @@ pub(super) struct Node<P: Protocol> {
     pub strains: Strains,
     /// The record of what its last crash took, until it starts again.
     pub forgot: Option<EventId>,
-    /// The protocol as it runs here, where a switch stands otherwise than at the others.
-    pub own: Option<Arc<P>>,
     /// What it last voted for.
     pub voted: Option<Vote>,
     /// What it said, where a lie makes it say it again.
-    pub said: VecDeque<(Address, P::Msg)>,
+    pub said: VecDeque<(Address, Parcel)>,
     /// The fault that flipped a bit on its disk, and the record of it.
     pub spoilt: Option<(FaultId, EventId)>,
     /// The record of a flipped bit in what it knows: a cause of all that it says since.
@@ -168,21 +173,21 @@ pub(super) struct Node<P: Protocol> {
     pub gone: bool,
 }
 
-impl<P: Protocol> Node<P> {
+impl Node {
     /// Makes a node that is up and has not started yet.
-    pub fn new(state: P::State, disk: Disk<P>) -> Self {
+    pub fn new(mood: Mood) -> Self {
         Node {
-            state,
-            disk,
             clock: Clock::default(),
             life: Life::Up,
             incarnation: 0,
-            timers: Timers::new(),
+            mood,
+            written: Ticket(0),
+            synced: Ticket(0),
             held: VecDeque::new(),
             sync_due: Instant::ZERO,
             stuck: Vec::new(),
             inbox: VecDeque::new(),
-            lines: [Line::new(), Line::new()],
+            lines: Default::default(),
             spared: false,
             lacks: VecDeque::new(),
             holds: Holds::default(),
@@ -190,7 +195,6 @@ impl<P: Protocol> Node<P> {
             stopped: None,
             strains: Strains::default(),
             forgot: None,
-            own: None,
             voted: None,
             said: VecDeque::new(),
             spoilt: None,
@@ -203,7 +207,7 @@ impl<P: Protocol> Node<P> {
     pub fn hold(&mut self, hold: (FaultId, EventId), lever: &Lever, now: Instant) {
         self.holds.take(hold, lever);
         match lever {
-            Lever::Disk { mood, .. } => self.disk.mood = *mood,
+            Lever::Disk { mood, .. } => self.mood = *mood,
             Lever::Clock { step_us, .. } => {
                 self.clock.step(*step_us);
                 self.settle_clock(now);
@@ -220,37 +224,6 @@ impl<P: Protocol> Node<P> {
         let ppm = self.holds.drift_ppm();
         if ppm != self.clock.drift_ppm() {
             self.clock.drift(now, ppm);
-        }
-    }
-}
-
-impl<P: Protocol> Clone for Node<P> {
-    fn clone(&self) -> Self {
-        Node {
-            state: self.state.clone(),
-            disk: self.disk.clone(),
-            clock: self.clock,
-            life: self.life,
-            incarnation: self.incarnation,
-            timers: self.timers.clone(),
-            held: self.held.clone(),
-            sync_due: self.sync_due,
-            stuck: self.stuck.clone(),
-            inbox: self.inbox.clone(),
-            lines: self.lines.clone(),
-            spared: self.spared,
-            lacks: self.lacks.clone(),
-            holds: self.holds.clone(),
-            tally: self.tally,
-            stopped: self.stopped,
-            strains: self.strains.clone(),
-            forgot: self.forgot,
-            own: self.own.clone(),
-            voted: self.voted,
-            said: self.said.clone(),
-            spoilt: self.spoilt,
-            tainted: self.tainted,
-            gone: self.gone,
         }
     }
 }

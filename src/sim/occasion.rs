@@ -3,14 +3,13 @@
 use serde::{Deserialize, Serialize};
 
 use super::address::Address;
-use super::client::{Client, ClientNote, Outcome};
+use super::client::{ClientNote, Outcome};
+use super::kernel::Kernel;
 use super::lever::{FaultId, Plan};
 use super::node::Life;
 use super::note::Note;
-use super::protocol::Protocol;
-use super::queue::Pending;
+use super::pending::Pending;
 use super::record::EventId;
-use super::world::World;
 
 /// Something that happens in a run, and that a fault may wait for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -106,7 +105,7 @@ impl Note {
     }
 }
 
-impl<P: Protocol, C: Client> World<P, C> {
+impl Kernel {
     /// Looks whether what a node says is what a fault waits for.
     pub(super) fn occurs_at(&mut self, me: Address, note: &Note) {
         if self.awaited.is_empty() {

@@ -7,6 +7,7 @@ use super::address::Address;
 use super::chance::{Chance, Identity, Purpose};
 use super::client::{CallId, Op, Outcome};
 use super::note::Note;
+use super::program::Standpoint;
 use super::protocol::{Effect, Protocol, Ticket};
 use super::signed::Signed;
 use super::time::{Instant, Span};
@@ -55,24 +56,12 @@ impl<P: Protocol> Outbox<P> {
 
     /// Opens it anew for the next step and keeps its buffer, so that a step allocates nothing.
     #[inline]
-    pub(super) fn reuse(
-        &mut self,
-        me: Address,
-        now: Instant,
-        identity: Identity,
-        last_ticket: Ticket,
-    ) {
-        (self.me, self.request) = (me, None);
-        (self.now, self.identity, self.drawn) = (now, identity, 0);
-        self.monotonic = now;
+    pub(super) fn reuse(&mut self, at: &Standpoint, last_ticket: Ticket) {
+        (self.me, self.request) = (at.name, None);
+        (self.now, self.monotonic) = (at.clock, at.monotonic);
+        (self.identity, self.drawn) = (at.identity, 0);
         *self.asked_time.get_mut() = false;
         self.next_ticket = Ticket(last_ticket.0 + 1);
-        self.effects.clear();
-    }
-
-    /// Says what the node's monotonic clock reads, where that is not what its clock reads.
-    pub(super) fn set_monotonic(&mut self, monotonic: Instant) {
-        self.monotonic = monotonic;
     }
 
     /// Lets the step sign on with the client's signature on the request that it is about.
@@ -147,16 +136,6 @@ impl<P: Protocol> Outbox<P> {
     /// Says something.
     pub fn note(&mut self, note: Note) {
         self.effects.push(Effect::Note(note));
-    }
-
-    /// Lends the buffer for as long as its effects are carried out.
-    pub(super) fn lend(&mut self) -> Vec<Effect<P>> {
-        std::mem::take(&mut self.effects)
-    }
-
-    /// Takes the buffer back, empty.
-    pub(super) fn take_back(&mut self, effects: Vec<Effect<P>>) {
-        std::mem::forget(std::mem::replace(&mut self.effects, effects));
     }
 
     /// Takes what was written so far, in its order.

@@ -3,22 +3,22 @@
 use std::sync::Arc;
 
 use super::address::Address;
-use super::client::Client;
 use super::content::Cache;
 use super::holds::PowerHold;
+use super::kernel::{Injected, Kernel, Waiting};
 use super::lever::{Cue, FaultId, Lever, Lie, Of, Plan, Whom};
 use super::network::Overlay;
-use super::node::Life;
+use super::node::{Held, Life};
 use super::occasion::{Awaited, Occasion};
-use super::protocol::Protocol;
-use super::queue::Pending;
+use super::pending::Pending;
+use super::protocol::Ticket;
 use super::record::{Because, Causes, EventId, Tape, What};
+use super::service::Line;
 use super::services::Strains;
 use super::surge::SurgeHold;
 use super::topology::Domain;
-use super::world::{Injected, Waiting, World};
 
-impl<P: Protocol, C: Client> World<P, C> {
+impl Kernel {
     pub(super) fn inject(&mut self, fault: FaultId, plan: &Plan, tape: &mut Tape) {
         let injected = self.emit(tape, None, Causes::new, What::Injected(fault));
         let then = plan.then.clone();
@@ -186,7 +186,7 @@ impl<P: Protocol, C: Client> World<P, C> {
             // Only now: a node that the fault keeps down comes back to what the fault left it.
             let node = &mut self.nodes[k];
             node.holds.moods.retain(|hold| hold.fault != fault);
-            node.disk.mood = node.holds.moods.last().map_or(base, |hold| hold.mood);
+            node.mood = node.holds.moods.last().map_or(base, |hold| hold.mood);
             if node.life == Life::Up && node.holds.is_prompt() {
                 node.stopped = node.strains.oldest();
             }
@@ -240,17 +240,16 @@ impl<P: Protocol, C: Client> World<P, C> {
     /// Takes what a crash takes: all that is volatile, and of the disk what its mood gives up.
     fn crash(&mut self, who: Address, life: EventId, tape: &mut Tape) {
         let node = &mut self.nodes[who.index()];
-        node.timers.clear();
-        node.inbox.clear();
+        self.program.disarm_all(who.index());
         node.stuck.clear();
         node.holds.contents.iter_mut().for_each(|hold| hold.cache = Cache::default());
         node.lacks.clear();
         node.strains = Strains::default();
         node.incarnation += 1;
-        let unsent: Vec<Address> = node.held.drain(..).map(|held| held.letter.to).collect();
-        let gone = node.disk.crash(self.now);
-        node.sync_due = self.now;
-        node.leave_lines();
+        let gone = self.program.disk_mut(who.index()).crash_in(node.mood, self.now);
+        (node.written, node.synced, node.sync_due) = (Ticket(0), Ticket(0), self.now);
+        let (unsent, unread) = (std::mem::take(&mut node.held), std::mem::take(&mut node.inbox));
+        let lines = std::mem::take(&mut node.lines);
         let lever = node.holds.moods.last().map(|hold| Because::Of(hold.pulled));
         if gone > 0 {
             let mut causes = Causes::from_slice(&[Because::Of(life)]);
@@ -258,8 +257,12 @@ impl<P: Protocol, C: Client> World<P, C> {
             let id = self.emit(tape, Some(who), || causes, What::Forgot { writes: gone });
             self.nodes[who.index()].forgot = Some(id);
         }
-        for to in unsent {
-            self.lack(to, life, who);
+        for Held { letter, .. } in unsent {
+            self.lack(letter.to, life, who);
+            self.discard_load(letter.load);
+        }
+        for pending in unread.iter().chain(lines.iter().flat_map(Line::iter)) {
+            self.discard(pending);
         }
     }
 
@@ -270,12 +273,15 @@ impl<P: Protocol, C: Client> World<P, C> {
         let node = &mut self.nodes[who.index()];
         let mut inbox = std::mem::take(&mut node.inbox);
         if timers_first {
-            let is_message = |pending: &Pending<P>| !matches!(pending, Pending::Timer { .. });
+            let is_message = |pending: &Pending| !matches!(pending, Pending::Timer { .. });
             inbox.make_contiguous().sort_by_key(is_message);
         }
         for pending in inbox {
-            if let Pending::Timer { timer, .. } = &pending {
-                let Some(armed) = node.timers.get_mut(timer) else { continue };
+            if let Pending::Timer { timer, .. } = pending {
+                let Some(armed) = self.program.armed(who.index(), timer) else {
+                    self.program.forget(timer);
+                    continue;
+                };
                 (armed.queued, armed.delayed) = (self.now, stop);
             }
             self.queue.push(self.now, pending);
@@ -284,7 +290,7 @@ impl<P: Protocol, C: Client> World<P, C> {
     }
 
     pub(super) fn switch(&mut self, switch: &'static str, on: bool, tape: &mut Tape) {
-        let mut known = self.protocol.set(switch, on)
+        let mut known = self.program.set(switch, on)
             | self.guard(switch, on)
             | self.service.set(switch, on)
             | self.watch(switch, on);
@@ -373,7 +379,7 @@ impl<P: Protocol, C: Client> World<P, C> {
     pub(super) fn leader(&self) -> Option<Address> {
         let alive = self.nodes.iter().take(self.size).enumerate();
         let alive = alive.filter(|(_, node)| node.life != Life::Down);
-        let glances = alive.map(|(k, node)| (self.protocol.glance(&node.state), k));
+        let glances = alive.map(|(k, _)| (self.program.glance(k), k));
         let leaders = glances.filter(|(glance, _)| glance.role.leads());
         let newest = leaders.max_by_key(|(glance, k)| (glance.epoch, std::cmp::Reverse(*k)));
         newest.map(|(_, k)| Address::Node(k as u16 + 1))

@@ -1,191 +1,213 @@
 //! What is to come, in the order of its time; what is due together comes in the order of its
 //! making.
+//!
+//! Most of it is due within a few milliseconds, and a heap would sift each such entry past all the
+//! timers that wait for much longer. So the near future is a wheel with room for one entry in each
+//! tick, and the heap takes what finds no room there.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
-use std::sync::Arc;
 
-use super::address::Address;
-use super::chance::Identity;
-use super::client::{Aside, CallId, ClientTimer, Op, Outcome};
-use super::lever::{FaultId, Lever, Plan};
-use super::protocol::{Protocol, Ticket};
-use super::record::EventId;
+use slab::Slab;
+
 use super::time::Instant;
-
-/// What a message carries.
-#[derive(Clone, Debug)]
-pub(super) enum Load<M> {
-    /// A message of the protocol.
-    Peer(M),
-    /// A client's call.
-    Call(CallId, Op),
-    /// The answer to a call, with what was asked.
-    Answer(CallId, Outcome),
-    /// What is no word of the protocol and no call.
-    Aside(Aside),
-}
-
-/// A message on its way.
-#[derive(Clone, Debug)]
-pub(super) struct Letter<M> {
-    pub from: Address,
-    pub to: Address,
-    pub load: Load<M>,
-    pub sent: EventId,
-    pub sent_at: Instant,
-    pub identity: Identity,
-    /// The lever that delayed it, if one did.
-    pub delayed: Option<EventId>,
-    /// The life of the node that has left it lying for as long as a gray fault makes it.
-    pub left_by: Option<u32>,
-    /// The lever that broke it on its way, so that a checksum tells.
-    pub broken: Option<EventId>,
-}
-
-impl<M> Letter<M> {
-    /// Makes a message that has not left yet.
-    pub const fn new(from: Address, to: Address, load: Load<M>, identity: Identity) -> Self {
-        let (sent, sent_at) = (EventId(0), Instant::ZERO);
-        let (delayed, left_by, broken) = (None, None, None);
-        Letter { from, to, load, sent, sent_at, identity, delayed, left_by, broken }
-    }
-}
-
-/// Something that is to come.
-#[derive(Clone, Debug)]
-pub(super) enum Pending<P: Protocol> {
-    /// A message arrives.
-    Deliver(Letter<P::Msg>),
-    /// A scrubber has read a node's disk.
-    Scrub { node: Address },
-    /// A node's timer may have run out.
-    Timer { node: Address, timer: P::Timer },
-    /// A client's timer may have run out.
-    ClientTimer { client: Address, timer: ClientTimer },
-    /// A disk says that it has all writes up to this ticket.
-    Synced { node: Address, ticket: Ticket, incarnation: u32, identity: Identity, saved: EventId },
-    /// A watchdog looks whether a disk has the write with this ticket.
-    Watch { node: Address, ticket: Ticket, incarnation: u32 },
-    /// A node is done with what it works on.
-    Turn { node: Address, desk: usize, incarnation: u32 },
-    /// A node that died of what it took in is to be started again.
-    Restart { node: Address, fault: FaultId, incarnation: u32 },
-    /// A guard looks at what a fault changed.
-    Judge { fault: FaultId, injected: EventId },
-    /// What a fault waited for has happened.
-    Begin { fault: FaultId, injected: EventId, plan: Box<Plan> },
-    /// A fault's lever is to be pulled.
-    Pull { fault: FaultId, injected: EventId, lever: Arc<Lever> },
-    /// A fault heals by itself.
-    Heal { fault: FaultId },
-}
-
-impl<P: Protocol> Pending<P> {
-    /// Returns whether it is a client's call.
-    pub fn is_call(&self) -> bool {
-        matches!(self, Pending::Deliver(Letter { load: Load::Call(..), .. }))
-    }
-
-    /// Returns the node that has to take it, where it is a node.
-    pub fn node(&self) -> Option<Address> {
-        match self {
-            Pending::Deliver(letter) => Some(letter.to).filter(|to| to.is_node()),
-            Pending::Timer { node, .. } | Pending::Synced { node, .. } => Some(*node),
-            Pending::ClientTimer { .. }
-            | Pending::Scrub { .. }
-            | Pending::Watch { .. }
-            | Pending::Turn { .. }
-            | Pending::Restart { .. }
-            | Pending::Judge { .. }
-            | Pending::Begin { .. }
-            | Pending::Pull { .. }
-            | Pending::Heal { .. } => None,
-        }
-    }
-}
 
 /// One entry: when (64 bits), in which order of making (40), in which slot of the slab (24), in one
 /// number, so that one comparison orders two of them.
-type Entry = Reverse<u128>;
+type Entry = u128;
+
+/// What comes after every entry.
+const NEVER: Entry = Entry::MAX;
 
 const SLOT_BITS: u32 = 24;
 const MADE_BITS: u32 = 40;
 /// How many events may be to come at once: what a world of 1,000 nodes needs, many times over.
 const PENDING_MAX: usize = 1 << SLOT_BITS;
 
-/// The queue: a heap of small keys over a slab, so that what moves in the heap is 16 bytes.
-#[derive(Debug)]
-pub(super) struct Queue<P: Protocol> {
-    heap: BinaryHeap<Entry>,
-    slab: Vec<Option<Pending<P>>>,
-    free: Vec<u32>,
+/// How long a tick is: so short that two messages of a small cluster seldom meet in one.
+const TICK_US: u64 = 16;
+/// How many ticks the wheel has: 16 ms, which is longer than most messages travel.
+const TICKS: usize = 64 * u16::BITS as usize;
+
+/// The queue: small entries over a slab, so that what is sorted is 16 bytes.
+#[derive(Clone, Debug)]
+pub(super) struct Queue<T> {
+    near: Wheel,
+    rest: BinaryHeap<Reverse<Entry>>,
+    slab: Slab<T>,
     made: u64,
 }
 
-impl<P: Protocol> Clone for Queue<P> {
-    fn clone(&self) -> Self {
-        Queue {
-            heap: self.heap.clone(),
-            slab: self.slab.clone(),
-            free: self.free.clone(),
-            made: self.made,
-        }
-    }
-}
-
-impl<P: Protocol> Queue<P> {
+impl<T> Queue<T> {
     pub fn new() -> Self {
-        Queue { heap: BinaryHeap::new(), slab: Vec::new(), free: Vec::new(), made: 0 }
+        Queue { near: Wheel::new(), rest: BinaryHeap::new(), slab: Slab::new(), made: 0 }
     }
 
     #[inline]
-    pub fn push(&mut self, at: Instant, pending: Pending<P>) {
-        let slot = if let Some(slot) = self.free.pop() {
-            self.slab[slot as usize] = Some(pending);
-            slot
-        } else {
-            assert!(self.slab.len() < PENDING_MAX, "more is to come than any world needs");
-            self.slab.push(Some(pending));
-            self.slab.len() as u32 - 1
-        };
+    pub fn push(&mut self, at: Instant, pending: T) {
+        let slot = self.slab.insert(pending);
+        self.enter(at, slot);
+    }
+
+    fn enter(&mut self, at: Instant, slot: usize) {
+        assert!(slot < PENDING_MAX, "more is to come than any world needs");
         self.made += 1;
         debug_assert!(self.made < 1 << MADE_BITS, "a run ends before 2^40 events");
-        let order = u128::from(self.made << SLOT_BITS | u64::from(slot));
-        self.heap.push(Reverse(u128::from(at.0) << 64 | order));
+        let entry = Entry::from(at.0) << 64 | Entry::from(self.made << SLOT_BITS | slot as u64);
+        if !self.near.take(entry) {
+            self.rest.push(Reverse(entry));
+        }
     }
 
     #[inline]
-    pub fn pop(&mut self) -> Option<(Instant, Pending<P>)> {
-        let Reverse(entry) = self.heap.pop()?;
-        let slot = slot_of(entry);
-        let pending = self.slab[slot].take().expect("an entry of the heap has its slot");
-        self.free.push(slot as u32);
-        Some((at_of(entry), pending))
+    pub fn pop(&mut self) -> Option<(Instant, T)> {
+        let entry = if self.near.first < self.first_of_rest() {
+            self.near.pop()
+        } else {
+            self.rest.pop()?.0
+        };
+        self.near.turn_to(entry);
+        Some((at_of(entry), self.slab.remove(slot_of(entry))))
     }
 
     /// Returns how much is to come.
     pub fn len(&self) -> usize {
-        self.heap.len()
+        self.slab.len()
     }
 
+    #[inline]
     pub fn next_at(&self) -> Option<Instant> {
-        self.heap.peek().map(|Reverse(entry)| at_of(*entry))
+        let first = self.near.first.min(self.first_of_rest());
+        (!self.slab.is_empty()).then_some(at_of(first))
+    }
+
+    fn first_of_rest(&self) -> Entry {
+        self.rest.peek().map_or(NEVER, |Reverse(entry)| *entry)
     }
 
     /// Lists what is to come, in no particular order.
-    pub fn iter(&self) -> impl Iterator<Item = (Instant, &Pending<P>)> {
-        self.heap.iter().map(|Reverse(entry)| {
-            let pending = self.slab[slot_of(*entry)].as_ref();
-            (at_of(*entry), pending.expect("an entry of the heap has its slot"))
-        })
+    pub fn iter(&self) -> impl Iterator<Item = (Instant, &T)> {
+        let entries = self.near.iter().chain(self.rest.iter().map(|Reverse(entry)| *entry));
+        entries.map(|entry| (at_of(entry), &self.slab[slot_of(entry)]))
     }
 }
 
-const fn at_of(entry: u128) -> Instant {
+/// The entries of the next `TICKS` ticks, at most one of each.
+#[derive(Clone, Debug)]
+struct Wheel {
+    /// The tick at which the wheel stands; none of its entries is due before.
+    tick: u64,
+    entries: Box<[Entry; TICKS]>,
+    /// A bit for each place that is taken, and a bit for each word of those that is not zero.
+    taken: [u64; u16::BITS as usize],
+    words: u16,
+    /// The entry that is due first.
+    first: Entry,
+}
+
+impl Wheel {
+    fn new() -> Wheel {
+        let entries = Box::new([0; TICKS]);
+        Wheel { tick: 0, entries, taken: [0; _], words: 0, first: NEVER }
+    }
+
+    /// Takes an entry; returns whether there was room for it.
+    #[inline]
+    fn take(&mut self, entry: Entry) -> bool {
+        let place = place_of(entry);
+        if tick_of(entry).wrapping_sub(self.tick) >= TICKS as u64 || self.is_taken(place) {
+            return false;
+        }
+        self.entries[place] = entry;
+        self.taken[place / 64] |= 1 << (place % 64);
+        self.words |= 1 << (place / 64);
+        self.first = self.first.min(entry);
+        true
+    }
+
+    /// Takes out the first entry, which has to be there.
+    #[inline]
+    fn pop(&mut self) -> Entry {
+        let (first, place) = (self.first, place_of(self.first));
+        let (word, bit) = (place / 64, place % 64);
+        self.taken[word] &= !(1 << bit);
+        self.words &= !(u16::from(self.taken[word] == 0) << word);
+        // The next is later in the same word, or the first of the next word that has any.
+        let later = self.taken[word] >> bit << bit;
+        let ahead = self.words.rotate_right(word as u32 + 1).trailing_zeros() as usize;
+        let other = (word + 1 + ahead) % self.taken.len();
+        let (word, bits) =
+            std::hint::select_unpredictable(later != 0, (word, later), (other, self.taken[other]));
+        self.first = match bits {
+            0 => NEVER,
+            _ => self.entries[word * 64 + bits.trailing_zeros() as usize],
+        };
+        first
+    }
+
+    /// Turns on to an entry that was the first of all.
+    #[inline]
+    fn turn_to(&mut self, entry: Entry) {
+        self.tick = self.tick.max(tick_of(entry));
+    }
+
+    fn is_taken(&self, place: usize) -> bool {
+        self.taken[place / 64] & 1 << (place % 64) != 0
+    }
+
+    fn iter(&self) -> impl Iterator<Item = Entry> {
+        (0..TICKS).filter(|place| self.is_taken(*place)).map(|place| self.entries[place])
+    }
+}
+
+const fn at_of(entry: Entry) -> Instant {
     Instant((entry >> 64) as u64)
 }
 
-const fn slot_of(entry: u128) -> usize {
+const fn tick_of(entry: Entry) -> u64 {
+    at_of(entry).0 / TICK_US
+}
+
+const fn place_of(entry: Entry) -> usize {
+    (tick_of(entry) % TICKS as u64) as usize
+}
+
+const fn slot_of(entry: Entry) -> usize {
     entry as usize & (PENDING_MAX - 1)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::sim::chance::mix;
+
+    #[test]
+    fn it_gives_out_what_a_sorted_list_would() {
+        // From all at one instant, over a full wheel and just beyond it, to far ahead.
+        for (seed, spread) in (0..).zip([1, 40, 2_000, 16_384, 16_500, 40_000, 3_000_000]) {
+            let (mut queue, mut sorted) = (Queue::new(), BTreeSet::new());
+            let mut now = 0_u64;
+            for made in 0..20_000_u64 {
+                let luck = mix(seed << 32 | made);
+                if luck % 100 < if made % 2_000 < 1_000 { 55 } else { 40 } {
+                    // Now and then before what came last, as after a timer that was no event.
+                    let back = if luck.is_multiple_of(7) { spread / 2 } else { 0 };
+                    let at = Instant(now.saturating_sub(back) + mix(luck) % spread);
+                    queue.push(at, made);
+                    sorted.insert((at, made));
+                } else {
+                    let first = sorted.pop_first();
+                    assert_eq!(queue.pop(), first, "spread {spread}, turn {made}");
+                    now = first.map_or(now, |(at, _)| at.0);
+                }
+                assert_eq!(queue.next_at(), sorted.first().map(|(at, _)| *at));
+                if made % 500 == 0 {
+                    let listed: BTreeSet<_> = queue.iter().map(|(at, made)| (at, *made)).collect();
+                    assert_eq!((queue.len(), &listed), (sorted.len(), &sorted));
+                }
+            }
+        }
+    }
 }

@@ -5,18 +5,15 @@
 //! what was sent to it or by it was lost, and how many of the calls to it were answered. What does
 //! not show in those it does not see.
 
-use std::sync::Arc;
-
 use super::address::Address;
-use super::client::{Client, Outcome};
+use super::client::Outcome;
 use super::holds::{PowerHold, SettingHold};
+use super::kernel::Kernel;
 use super::lever::{FaultId, Lever};
 use super::node::Life;
-use super::protocol::Protocol;
-use super::queue::Pending;
+use super::pending::Pending;
 use super::record::{Because, EventId, Tape};
 use super::time::Span;
-use super::world::World;
 
 /// What is set wrongly at a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -67,7 +64,7 @@ const MESSAGES_MIN: u64 = 10;
 /// How many calls it has to have seen to say that they are not answered.
 const CALLS_MIN: u64 = 5;
 
-impl<P: Protocol, C: Client> World<P, C> {
+impl Kernel {
     /// Returns how long a timer runs where it should run for `wait`.
     pub(super) fn as_set(&self, me: Address, wait: Span) -> Span {
         self.nodes[me.index()].holds.stretch(wait)
@@ -76,22 +73,7 @@ impl<P: Protocol, C: Client> World<P, C> {
     /// Gives a node a protocol of its own where faults have turned switches there, and that of all
     /// others where none has.
     pub(super) fn settle_switches(&mut self, me: Address) {
-        let node = &mut self.nodes[me.index()];
-        if node.holds.turns.is_empty() {
-            node.own = None;
-            return;
-        }
-        let mut own = self.protocol.clone();
-        for turn in &node.holds.turns {
-            let mut switches = own.switches();
-            let found = switches
-                .iter_mut()
-                .find(|(name, _)| turn.switch.as_ref().is_none_or(|switch| switch == name));
-            if let Some((_, place)) = found {
-                **place = turn.on.unwrap_or(!**place);
-            }
-        }
-        node.own = Some(Arc::new(own));
+        self.program.turn(me.index(), &self.nodes[me.index()].holds.turns);
     }
 
     /// Returns for how long a node's disk keeps to itself what it says it has, and the lever that

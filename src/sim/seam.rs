@@ -1,4 +1,4 @@
-//! The one place where the type of the protocol is forgotten.
+//! A world as those see it who do not know the type of its protocol.
 
 use std::fmt::Debug;
 
@@ -18,6 +18,18 @@ pub trait Sim: Debug + Send + Sync {
 
     /// Takes the next event; returns whether there was one.
     fn advance(&mut self, tape: &mut Tape) -> bool;
+
+    /// Takes the events that are due by `until`, up to the first that leaves a record on the tape;
+    /// returns how many it took. What was only a timer's old place in the queue is not counted.
+    fn advance_to_record(&mut self, until: Instant, tape: &mut Tape) -> u64 {
+        let (records, mut taken) = (tape.records.len(), 0);
+        while tape.records.len() == records && self.next_at().is_some_and(|at| at <= until) {
+            let before = self.events();
+            self.advance(tape);
+            taken += u64::from(self.events() > before);
+        }
+        taken
+    }
 
     /// Applies an input at its instant, which must not lie before `now` or after the next event.
     fn apply(&mut self, at: Instant, input: &Input, tape: &mut Tape);

@@ -9,14 +9,13 @@ use std::collections::VecDeque;
 
 use super::address::Address;
 use super::chance::{Identity, mix};
-use super::client::{Client, Outcome};
+use super::client::Outcome;
+use super::kernel::Kernel;
 use super::node::{Armed, INBOX_MAX, Life, Node};
 use super::note::Note;
-use super::protocol::Protocol;
-use super::queue::{Letter, Load, Pending};
+use super::pending::{Letter, Load, Pending};
 use super::record::{Because, Causes, EventId, Tape, What, Withheld};
 use super::time::Span;
-use super::world::World;
 
 /// What work costs before any fault, and by what rules it waits.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -96,34 +95,19 @@ const COMMON: usize = 0;
 const CALLS: usize = 1;
 
 /// One worker of a node and what waits for it.
-#[derive(Debug)]
-pub(super) struct Line<P: Protocol> {
+#[derive(Clone, Debug, Default)]
+pub(super) struct Line {
     /// What is worked on.
-    current: Option<Pending<P>>,
+    current: Option<Pending>,
     /// What waits, in its order.
-    waiting: VecDeque<Pending<P>>,
+    waiting: VecDeque<Pending>,
     /// Whether the work was done while the node was paused.
     frozen: bool,
     /// Whether something found no room since half of the room was last free.
     full: bool,
 }
 
-impl<P: Protocol> Clone for Line<P> {
-    fn clone(&self) -> Self {
-        Line {
-            current: self.current.clone(),
-            waiting: self.waiting.clone(),
-            frozen: self.frozen,
-            full: self.full,
-        }
-    }
-}
-
-impl<P: Protocol> Line<P> {
-    pub const fn new() -> Self {
-        Line { current: None, waiting: VecDeque::new(), frozen: false, full: false }
-    }
-
+impl Line {
     pub const fn is_idle(&self) -> bool {
         self.current.is_none()
     }
@@ -133,9 +117,18 @@ impl<P: Protocol> Line<P> {
         self.waiting.len() + usize::from(self.current.is_some())
     }
 
+    /// Lists all that it has.
+    pub fn iter(&self) -> impl Iterator<Item = &Pending> {
+        self.current.iter().chain(&self.waiting)
+    }
+
+    pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut Pending> {
+        self.current.iter_mut().chain(&mut self.waiting)
+    }
+
     /// Takes out what is worked on next: what came first, or the first timer.
-    fn next(&mut self, timers_first: bool) -> Option<Pending<P>> {
-        let is_timer = |pending: &Pending<P>| matches!(pending, Pending::Timer { .. });
+    fn next(&mut self, timers_first: bool) -> Option<Pending> {
+        let is_timer = |pending: &Pending| matches!(pending, Pending::Timer { .. });
         let timer = self.waiting.iter().position(is_timer).filter(|_| timers_first);
         self.waiting.remove(timer.unwrap_or(0))
     }
@@ -149,24 +142,19 @@ impl<P: Protocol> Line<P> {
     }
 }
 
-impl<P: Protocol> Node<P> {
+impl Node {
     /// Returns whether nothing waits at this node.
     pub fn is_idle(&self) -> bool {
         self.lines.iter().all(Line::is_idle)
     }
-
-    /// Empties the lines, as a crash does.
-    pub fn leave_lines(&mut self) {
-        self.lines = [Line::new(), Line::new()];
-    }
 }
 
-impl<P: Protocol, C: Client> World<P, C> {
-    fn desk(&self, pending: &Pending<P>) -> usize {
+impl Kernel {
+    fn desk(&self, pending: &Pending) -> usize {
         if pending.is_call() && self.service.bulkhead { CALLS } else { COMMON }
     }
 
-    fn cost(&self, me: Address, pending: &Pending<P>) -> Span {
+    fn cost(&self, me: Address, pending: &Pending) -> Span {
         let own = match pending {
             Pending::Deliver(_) if pending.is_call() => self.service.call,
             Pending::Deliver(_) => self.service.message,
@@ -179,9 +167,9 @@ impl<P: Protocol, C: Client> World<P, C> {
     pub(super) fn line_up(
         &mut self,
         me: Address,
-        mut pending: Pending<P>,
+        mut pending: Pending,
         tape: &mut Tape,
-    ) -> Option<Pending<P>> {
+    ) -> Option<Pending> {
         if !matches!(pending, Pending::Deliver(_) | Pending::Timer { .. }) {
             return Some(pending); // a disk is not slowed
         }
@@ -205,7 +193,8 @@ impl<P: Protocol, C: Client> World<P, C> {
                 letter.delayed = late.or(letter.delayed);
             }
             Pending::Timer { timer, .. } => {
-                let armed = node.timers.get_mut(timer).expect("a timer that runs out is armed");
+                let armed = self.program.armed(me.index(), *timer);
+                let armed = armed.expect("a timer that runs out is armed");
                 (armed.queued, armed.delayed) = (Armed::PARKED, late);
             }
             _ => {}
@@ -218,7 +207,7 @@ impl<P: Protocol, C: Client> World<P, C> {
         None
     }
 
-    fn begin(&mut self, me: Address, desk: usize, pending: Pending<P>, cost: Span) {
+    fn begin(&mut self, me: Address, desk: usize, pending: Pending, cost: Span) {
         let node = &mut self.nodes[me.index()];
         node.lines[desk].current = Some(pending);
         let incarnation = node.incarnation;
@@ -236,7 +225,7 @@ impl<P: Protocol, C: Client> World<P, C> {
             return;
         }
         if let Some(done) = node.lines[desk].current.take()
-            && !self.is_stale(me, &done)
+            && !self.drops_stale(me, &done)
         {
             self.take_in(done, tape);
         }
@@ -245,17 +234,22 @@ impl<P: Protocol, C: Client> World<P, C> {
         }
     }
 
-    /// Returns whether a timer was moved or disarmed while it waited for its turn.
-    fn is_stale(&self, me: Address, pending: &Pending<P>) -> bool {
-        let Pending::Timer { timer, .. } = pending else { return false };
-        let armed = self.nodes[me.index()].timers.get(timer);
-        armed.is_none_or(|armed| armed.queued != Armed::PARKED)
+    /// Drops a timer that was moved or disarmed while it waited for its turn; returns whether it is
+    /// one.
+    fn drops_stale(&mut self, me: Address, pending: &Pending) -> bool {
+        let Pending::Timer { timer, .. } = *pending else { return false };
+        let armed = self.program.armed(me.index(), timer);
+        let is_stale = armed.is_none_or(|armed| armed.queued != Armed::PARKED);
+        if is_stale {
+            self.program.forget(timer);
+        }
+        is_stale
     }
 
     fn next_in_line(&mut self, me: Address, desk: usize, tape: &mut Tape) {
         let timers_first = self.guards.timers_first;
         while let Some(next) = self.nodes[me.index()].lines[desk].next(timers_first) {
-            if self.is_stale(me, &next) {
+            if self.drops_stale(me, &next) {
                 continue;
             }
             if let Pending::Deliver(letter) = &next
@@ -288,13 +282,13 @@ impl<P: Protocol, C: Client> World<P, C> {
     }
 
     /// Returns whether a call has waited for longer than its client waits for it.
-    fn is_expired(&self, letter: &Letter<P::Msg>) -> bool {
+    fn is_expired(&self, letter: &Letter) -> bool {
         matches!(letter.load, Load::Call(..))
             && self.service.deadlines
             && self.now.since(letter.sent_at) >= self.service.patience
     }
 
-    fn drop_expired(&mut self, me: Address, call: &Letter<P::Msg>, tape: &mut Tape) {
+    fn drop_expired(&mut self, me: Address, call: &Letter, tape: &mut Tape) {
         let dropped = self.refuse(call, Withheld::Expired, call.delayed, tape);
         self.contained(me, "deadlines", call.from, dropped, tape);
     }
@@ -312,7 +306,7 @@ impl<P: Protocol, C: Client> World<P, C> {
     }
 
     /// Turns away what finds no room: it is lost, or a call is refused where load is shed.
-    fn turn_away(&mut self, me: Address, desk: usize, letter: &Letter<P::Msg>, tape: &mut Tape) {
+    fn turn_away(&mut self, me: Address, desk: usize, letter: &Letter, tape: &mut Tape) {
         let Letter { from, sent, ref load, identity, .. } = *letter;
         let call = if let Load::Call(call, _) = load { Some(*call) } else { None };
         let works_on = self.nodes[me.index()].lines[desk].works_on();
@@ -385,7 +379,7 @@ impl<P: Protocol, C: Client> World<P, C> {
     }
 
     /// Takes in an event whose turn has come.
-    pub(super) fn take_in(&mut self, pending: Pending<P>, tape: &mut Tape) {
+    pub(super) fn take_in(&mut self, pending: Pending, tape: &mut Tape) {
         match pending {
             Pending::Deliver(letter) => self.deliver(letter, tape),
             Pending::Timer { node, timer } => self.fire(node, timer, tape),

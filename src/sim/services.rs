@@ -8,14 +8,13 @@
 //! of them mattered.
 
 use super::address::Address;
-use super::client::Client;
+use super::kernel::Kernel;
 use super::node::Armed;
 use super::note::Note;
-use super::protocol::Protocol;
-use super::queue::Pending;
+use super::pending::Pending;
+use super::program::TimerKey;
 use super::record::{Because, Causes, EventId, Tape};
 use super::time::{Instant, Span};
-use super::world::World;
 
 /// How many things one record is said to have lacked: the newest.
 const LACKS_NAMED_MAX: usize = 8;
@@ -65,17 +64,19 @@ impl Strains {
     }
 }
 
-impl<P: Protocol, C: Client> World<P, C> {
+impl Kernel {
     /// Returns how long a timer runs at a service that may be slow, and what makes it run longer.
     pub(super) fn at_work(
         &self,
         me: Address,
-        timer: &P::Timer,
+        timer: TimerKey,
         wait: Span,
     ) -> (Span, Option<EventId>) {
         let holds = &self.nodes[me.index()].holds;
         match holds.services.last() {
-            Some(slow) if P::SERVICES && P::works(timer) => (holds.slow(wait), Some(slow.pulled)),
+            Some(slow) if self.services && self.program.works(timer) => {
+                (holds.slow(wait), Some(slow.pulled))
+            }
             _ => (wait, None),
         }
     }
@@ -84,7 +85,7 @@ impl<P: Protocol, C: Client> World<P, C> {
     /// stopped, slow or strained. Nothing for any other note, and where nobody reads it.
     pub(super) fn why_strained(&self, me: Address, note: &Note, tape: &Tape) -> Causes {
         let mut causes = Causes::new();
-        let begins = P::SERVICES && matches!(Strain::of(note), Some((_, true)));
+        let begins = self.services && matches!(Strain::of(note), Some((_, true)));
         if begins && super::cause::keeps_messages(tape) {
             let own = self.nodes[me.index()].stopped;
             causes.extend(own.map(|(_, id)| Because::Of(id)));
@@ -120,12 +121,11 @@ impl<P: Protocol, C: Client> World<P, C> {
     pub(super) fn why_unserved(
         &self,
         me: Address,
-        (timer, armed): (&P::Timer, &Armed),
+        (timer, armed): (TimerKey, &Armed),
         causes: &mut Causes,
     ) {
-        let state = &self.nodes[me.index()].state;
-        let whom = self.protocol.awaited(state, timer).unwrap_or(me);
-        let asks = |who: Address| who == whom || self.protocol.needs(whom, who);
+        let whom = self.program.awaited(me.index(), timer).unwrap_or(me);
+        let asks = |who: Address| who == whom || self.program.needs(whom, who);
         let nodes = self.nodes.iter().take(self.size).zip(1..);
         // Of each on the way the newest message that did not arrive, while this one waited.
         let lacks = nodes.filter(|(_, k)| Address::Node(*k) == me || asks(Address::Node(*k)));
@@ -145,7 +145,7 @@ impl<P: Protocol, C: Client> World<P, C> {
     fn blame(&self, me: Address, whom: Address, causes: &mut Causes) {
         let on_the_way = self.stopped.iter().filter(|k| {
             let peer = Address::Node(**k + 1);
-            peer != me && (peer == whom || self.protocol.needs(whom, peer))
+            peer != me && (peer == whom || self.program.needs(whom, peer))
         });
         let stopped = on_the_way.filter_map(|k| self.nodes[usize::from(*k)].stopped);
         causes.extend(stopped.take(LACKS_NAMED_MAX).map(|(_, id)| Because::LackOf(id)));

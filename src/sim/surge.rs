@@ -5,11 +5,9 @@
 
 use super::address::Address;
 use super::chance::{Identity, mix};
-use super::client::Client;
+use super::kernel::Kernel;
 use super::lever::FaultId;
-use super::protocol::Protocol;
 use super::record::{EventId, Tape};
-use super::world::World;
 
 /// A hold of a fault on how often a client calls; of several, what they add is added up.
 #[derive(Clone, Copy, Debug)]
@@ -19,7 +17,7 @@ pub(super) struct SurgeHold {
     pub factor: u32,
 }
 
-impl<P: Protocol, C: Client> World<P, C> {
+impl Kernel {
     /// Makes clients call so many times as often.
     pub(super) fn hold_surge(&mut self, clients: &[Address], hold: SurgeHold, tape: &mut Tape) {
         for who in clients.iter().copied().filter(|who| !who.is_node()) {

@@ -24,25 +24,17 @@ impl<K: Ord> Timers<K> {
         self.few.iter().position(|(known, _)| known == key)
     }
 
-    pub fn get(&self, key: &K) -> Option<&Armed> {
-        match self.place(key) {
-            Some(place) => Some(&self.few[place].1),
-            None => self.more.get(key),
-        }
-    }
-
     pub fn get_mut(&mut self, key: &K) -> Option<&mut Armed> {
         match self.place(key) {
             Some(place) => Some(&mut self.few[place].1),
+            None if self.more.is_empty() => None,
             None => self.more.get_mut(key),
         }
     }
 
-    /// Arms a timer, or moves it where it is armed.
-    pub fn insert(&mut self, key: K, armed: Armed) {
-        if let Some(known) = self.get_mut(&key) {
-            *known = armed;
-        } else if self.few.len() < FEW {
+    /// Arms a timer that is not armed.
+    pub fn add(&mut self, key: K, armed: Armed) {
+        if self.few.len() < FEW {
             self.few.push((key, armed));
         } else {
             self.more.insert(key, armed);
@@ -52,6 +44,7 @@ impl<K: Ord> Timers<K> {
     pub fn remove(&mut self, key: &K) -> Option<Armed> {
         match self.place(key) {
             Some(place) => Some(self.few.swap_remove(place).1),
+            None if self.more.is_empty() => None,
             None => self.more.remove(key),
         }
     }
@@ -59,11 +52,6 @@ impl<K: Ord> Timers<K> {
     pub fn clear(&mut self) {
         self.few.clear();
         self.more.clear();
-    }
-
-    pub fn iter_mut(&mut self) -> impl Iterator<Item = (&K, &mut Armed)> {
-        let few = self.few.iter_mut().map(|(key, armed)| (&*key, armed));
-        few.chain(self.more.iter_mut())
     }
 
     pub fn iter(&self) -> impl Iterator<Item = (&K, &Armed)> {

@@ -2,28 +2,35 @@
 
 use super::address::Address;
 use super::chance::Identity;
-use super::client::{Aside, Client, ClientEvent, ClientTimer};
+use super::client::{Aside, ClientEvent, ClientTimer};
+use super::kernel::Kernel;
 use super::node::{Armed, INBOX_MAX, Life};
-use super::protocol::{Event, Protocol, Ticket};
-use super::queue::{Letter, Load, Pending};
+use super::pending::{Letter, Load, Pending};
+use super::program::{TimerKey, Told};
+use super::protocol::Ticket;
 use super::record::{Because, Causes, EventId, Tape, What, Withheld};
-use super::world::World;
 
-impl<P: Protocol, C: Client> World<P, C> {
+impl Kernel {
     pub(super) fn count(&mut self, identity: Identity) {
         self.events += 1;
         self.roll(self.now.0 ^ identity.0);
     }
 
-    pub(super) fn happen(&mut self, pending: Pending<P>, tape: &mut Tape) {
-        if let Pending::Timer { node, timer, .. } = &pending
-            && !self.runs_out(*node, timer)
-        {
-            return;
+    #[inline]
+    pub(super) fn happen(&mut self, pending: Pending, tape: &mut Tape) {
+        match pending {
+            Pending::Deliver(letter) if !letter.to.is_node() || self.is_free(letter.to) => {
+                self.deliver(letter, tape);
+            }
+            Pending::ClientTimer { client, timer } => self.fire_client(client, timer, tape),
+            Pending::Timer { node, timer } if !self.runs_out(node, timer) => {}
+            Pending::Turn { node, desk, incarnation } => self.turn(node, desk, incarnation, tape),
+            other => self.hand_in(other, tape),
         }
-        if let Pending::Turn { node, desk, incarnation } = pending {
-            return self.turn(node, desk, incarnation, tape);
-        }
+    }
+
+    /// Hands an event to whom it is for, who may not be free to take it.
+    fn hand_in(&mut self, pending: Pending, tape: &mut Tape) {
         match pending.node().filter(|node| !self.is_free(*node)) {
             None => self.take_in(pending, tape),
             Some(node) => {
@@ -37,16 +44,17 @@ impl<P: Protocol, C: Client> World<P, C> {
     /// Returns whether a node takes in at once what comes to it.
     fn is_free(&self, node: Address) -> bool {
         let node = &self.nodes[node.index()];
-        let slow = !P::SERVICES && !node.holds.services.is_empty();
+        let slow = !self.services && !node.holds.services.is_empty();
         let works = !self.service.takes_time() && !slow && node.is_idle();
         works && node.life == Life::Up && !node.gone
     }
 
     /// Does what a node that is down, paused or slow does with what comes to it; returns what it
     /// takes in now.
-    fn admit(&mut self, me: Address, pending: Pending<P>, tape: &mut Tape) -> Option<Pending<P>> {
+    fn admit(&mut self, me: Address, pending: Pending, tape: &mut Tape) -> Option<Pending> {
         let node = &self.nodes[me.index()];
         if node.gone {
+            self.discard(&pending);
             return None;
         }
         match node.life {
@@ -56,6 +64,8 @@ impl<P: Protocol, C: Client> World<P, C> {
                 if let Pending::Deliver(letter) = &pending {
                     let stop = node.stopped.map(|(_, id)| id);
                     self.refuse(letter, Withheld::Down, stop, tape);
+                } else {
+                    self.discard(&pending);
                 }
             }
         }
@@ -63,20 +73,22 @@ impl<P: Protocol, C: Client> World<P, C> {
     }
 
     /// Keeps what comes while a node is paused, in its order.
-    fn park(&mut self, me: Address, mut pending: Pending<P>, tape: &mut Tape) {
+    fn park(&mut self, me: Address, mut pending: Pending, tape: &mut Tape) {
         let node = &mut self.nodes[me.index()];
         let stop = node.stopped.map(|(_, id)| id);
         if node.inbox.len() >= INBOX_MAX {
             if let Pending::Deliver(letter) = &pending {
                 self.refuse(letter, Withheld::Overflow, stop, tape);
+            } else {
+                self.discard(&pending);
             }
             return;
         }
         match &mut pending {
             Pending::Deliver(letter) => letter.delayed = stop,
             Pending::Timer { timer, .. } => {
-                let armed = node.timers.get_mut(timer).expect("a timer that runs out is armed");
-                armed.queued = Armed::PARKED;
+                let armed = self.program.armed(me.index(), *timer);
+                armed.expect("a timer that runs out is armed").queued = Armed::PARKED;
             }
             _ => {}
         }
@@ -86,7 +98,7 @@ impl<P: Protocol, C: Client> World<P, C> {
     /// Withholds a message at its receiver: an event of its own.
     pub(super) fn refuse(
         &mut self,
-        letter: &Letter<P::Msg>,
+        letter: &Letter,
         why: Withheld,
         lever: Option<EventId>,
         tape: &mut Tape,
@@ -96,7 +108,7 @@ impl<P: Protocol, C: Client> World<P, C> {
     }
 
     #[inline]
-    pub(super) fn deliver(&mut self, mut letter: Letter<P::Msg>, tape: &mut Tape) {
+    pub(super) fn deliver(&mut self, mut letter: Letter, tape: &mut Tape) {
         if let Some((fault, pulled)) = self.omitted_on_receipt(&letter) {
             self.refuse(&letter, Withheld::Fault(fault), Some(pulled), tape);
             return;
@@ -118,7 +130,7 @@ impl<P: Protocol, C: Client> World<P, C> {
             causes
         };
         let id = if super::cause::keeps_messages(tape) {
-            let what = What::Delivered { from, detail: load.describe::<P>() };
+            let what = What::Delivered { from, detail: self.describe(load) };
             self.emit(tape, Some(to), because, what)
         } else {
             self.skip_record()
@@ -128,18 +140,19 @@ impl<P: Protocol, C: Client> World<P, C> {
             tally.taken += 1;
             tally.calls += u64::from(matches!(load, Load::Call(..)));
             if self.dies_of_input(to, tape) {
-                return;
+                return self.discard_load(load);
             }
         }
         match load {
-            Load::Peer(msg) => {
+            Load::Peer(parcel) => {
                 self.pass_bulkhead(to, from, id, tape);
-                self.step_node(to, Event::Deliver { from, msg }, (id, identity), Some(from), tape);
+                let told = Told::Deliver { from, parcel };
+                self.step_node(to, &told, (id, identity), Some(from), tape);
             }
             Load::Call(call, op) => {
                 self.heed(to, call, op);
-                let event = Event::Request { call, op };
-                self.step_node(to, event, (id, identity), Some(from), tape);
+                let told = Told::Request { call, op };
+                self.step_node(to, &told, (id, identity), Some(from), tape);
             }
             Load::Answer(call, outcome) => {
                 let event = ClientEvent::Answer { from, call, outcome };
@@ -158,30 +171,28 @@ impl<P: Protocol, C: Client> World<P, C> {
 
     /// Returns whether an entry of the queue is that of an armed timer and its time has come. The
     /// entry of a timer that was moved meanwhile goes back into the queue.
-    fn runs_out(&mut self, me: Address, timer: &P::Timer) -> bool {
-        let node = &mut self.nodes[me.index()];
-        let Some(armed) = node.timers.get_mut(timer) else { return false };
-        if armed.queued != self.now {
+    fn runs_out(&mut self, me: Address, timer: TimerKey) -> bool {
+        let armed = self.program.armed(me.index(), timer);
+        let Some(armed) = armed.filter(|armed| armed.queued == self.now) else {
+            self.program.forget(timer);
             return false;
-        }
+        };
         if armed.due > self.now {
             armed.queued = armed.due;
-            let pending = Pending::Timer { node: me, timer: timer.clone() };
-            self.queue.push(armed.due, pending);
+            self.queue.push(armed.due, Pending::Timer { node: me, timer });
             return false;
         }
         true
     }
 
-    pub(super) fn fire(&mut self, me: Address, timer: P::Timer, tape: &mut Tape) {
-        let node = &mut self.nodes[me.index()];
-        let armed = node.timers.remove(&timer).expect("a timer that runs out is armed");
+    pub(super) fn fire(&mut self, me: Address, timer: TimerKey, tape: &mut Tape) {
+        let fired = self.program.disarm(me.index(), timer);
+        let (armed, kind) = fired.expect("a timer that runs out is armed");
         let identity = armed.identity;
         self.count(identity);
-        let kind = P::timer(&timer);
-        let because = self.why_fired(me, (&timer, &armed), kind.awaits, tape);
+        let because = self.why_fired(me, (timer, &armed), kind.awaits, tape);
         let id = self.emit(tape, Some(me), || because, What::Fired { timer: kind.name });
-        self.step_node(me, Event::Timeout(timer), (id, identity), None, tape);
+        self.step_node(me, &Told::Timeout(timer), (id, identity), None, tape);
     }
 
     pub(super) fn fire_client(&mut self, me: Address, timer: ClientTimer, tape: &mut Tape) {
@@ -212,15 +223,10 @@ impl<P: Protocol, C: Client> World<P, C> {
         tape: &mut Tape,
     ) {
         let cache = self.keeps_back(me);
-        let disk = &mut self.nodes[me.index()].disk;
-        disk.settle(self.now);
-        let confirmed = match cache {
-            Some((after, _)) => disk.cache(ticket, self.now + after),
-            None => disk.sync(ticket),
-        };
-        if !confirmed {
-            return;
-        }
+        let cached = cache.map(|(after, _)| self.now + after);
+        let disk = self.program.disk_mut(me.index());
+        let Some(synced) = disk.confirm(self.now, ticket, cached) else { return };
+        self.nodes[me.index()].synced = synced;
         self.count(identity);
         let late = self.nodes[me.index()].holds.writes.last().map(|hold| hold.pulled);
         let because = || {
@@ -229,6 +235,6 @@ impl<P: Protocol, C: Client> World<P, C> {
         };
         let id = self.emit(tape, Some(me), because, What::Synced { ticket: ticket.0 });
         self.release(me, id, tape);
-        self.step_node(me, Event::Saved(ticket), (id, identity), None, tape);
+        self.step_node(me, &Told::Saved(ticket), (id, identity), None, tape);
     }
 }

@@ -7,16 +7,15 @@
 
 use super::address::Address;
 use super::chance::{Identity, mix};
-use super::client::Client;
 use super::holds::PowerHold;
+use super::kernel::Kernel;
 use super::lever::Trouble;
 use super::node::Life;
 use super::note::Note;
-use super::protocol::{Nature, Protocol, Ticket};
-use super::queue::{Letter, Load, Pending};
+use super::pending::{Letter, Load, Pending};
+use super::protocol::{Nature, Ticket};
 use super::record::{Because, Causes, EventId, Tape, What};
 use super::time::Span;
-use super::world::World;
 
 /// The switch of the watchdog.
 pub const WATCHDOG: &str = "disk_watchdog";
@@ -27,12 +26,13 @@ pub const WAITS: &str = "waits for its disk";
 /// What a node says that can't write.
 pub const NO_ROOM: &str = "has no room on its disk, and stops";
 
-/// Returns whether a message rests on nothing that is being written.
-pub(super) fn says_only_that_it_lives<P: Protocol>(letter: &Letter<P::Msg>) -> bool {
-    matches!(&letter.load, Load::Peer(msg) if P::describe(msg).kind.nature == Nature::Probe)
-}
+impl Kernel {
+    /// Returns whether a message rests on nothing that is being written.
+    pub(super) fn says_only_that_it_lives(&self, letter: &Letter) -> bool {
+        matches!(letter.load, Load::Peer(_))
+            && self.describe(letter.load).kind.nature == Nature::Probe
+    }
 
-impl<P: Protocol, C: Client> World<P, C> {
     /// Has a node stop that has to write and finds no room; returns whether it did.
     pub(super) fn stops_for_room(&mut self, me: Address, cause: EventId, tape: &mut Tape) -> bool {
         let mut holds = self.nodes[me.index()].holds.writes.iter();
@@ -50,7 +50,7 @@ impl<P: Protocol, C: Client> World<P, C> {
     pub(super) fn hang(
         &mut self,
         me: Address,
-        confirmation: Pending<P>,
+        confirmation: Pending,
         (ticket, saved): (Ticket, EventId),
         tape: &mut Tape,
     ) {
@@ -93,7 +93,7 @@ impl<P: Protocol, C: Client> World<P, C> {
         tape: &mut Tape,
     ) {
         let node = &self.nodes[me.index()];
-        let waits = node.incarnation == incarnation && node.disk.synced() < ticket;
+        let waits = node.incarnation == incarnation && node.synced < ticket;
         let Some(hold) = node.holds.writes.last().copied() else { return };
         if !self.guards.watchdog || !waits || node.life != Life::Up {
             return;

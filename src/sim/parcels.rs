@@ -1,0 +1,66 @@
+//! The kernel's share of keeping messages and timers by number: each number is in one place, and
+//! is given back where that place goes.
+
+use super::kernel::Kernel;
+use super::pending::{Load, Pending};
+use super::program::Want;
+
+impl Kernel {
+    /// Lets go of a message that nobody will get.
+    pub(super) fn discard_load(&mut self, load: Load) {
+        if let Load::Peer(parcel) = load {
+            self.program.discard(parcel);
+        }
+    }
+
+    /// Lets go of something that will not come.
+    pub(super) fn discard(&mut self, pending: &Pending) {
+        match pending {
+            Pending::Deliver(letter) => self.discard_load(letter.load),
+            Pending::Timer { timer, .. } => self.program.forget(*timer),
+            _ => {}
+        }
+    }
+
+    /// Lets go of something that will not be carried out.
+    pub(super) fn discard_want(&mut self, want: &Want) {
+        match *want {
+            Want::Send { parcel, .. } => self.program.discard(parcel),
+            Want::Arm { timer, .. } | Want::Disarm(timer) => self.program.forget(timer),
+            _ => {}
+        }
+    }
+
+    /// Makes a second load that says the same.
+    pub(super) fn copy_load(&mut self, load: Load) -> Load {
+        match load {
+            Load::Peer(parcel) => Load::Peer(self.program.copy(parcel)),
+            other => other,
+        }
+    }
+
+    /// Gives the clone of something that is to come a number of its own.
+    pub(super) fn renumber(&mut self, pending: &mut Pending) {
+        match pending {
+            Pending::Deliver(letter) => letter.load = self.copy_load(letter.load),
+            Pending::Timer { timer, .. } => *timer = self.program.copy_key(*timer),
+            _ => {}
+        }
+    }
+
+    /// Returns whether the program keeps just as much as the kernel has numbers for.
+    pub(super) fn keeps_nothing_in_vain(&self) -> bool {
+        let is_peers = |load: &Load| matches!(load, Load::Peer(_));
+        let has_number = |pending: &&Pending| match pending {
+            Pending::Deliver(letter) => is_peers(&letter.load),
+            other => matches!(other, Pending::Timer { .. }),
+        };
+        let mut numbers = self.queue.iter().map(|(_, pending)| pending).filter(has_number).count();
+        for node in &self.nodes {
+            let waiting = node.inbox.iter().chain(node.lines.iter().flat_map(|line| line.iter()));
+            numbers += waiting.filter(has_number).count() + node.said.len();
+            numbers += node.held.iter().filter(|held| is_peers(&held.letter.load)).count();
+        }
+        numbers == self.program.kept()
+    }
+}

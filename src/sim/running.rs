@@ -1,0 +1,304 @@
+//! A protocol at work: all of a world that has the protocol's own types.
+//!
+//! Absent on purpose: any rule of the world. What stands here is compiled for each protocol.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use slab::Slab;
+
+use super::address::Address;
+use super::chance::{Chance, Identity};
+use super::disk::{Disk, Drive};
+use super::holds::TurnHold;
+use super::node::{Armed, Mood};
+use super::outbox::Outbox;
+use super::program::{Parcel, Program, Standpoint, Stepped, TimerKey, Told, Want};
+use super::protocol::{Detail, Effect, Event, Flip, Glance, Protocol, Report, Ticket, TimerKind};
+use super::scene::Pressure;
+use super::signed::Liar;
+use super::time::Instant;
+use super::timers::Timers;
+
+/// One node, as far as it has the protocol's types.
+#[derive(Clone, Debug)]
+struct Body<P: Protocol> {
+    state: P::State,
+    disk: Disk<P>,
+    timers: Timers<P::Timer>,
+    /// The protocol as it runs here, where a switch stands otherwise than at the others.
+    own: Option<Arc<P>>,
+}
+
+/// A protocol, its nodes, and what the kernel knows of them by number.
+#[derive(Debug)]
+pub(super) struct Running<P: Protocol> {
+    protocol: P,
+    chance: Chance,
+    bodies: Vec<Body<P>>,
+    messages: Slab<P::Msg>,
+    keys: Slab<P::Timer>,
+    outbox: Outbox<P>,
+    /// The saves of the last step that are not on its disk yet.
+    saves: VecDeque<P::Delta>,
+}
+
+/// Makes the outbox that serves one step after the other.
+fn outbox<P: Protocol>(chance: Chance) -> Outbox<P> {
+    Outbox::new(Address::Node(1), Instant::ZERO, chance, Identity(0), Ticket(0))
+}
+
+impl<P: Protocol> Running<P> {
+    /// Makes a node for each disk; none has started yet.
+    pub fn new(protocol: P, disks: Vec<Option<P::Stable>>, chance: Chance) -> Self {
+        let mut outbox = outbox(chance);
+        let mut bodies = Vec::with_capacity(disks.len());
+        for stable in disks {
+            // The state is made anew when the node starts; booting is the only way to make one.
+            let me = Address::Node(bodies.len() as u16 + 1);
+            let state = protocol.boot(me, stable.as_ref(), &mut outbox);
+            let disk = Disk::new(stable, Mood::default());
+            bodies.push(Body { state, disk, timers: Timers::new(), own: None });
+        }
+        outbox.drain();
+        let (messages, keys) = (Slab::new(), Slab::new());
+        Running { protocol, chance, bodies, messages, keys, outbox, saves: VecDeque::new() }
+    }
+
+    pub fn state(&self, body: usize) -> &P::State {
+        &self.bodies[body].state
+    }
+
+    /// Keeps what the effects in the outbox carry, and says by number what they want.
+    #[inline]
+    fn hand_over(&mut self, wants: &mut Vec<Want>) {
+        if !self.saves.is_empty() {
+            self.saves.clear(); // a node that found no room on its disk has stopped
+        }
+        for effect in self.outbox.drain() {
+            match effect {
+                Effect::Send { to, msg } if to.is_node() => {
+                    let parcel = Parcel(self.messages.insert(msg) as u32);
+                    wants.push(Want::Send { to, parcel });
+                }
+                Effect::Send { to, msg } => wants.push(Want::Say { to, aside: P::aside(&msg) }),
+                Effect::Answer { call, outcome } => wants.push(Want::Answer { call, outcome }),
+                Effect::Save(delta) => {
+                    self.saves.push_back(delta);
+                    wants.push(Want::Save);
+                }
+                Effect::Arm(timer, wait) => {
+                    let timer = TimerKey(self.keys.insert(timer) as u32);
+                    wants.push(Want::Arm { timer, least: *wait.start(), most: *wait.end() });
+                }
+                Effect::Disarm(timer) => {
+                    wants.push(Want::Disarm(TimerKey(self.keys.insert(timer) as u32)));
+                }
+                Effect::Note(note) => wants.push(Want::Note(note)),
+            }
+        }
+    }
+}
+
+impl<P: Protocol> Program for Running<P> {
+    fn fork(&self) -> Box<dyn Program> {
+        Box::new(Running {
+            protocol: self.protocol.clone(),
+            chance: self.chance,
+            bodies: self.bodies.clone(),
+            messages: self.messages.clone(),
+            keys: self.keys.clone(),
+            outbox: outbox(self.chance),
+            saves: VecDeque::new(),
+        })
+    }
+
+    fn reseed(&mut self, chance: Chance) {
+        (self.chance, self.outbox) = (chance, outbox(chance));
+    }
+
+    fn boot(&mut self, at: &Standpoint, wants: &mut Vec<Want>) {
+        let body = &mut self.bodies[at.body];
+        self.outbox.reuse(at, Ticket(0));
+        let protocol = body.own.as_deref().unwrap_or(&self.protocol);
+        body.state = protocol.boot(at.name, body.disk.stable(), &mut self.outbox);
+        self.hand_over(wants);
+    }
+
+    fn step(&mut self, at: &Standpoint, told: &Told, wants: &mut Vec<Want>) -> Stepped {
+        let body = &mut self.bodies[at.body];
+        self.outbox.reuse(at, body.disk.written());
+        let event = match *told {
+            Told::Deliver { from, parcel } => {
+                Event::Deliver { from, msg: self.messages.remove(parcel.0 as usize) }
+            }
+            Told::Timeout(timer) => Event::Timeout(self.keys.remove(timer.0 as usize)),
+            Told::Request { call, op } => {
+                self.outbox.receive_request(call, op);
+                Event::Request { call, op }
+            }
+            Told::Saved(ticket) => Event::Saved(ticket),
+        };
+        let protocol = body.own.as_deref().unwrap_or(&self.protocol);
+        protocol.step(&mut body.state, event, &mut self.outbox);
+        let Glance { role, epoch, length, decided, .. } = self.protocol.glance(&body.state);
+        self.hand_over(wants);
+        let bits = [epoch << 8 | role as u64, length << 32 ^ decided];
+        Stepped { bits, read_clock: self.outbox.has_read_clock() }
+    }
+
+    fn grow(&mut self, like: usize) {
+        let mut body = self.bodies[like].clone();
+        body.disk.sync(body.disk.written());
+        self.bodies.push(body);
+    }
+
+    fn flip_state(&mut self, body: usize, bit: u64) -> bool {
+        P::flip(Flip::State(&mut self.bodies[body].state), bit)
+    }
+
+    fn disk(&self, body: usize) -> &dyn Drive {
+        &self.bodies[body].disk
+    }
+
+    fn disk_mut(&mut self, body: usize) -> &mut dyn Drive {
+        &mut self.bodies[body].disk
+    }
+
+    fn write(&mut self, body: usize) -> Ticket {
+        let delta = self.saves.pop_front().expect("each save is written once");
+        self.bodies[body].disk.write(delta)
+    }
+
+    fn speaks_first(&self, body: usize) -> bool {
+        self.bodies[body].own.as_deref().unwrap_or(&self.protocol).speaks_first()
+    }
+
+    fn describe(&self, parcel: Parcel) -> Detail {
+        P::describe(&self.messages[parcel.0 as usize])
+    }
+
+    fn copy(&mut self, parcel: Parcel) -> Parcel {
+        Parcel(self.messages.insert(self.messages[parcel.0 as usize].clone()) as u32)
+    }
+
+    fn discard(&mut self, parcel: Parcel) {
+        self.messages.remove(parcel.0 as usize);
+    }
+
+    fn forge(&mut self, body: usize, parcel: Parcel, to: Address, liar: &Liar) -> bool {
+        let msg = &mut self.messages[parcel.0 as usize];
+        let Some(lie) = self.protocol.forge(&self.bodies[body].state, msg, to, liar) else {
+            return false;
+        };
+        *msg = lie;
+        true
+    }
+
+    fn flip(&mut self, parcel: Parcel, bit: u64) -> bool {
+        P::flip(Flip::Msg(&mut self.messages[parcel.0 as usize]), bit)
+    }
+
+    fn arm(&mut self, body: usize, timer: TimerKey, armed: &Armed) -> bool {
+        let key = &self.keys[timer.0 as usize];
+        let timers = &mut self.bodies[body].timers;
+        let Some(known) = timers.get_mut(key) else {
+            timers.add(key.clone(), *armed);
+            return true;
+        };
+        let keeps_place = known.move_to(armed);
+        if keeps_place {
+            self.forget(timer);
+        }
+        !keeps_place
+    }
+
+    fn armed(&mut self, body: usize, timer: TimerKey) -> Option<&mut Armed> {
+        self.bodies[body].timers.get_mut(&self.keys[timer.0 as usize])
+    }
+
+    fn disarm(&mut self, body: usize, timer: TimerKey) -> Option<(Armed, TimerKind)> {
+        let key = &self.keys[timer.0 as usize];
+        Some((self.bodies[body].timers.remove(key)?, P::timer(key)))
+    }
+
+    fn disarm_all(&mut self, body: usize) {
+        self.bodies[body].timers.clear();
+    }
+
+    fn timer_keys(&mut self, body: usize) -> Vec<TimerKey> {
+        let mut keys = Vec::new();
+        for (timer, _) in self.bodies[body].timers.iter() {
+            keys.push(TimerKey(self.keys.insert(timer.clone()) as u32));
+        }
+        keys
+    }
+
+    fn copy_key(&mut self, timer: TimerKey) -> TimerKey {
+        TimerKey(self.keys.insert(self.keys[timer.0 as usize].clone()) as u32)
+    }
+
+    fn forget(&mut self, timer: TimerKey) {
+        self.keys.remove(timer.0 as usize);
+    }
+
+    fn timers(&self, body: usize) -> Vec<(&'static str, Instant)> {
+        let mut timers = Vec::new();
+        for (timer, armed) in self.bodies[body].timers.iter() {
+            timers.push((P::timer(timer).name, armed.due));
+        }
+        timers
+    }
+
+    fn kept(&self) -> usize {
+        self.messages.len() + self.keys.len()
+    }
+
+    fn works(&self, timer: TimerKey) -> bool {
+        P::works(&self.keys[timer.0 as usize])
+    }
+
+    fn awaited(&self, body: usize, timer: TimerKey) -> Option<Address> {
+        self.protocol.awaited(self.state(body), &self.keys[timer.0 as usize])
+    }
+
+    fn needs(&self, who: Address, whom: Address) -> bool {
+        self.protocol.needs(who, whom)
+    }
+
+    fn set(&mut self, switch: &str, on: bool) -> bool {
+        self.protocol.set(switch, on)
+    }
+
+    fn turn(&mut self, body: usize, turns: &[TurnHold]) {
+        if turns.is_empty() {
+            self.bodies[body].own = None;
+            return;
+        }
+        let mut own = self.protocol.clone();
+        for turn in turns {
+            turn.apply(own.switches());
+        }
+        self.bodies[body].own = Some(Arc::new(own));
+    }
+
+    fn switches(&self) -> Vec<(&'static str, bool)> {
+        standing(self.protocol.clone().switches())
+    }
+
+    fn glance(&self, body: usize) -> Glance {
+        self.protocol.glance(self.state(body))
+    }
+
+    fn report(&self, body: usize, rows: usize) -> Report {
+        self.protocol.report(self.state(body), rows)
+    }
+
+    fn pressure(&self, body: usize) -> Option<Pressure> {
+        self.protocol.pressure(self.state(body))
+    }
+}
+
+fn standing(switches: Vec<(&'static str, &mut bool)>) -> Vec<(&'static str, bool)> {
+    switches.into_iter().map(|(name, on)| (name, *on)).collect()
+}
