@@ -2,6 +2,7 @@
 pub mod causes;
 #[cfg(feature = "terminal")]
 pub mod cli;
+mod collections;
 pub mod experiments;
 pub mod faults;
 #[cfg(feature = "terminal")]

@@ -2,9 +2,7 @@
 //!
 //! Absent on purpose: messages, attempts, nodes. What the inside of the system did is no testimony.
 
-use std::collections::BTreeMap;
-
-use imbl::Vector;
+use std::collections::{BTreeMap, VecDeque};
 
 use crate::sim::{Address, CallId, ClientNote, EventId, Instant, Op, Outcome, Record, Span, What};
 
@@ -53,7 +51,7 @@ pub struct Totals {
 pub struct History {
     totals: Totals,
     open: BTreeMap<u64, Operation>,
-    recent: Vector<Operation>,
+    recent: VecDeque<Operation>,
     closed: Option<Operation>,
 }
 

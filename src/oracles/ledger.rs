@@ -7,8 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use imbl::Vector;
-
+use crate::collections::Chunks;
 use crate::sim::chance::mix;
 use crate::sim::{Address, EventId, Slot};
 
@@ -30,7 +29,7 @@ fn chained(before: u64, slot: Slot) -> u64 {
 /// The log of one node, from slot 1.
 #[derive(Clone, Debug, Default)]
 pub struct Log {
-    entries: Vector<Entry>,
+    entries: Chunks<Entry>,
     /// The chain at the end.
     chain: u64,
     held: u64,
@@ -70,7 +69,7 @@ impl Log {
     pub(super) fn push(&mut self, slot: Slot, event: EventId) -> Entry {
         self.chain = chained(self.chain, slot);
         let entry = Entry { slot, chain: self.chain, event };
-        self.entries.push_back(entry);
+        self.entries.push(entry);
         entry
     }
 
@@ -86,7 +85,7 @@ impl Log {
     /// Replaces the log. What both have in common is kept, with the records that put it there.
     pub(super) fn restore(&mut self, slots: &[Slot], event: EventId) {
         let same = |slot: &(&Slot, &Entry)| *slot.0 == slot.1.slot;
-        let common = slots.iter().zip(&self.entries).take_while(same).count();
+        let common = slots.iter().zip(self.entries.iter()).take_while(same).count();
         self.cut(common as u64);
         for slot in &slots[common..] {
             self.push(*slot, event);
@@ -153,7 +152,7 @@ impl Decision {
 /// What was decided, slot by slot: the log that everybody ought to have.
 #[derive(Clone, Debug, Default)]
 pub struct Ledger {
-    dense: Vector<Decision>,
+    dense: Chunks<Decision>,
     /// Decisions that came before one of an earlier slot.
     ahead: BTreeMap<u64, Decision>,
     /// The last slot decided up to each epoch.
@@ -209,7 +208,7 @@ impl Ledger {
 
     fn push(&mut self, decision: Decision) {
         self.chain = chained(self.chain, decision.entry);
-        self.dense.push_back(Decision { chain: self.chain, ..decision });
+        self.dense.push(Decision { chain: self.chain, ..decision });
         let slot = self.dense.len() as u64;
         self.last_in.entry(decision.epoch).or_default();
         // A leader of the past that decides late decides for later epochs too.

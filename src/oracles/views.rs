@@ -4,7 +4,7 @@
 //! find it ill and the observer finds it well. Both views are folded here from what clients and
 //! monitors said, never from what is so; the four cells that they make are counted in time.
 
-use imbl::Vector;
+use std::collections::VecDeque;
 
 use crate::sim::{Address, ClientNote, EventId, Instant, Record, Sample, Span, What};
 
@@ -134,10 +134,10 @@ pub struct Views {
     nodes: u16,
     eyes: Vec<Eye>,
     /// Attempts of late, oldest first: when, at which node by its place, and whether bad.
-    window: Vector<(Instant, u16, bool)>,
-    users: Vector<Users>,
+    window: VecDeque<(Instant, u16, bool)>,
+    users: Vec<Users>,
     /// Of the first monitor all nodes, then of the second.
-    standings: Vector<Standing>,
+    standings: Vec<Standing>,
     changes: Vec<Change>,
 }
 
@@ -148,9 +148,9 @@ impl Views {
             on_time,
             nodes,
             eyes: Vec::new(),
-            window: Vector::new(),
-            users: Vector::new(),
-            standings: Vector::new(),
+            window: VecDeque::new(),
+            users: Vec::new(),
+            standings: Vec::new(),
             changes: Vec::new(),
         }
     }

@@ -13,7 +13,9 @@
 //! the order of their first ends, and the last beginning only moves later. What a new answer can
 //! break is therefore found beside the one zone that it moves, in O(log n + clients).
 
-use imbl::{OrdMap, Vector};
+use imbl::OrdMap;
+
+use crate::collections::Chunks;
 
 /// One call as the theorem sees it. Times are record numbers plus `FIRST`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -83,7 +85,7 @@ pub(super) struct Register {
     /// Writes that were refused: they have not taken effect, and never will.
     refused: OrdMap<u64, Party>,
     /// One for each cluster of which a call has ended, in the order of the first ends.
-    zones: Vector<Zone>,
+    zones: Chunks<Zone>,
     /// Where the zone of a value is.
     places: OrdMap<u64, usize>,
     /// The forward zones by their beginning, which is the first end: where they are.
@@ -94,10 +96,12 @@ impl Register {
     /// Makes a register that holds nothing, as if somebody had written nothing before everything.
     pub fn new() -> Register {
         let origin = Party { key: 0, began: 0, ended: 1, reads: false };
+        let mut zones = Chunks::default();
+        zones.push(Zone { value: None, first: origin, last: origin });
         Register {
             pending: OrdMap::new(),
             refused: OrdMap::new(),
-            zones: Vector::unit(Zone { value: None, first: origin, last: origin }),
+            zones,
             places: OrdMap::new(),
             forward: OrdMap::new(),
         }
@@ -175,7 +179,7 @@ impl Register {
         if let Some(value) = value {
             self.places.insert(value, self.zones.len());
         }
-        self.zones.push_back(Zone { value, first, last });
+        self.zones.push(Zone { value, first, last });
     }
 
     /// Sees whether an earlier forward zone overlaps this one or holds it within. Forward zones do

@@ -17,6 +17,7 @@ use std::collections::VecDeque;
 use imbl::OrdMap;
 
 use super::kv::{Command, Store};
+use crate::collections::Chunks;
 use crate::sim::{Address, CallId, Glance, LogRow, Op, Outbox, Outcome, Protocol, Role};
 
 /// How many outcomes a node remembers of each client: more than a client has open calls and tries.
@@ -60,9 +61,10 @@ pub struct Prepared {
 }
 
 /// What is remembered of one series of a client's calls.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Kept {
-    count: u32,
+    /// Whether each committed, by serial and attempt, the oldest first.
+    known: Chunks<((u32, u16), bool)>,
     /// The newest of its transactions of which nothing is kept: serial and attempt.
     forgotten: Option<(u32, u16)>,
 }
@@ -70,7 +72,6 @@ struct Kept {
 /// What became of transactions, the newest of each client.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Outcomes {
-    known: OrdMap<CallId, bool>,
     clients: OrdMap<(Address, u32), Kept>,
     /// How many there were, those too of which nothing is kept, and how many of them commits.
     ended: u64,
@@ -93,41 +94,29 @@ pub enum Known {
 impl Outcomes {
     /// Returns what is known of a transaction's outcome.
     pub fn of(&self, transaction: CallId) -> Known {
-        match self.known.get(&transaction) {
-            Some(true) => Known::Committed,
-            Some(false) => Known::Aborted,
-            None => {
-                let kept = self.clients.get(&transaction.series());
-                let forgotten = kept.and_then(|kept| kept.forgotten);
-                let age = (transaction.serial, transaction.attempt);
-                if forgotten.is_some_and(|last| age <= last) {
-                    Known::Forgotten
-                } else {
-                    Known::Nothing
-                }
-            }
+        let Some(kept) = self.clients.get(&transaction.series()) else { return Known::Nothing };
+        let age = (transaction.serial, transaction.attempt);
+        match kept.known.search(age, |(age, _)| *age) {
+            Ok(place) if kept.known[place].1 => Known::Committed,
+            Ok(_) => Known::Aborted,
+            Err(_) if kept.forgotten.is_some_and(|last| age <= last) => Known::Forgotten,
+            Err(_) => Known::Nothing,
         }
     }
 
     /// Remembers an outcome; the first one of a transaction stays.
     pub fn remember(&mut self, transaction: CallId, commit: bool) {
-        if self.of(transaction) != Known::Nothing {
+        let kept = self.clients.entry(transaction.series()).or_default();
+        let age = (transaction.serial, transaction.attempt);
+        let Err(place) = kept.known.search(age, |(age, _)| *age) else { return };
+        if kept.forgotten.is_some_and(|last| age <= last) {
             return;
         }
-        self.known.insert(transaction, commit);
+        kept.known.insert(place, (age, commit));
         self.ended += 1;
         self.committed += u64::from(commit);
-        let kept = self.clients.entry(transaction.series()).or_default();
-        kept.count += 1;
-        if kept.count > OUTCOMES_KEPT {
-            let series = transaction.series();
-            let first = CallId { client: series.0, serial: series.1 * CallId::SERIES, attempt: 0 };
-            let oldest = self.known.range(first..).next().map(|(oldest, _)| *oldest);
-            if let Some(oldest) = oldest.filter(|oldest| oldest.series() == series) {
-                self.known.remove(&oldest);
-                kept.count -= 1;
-                kept.forgotten = Some((oldest.serial, oldest.attempt));
-            }
+        if kept.known.len() > OUTCOMES_KEPT as usize {
+            kept.forgotten = kept.known.pop_front().map(|(oldest, _)| oldest);
         }
     }
 
@@ -359,7 +348,8 @@ mod tests {
         for serial in 1..=OUTCOMES_KEPT + 2 {
             outcomes.remember(transaction(serial, 1), true);
         }
-        assert_eq!(outcomes.known.len() as u32, OUTCOMES_KEPT);
+        let kept = outcomes.clients.values().map(|kept| kept.known.len() as u32);
+        assert_eq!(kept.sum::<u32>(), OUTCOMES_KEPT);
         assert_eq!(outcomes.of(transaction(2, 1)), Known::Forgotten);
         assert_eq!(outcomes.of(transaction(3, 1)), Known::Committed);
         let other = CallId { client: Address::Client(2), ..transaction(1, 1) };

@@ -10,8 +10,9 @@
 
 use std::hash::{Hash, Hasher};
 
-use imbl::{OrdMap, Vector};
+use imbl::OrdMap;
 
+use crate::collections::Chunks;
 use crate::sim::chance::mix;
 use crate::sim::{Address, CallId, Op, Outcome, Slot};
 
@@ -129,31 +130,19 @@ pub enum Applied {
 }
 
 /// What the store remembers of one series of a client's calls.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct Session {
     /// Of calls up to this serial the store keeps nothing any more.
     forgotten: u32,
     /// What the last calls came to, by their serials, smallest first. Snapshots share it: there are
     /// thousands, for each client, on each replica.
-    outcomes: Vector<(u32, Outcome)>,
+    outcomes: Chunks<(u32, Outcome)>,
 }
 
 impl Session {
+    #[inline]
     fn place(&self, serial: u32) -> Result<usize, usize> {
-        // Calls nearly always come in the order of their serials.
-        if self.outcomes.back().is_none_or(|(last, _)| *last < serial) {
-            return Err(self.outcomes.len());
-        }
-        self.outcomes.binary_search_by_key(&serial, |(known, _)| *known)
-    }
-}
-
-impl Hash for Session {
-    /// Hashes how many there are too: digests of stores go into records.
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        self.forgotten.hash(state);
-        self.outcomes.len().hash(state);
-        self.outcomes.iter().for_each(|outcome| outcome.hash(state));
+        self.outcomes.search(serial, |(known, _)| *known)
     }
 }
 
@@ -227,7 +216,7 @@ impl Store {
         match session.place(call.serial) {
             Ok(place) => session.outcomes[place].1 = outcome,
             Err(place) if place == session.outcomes.len() => {
-                session.outcomes.push_back((call.serial, outcome));
+                session.outcomes.push((call.serial, outcome));
             }
             Err(place) => session.outcomes.insert(place, (call.serial, outcome)),
         }

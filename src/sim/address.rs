@@ -1,13 +1,14 @@
 //! One kind of address for all that can send and receive, so that links, timers and clocks serve
 //! all.
 
+use std::cmp::Ordering;
 use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 /// Who sends, receives or is observed. Numbers begin at 1, as on the screen: `n1`, `c1`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Address {
     /// A member of the cluster, which runs the protocol.
     Node(u16),
@@ -33,12 +34,37 @@ impl Address {
         }
     }
 
+    /// Returns a number by which addresses are ordered.
+    pub(super) const fn rank(self) -> u32 {
+        match self {
+            Address::Node(k) => k as u32,
+            Address::Client(k) => 1 << 16 | k as u32,
+            Address::Monitor(k) => 2 << 16 | k as u32,
+        }
+    }
+
     /// Returns the number of a node, or `None` for what is no node.
     pub const fn node(self) -> Option<u16> {
         match self {
             Address::Node(k) => Some(k),
             Address::Client(_) | Address::Monitor(_) => None,
         }
+    }
+}
+
+/// Nodes, then clients, then monitors, as `derive` would have it; but in one comparison, since many
+/// maps have addresses in their keys.
+impl Ord for Address {
+    #[inline]
+    fn cmp(&self, other: &Address) -> Ordering {
+        self.rank().cmp(&other.rank())
+    }
+}
+
+impl PartialOrd for Address {
+    #[inline]
+    fn partial_cmp(&self, other: &Address) -> Option<Ordering> {
+        Some(self.cmp(other))
     }
 }
 

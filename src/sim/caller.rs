@@ -4,16 +4,17 @@ use std::any::Any;
 use std::collections::VecDeque;
 use std::fmt::Debug;
 
-use super::client::{Client, ClientEvent, ClientOutbox, ClientTimer};
-use super::node::Lack;
+use super::client::{Client, ClientEvent, ClientOutbox};
+use super::node::{Armed, Lack};
 use super::surge::SurgeHold;
-use super::timers::Timers;
+use crate::collections::Table;
 
 /// One who stands outside.
 #[derive(Clone, Debug)]
 pub(super) struct Caller {
     pub client: Box<dyn AnyClient>,
-    pub timers: Timers<ClientTimer>,
+    /// The timers that are armed, by their numbers.
+    pub timers: Table<u64, Armed>,
     pub lacks: VecDeque<Lack>,
     pub surges: Vec<SurgeHold>,
 }
@@ -21,7 +22,7 @@ pub(super) struct Caller {
 impl Caller {
     pub fn new(client: impl Client) -> Caller {
         let client = Box::new(client);
-        Caller { client, timers: Timers::new(), lacks: VecDeque::new(), surges: Vec::new() }
+        Caller { client, timers: Table::default(), lacks: VecDeque::new(), surges: Vec::new() }
     }
 }
 

@@ -40,21 +40,17 @@ impl Kernel {
         tape: &mut Tape,
     ) {
         let mut wants = std::mem::take(&mut self.wants);
-        let mut stopped = false;
-        for (place, want) in wants.drain(..).enumerate() {
+        for (place, want) in wants.iter().enumerate() {
             let child = || identity.child(place as u64);
-            match want {
-                want if stopped => self.discard_want(&want),
+            match *want {
                 Want::Send { to, parcel } => self.say(me, to, parcel, child(), cause, tape),
-                Want::Say { to, aside: Some(aside) } => {
-                    let letter = Letter::new(me, to, Load::Aside(aside), child());
-                    self.send(letter, (cause, None), tape);
-                }
-                Want::Say { aside: None, .. } => {}
                 Want::Answer { call, outcome } => {
                     self.answer(me, (call, outcome), child(), cause, tape);
                 }
-                Want::Save if self.stops_for_room(me, cause, tape) => stopped = true,
+                Want::Save if self.stops_for_room(me, cause, tape) => {
+                    wants[place..].iter().for_each(|want| self.discard_want(want));
+                    break;
+                }
                 Want::Save => self.save(me, child(), cause, tape),
                 Want::Arm { timer, least, most } => {
                     self.arm(me, timer, &(least..=most), child(), (cause, fed_by));
@@ -63,9 +59,10 @@ impl Kernel {
                     self.program.disarm(me.index(), timer);
                     self.program.forget(timer);
                 }
-                Want::Note(note) => self.note(me, note, cause, tape),
+                Want::Note(ref note) => self.note(me, note, cause, tape),
             }
         }
+        wants.clear();
         self.wants = wants;
     }
 
@@ -86,14 +83,13 @@ impl Kernel {
         self.send(letter, (cause, bent.or(stale).or(spoilt)), tape);
     }
 
-    fn note(&mut self, me: Address, note: Note, cause: EventId, tape: &mut Tape) {
+    fn note(&mut self, me: Address, note: &Note, cause: EventId, tape: &mut Tape) {
         let leads = matches!(note, Note::Role { role, .. } if role.leads());
         let leads = leads && me.index() < self.size;
         let (tainted, misread) = (self.nodes[me.index()].tainted, self.misread);
-        self.occurs_at(me, &note);
+        self.occurs_at(me, note);
         self.nodes[me.index()].voted = note.vote().or(self.nodes[me.index()].voted);
-        let lacked = self.why_strained(me, &note, tape);
-        let said = self.services.then(|| note.clone());
+        let lacked = self.why_strained(me, note, tape);
         // Who takes the lead by rules of its own does so because of them.
         let turns = &self.nodes[me.index()].holds.turns;
         let turned = turns.last().map(|hold| hold.pulled);
@@ -105,10 +101,10 @@ impl Kernel {
             causes.extend(lacked);
             causes
         };
-        let id = self.emit(tape, Some(me), because, What::Noted(note));
-        if let Some(note) = said {
-            self.strain(me, &note, id);
-            if note == Note::Repairs {
+        let id = self.emit(tape, Some(me), because, What::Noted(note.clone()));
+        if self.services {
+            self.strain(me, note, id);
+            if *note == Note::Repairs {
                 self.queue_repairs();
             }
         }
@@ -153,7 +149,8 @@ impl Kernel {
         }
     }
 
-    /// Says what a node wants to say, as far as no fault makes it say something else.
+    /// Says what a node wants to say.
+    #[inline]
     fn say(
         &mut self,
         me: Address,
@@ -163,6 +160,39 @@ impl Kernel {
         cause: EventId,
         tape: &mut Tape,
     ) {
+        let node = &self.nodes[me.index()];
+        let is_honest = node.holds.lies.is_empty() && node.holds.flips.is_empty();
+        if to.is_node() && is_honest && node.synced == node.written && self.needs_no_word(tape) {
+            // Nothing stands in its way, as with most messages: it passes no gate.
+            let sent = self.skip_record();
+            return self.launch(
+                Letter { sent, ..Letter::new(me, to, Load::Peer(parcel), identity) },
+                tape,
+            );
+        }
+        self.distort(me, to, parcel, identity, cause, tape);
+    }
+
+    /// Returns whether each name is that of one body, and nobody asks why a message was sent.
+    fn needs_no_word(&self, tape: &Tape) -> bool {
+        self.faces.is_empty() && !super::cause::keeps_messages(tape)
+    }
+
+    /// Sends a message, or what faults make of it.
+    fn distort(
+        &mut self,
+        me: Address,
+        to: Address,
+        parcel: Parcel,
+        identity: Identity,
+        cause: EventId,
+        tape: &mut Tape,
+    ) {
+        if !to.is_node() {
+            let Some(aside) = self.program.aside(parcel) else { return };
+            let letter = Letter::new(me, to, Load::Aside(aside), identity);
+            return self.send(letter, (cause, None), tape);
+        }
         let node = &self.nodes[me.index()];
         if node.holds.lies.is_empty() && node.holds.flips.is_empty() {
             let letter = Letter::new(me, to, Load::Peer(parcel), identity);
@@ -260,13 +290,20 @@ impl Kernel {
     ) {
         let (from, to) = (self.public(letter.from), self.public(letter.to));
         letter.from = from;
-        letter.sent_at = self.now;
         letter.sent = if super::cause::keeps_messages(tape) {
             let what = What::Sent { to, detail: self.describe(letter.load) };
             self.emit(tape, Some(from), because, what)
         } else {
             self.skip_record()
         };
+        self.launch(letter, tape);
+    }
+
+    /// Sets a message on its way whose sending is recorded.
+    #[inline(always)]
+    fn launch(&mut self, mut letter: Letter, tape: &mut Tape) {
+        let (from, to) = (letter.from, self.public(letter.to));
+        letter.sent_at = self.now;
         let travel = if self.queue.len() < in_flight_max(self.size) {
             self.travel(from, to, letter.identity)
         } else {
@@ -274,7 +311,7 @@ impl Kernel {
         };
         match travel {
             Travel::Lost(why, lever) => {
-                self.withhold(&letter, why, lever, tape);
+                self.withhold(&letter.clone(), why, lever, tape);
             }
             Travel::Arrives { at, again, delayed } => {
                 letter.delayed = delayed;
@@ -296,6 +333,7 @@ impl Kernel {
 
     /// Draws what becomes of a message: first what the sender's faults do, then the network, then
     /// the faults of the link.
+    #[inline(always)]
     fn travel(&self, from: Address, to: Address, identity: Identity) -> Travel {
         let chance = self.chance;
         if from.is_node() {
@@ -392,11 +430,11 @@ impl Kernel {
         tape: &mut Tape,
     ) {
         let because = || Causes::from_slice(&[Because::Of(cause)]);
-        let mut effects = self.client_outbox.lend();
+        let effects = self.client_outbox.lend();
         let mut called = None;
-        for (place, effect) in effects.drain(..).enumerate() {
+        for (place, effect) in effects.iter().enumerate() {
             let child = identity.child(place as u64);
-            match effect {
+            match *effect {
                 ClientEffect::Call { to, call, op } => {
                     called = Some(to);
                     let Some(route) = self.route(me, to) else { continue };
@@ -410,12 +448,12 @@ impl Kernel {
                     let letter = Letter::new(me, to, Load::Aside(aside), child);
                     self.transmit(letter, &because, tape);
                 }
-                ClientEffect::Arm(timer, wait) => {
-                    self.arm_client(me, timer, &wait, child, (cause, called));
+                ClientEffect::Arm(timer, ref wait) => {
+                    self.arm_client(me, timer, wait, child, (cause, called));
                 }
                 ClientEffect::Disarm(timer) => {
                     let seat = self.seat(me);
-                    self.callers[seat].timers.remove(&timer);
+                    self.callers[seat].timers.remove(timer.number());
                 }
                 ClientEffect::Note(note) => {
                     self.occurs_to_client(&note);
@@ -446,11 +484,7 @@ impl Kernel {
             queued: due,
         };
         let seat = self.seat(me);
-        let timers = &mut self.callers[seat].timers;
-        match timers.get_mut(&timer) {
-            Some(known) => *known = armed,
-            None => timers.add(timer, armed),
-        }
+        *self.callers[seat].timers.get_or(timer.number(), || armed) = armed;
         self.queue.push(due, Pending::ClientTimer { client: me, timer });
     }
 }

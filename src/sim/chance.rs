@@ -115,6 +115,7 @@ impl Chance {
     }
 
     /// Draws from a range that begins at 0 and has `count` numbers.
+    #[inline]
     fn below(key: u64, count: u64) -> u64 {
         let product = u128::from(Chance::first(key)) * u128::from(count);
         if product as u64 > count.wrapping_neg() {

@@ -2,6 +2,7 @@
 //!
 //! Absent on purpose: any client. They live in `workloads`; the world only steps them.
 
+use std::cmp::Ordering;
 use std::fmt::{self, Debug};
 use std::hash::Hash;
 use std::ops::RangeInclusive;
@@ -53,7 +54,7 @@ impl fmt::Display for Op {
 }
 
 /// Which call: the request id of exactly-once semantics, and which attempt at it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct CallId {
     /// Who calls.
     pub client: Address,
@@ -101,6 +102,25 @@ impl CallId {
     }
 
     const FIRST_MONITOR: u16 = CallId::MONITORS + 1;
+}
+
+/// By caller, number and attempt, as `derive` would have it; but in one comparison.
+impl Ord for CallId {
+    #[inline]
+    fn cmp(&self, other: &CallId) -> Ordering {
+        let rank = |call: &CallId| {
+            let own = u64::from(call.serial) << 16 | u64::from(call.attempt);
+            u128::from(call.client.rank()) << 64 | u128::from(own)
+        };
+        rank(self).cmp(&rank(other))
+    }
+}
+
+impl PartialOrd for CallId {
+    #[inline]
+    fn partial_cmp(&self, other: &CallId) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
 }
 
 impl fmt::Display for CallId {
@@ -265,6 +285,19 @@ impl ClientTimer {
             ClientTimer::Deadline { .. } => "deadline",
             ClientTimer::Probe { .. } => "probe timeout",
         }
+    }
+
+    /// Returns a number that no other timer has.
+    pub(super) const fn number(self) -> u64 {
+        let (kind, serial) = match self {
+            ClientTimer::Next => (0, 0),
+            ClientTimer::Extra => (1, 0),
+            ClientTimer::Patience { serial } => (2, serial),
+            ClientTimer::Retry { serial } => (3, serial),
+            ClientTimer::Deadline { serial } => (4, serial),
+            ClientTimer::Probe { serial } => (5, serial),
+        };
+        kind << 32 | serial as u64
     }
 
     /// Returns whether it runs out because nothing came.
@@ -481,7 +514,7 @@ impl ClientOutbox {
         std::mem::take(&mut self.effects)
     }
 
-    /// Takes the buffer back, empty.
+    /// Takes the buffer back.
     pub(super) fn take_back(&mut self, effects: Vec<ClientEffect>) {
         self.effects = effects;
     }

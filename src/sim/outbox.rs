@@ -1,13 +1,20 @@
 //! Where a step writes what it wants done, and what it may ask of its node: clock, dice, signature.
+//!
+//! It is written down as the kernel reads it: each message and timer gets a number, by which the
+//! outbox keeps it for as long as it is on its way. `drain` makes `Effect`s of that for whoever
+//! steps a protocol without a world.
 
+use std::collections::VecDeque;
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicBool, Ordering};
+
+use slab::Slab;
 
 use super::address::Address;
 use super::chance::{Chance, Identity, Purpose};
 use super::client::{CallId, Op, Outcome};
 use super::note::Note;
-use super::program::Standpoint;
+use super::program::{Parcel, Standpoint, TimerKey, Want};
 use super::protocol::{Effect, Protocol, Ticket};
 use super::signed::Signed;
 use super::time::{Instant, Span};
@@ -23,7 +30,11 @@ pub struct Outbox<P: Protocol> {
     identity: Identity,
     drawn: u64,
     next_ticket: Ticket,
-    effects: Vec<Effect<P>>,
+    pub(super) wants: Vec<Want>,
+    pub(super) messages: Slab<P::Msg>,
+    pub(super) keys: Slab<P::Timer>,
+    pub(super) saves: VecDeque<P::Delta>,
+    drained: Vec<Effect<P>>,
     /// Whether the step has asked what time it is.
     asked_time: AtomicBool,
 }
@@ -39,7 +50,6 @@ impl<P: Protocol> Outbox<P> {
         last_ticket: Ticket,
     ) -> Self {
         let next_ticket = Ticket(last_ticket.0 + 1);
-        let effects = Vec::new();
         Outbox {
             me,
             request: None,
@@ -49,7 +59,11 @@ impl<P: Protocol> Outbox<P> {
             identity,
             drawn: 0,
             next_ticket,
-            effects,
+            wants: Vec::new(),
+            messages: Slab::new(),
+            keys: Slab::new(),
+            saves: VecDeque::new(),
+            drained: Vec::new(),
             asked_time: AtomicBool::new(false),
         }
     }
@@ -107,39 +121,72 @@ impl<P: Protocol> Outbox<P> {
 
     /// Sends a message.
     pub fn send(&mut self, to: Address, msg: P::Msg) {
-        self.effects.push(Effect::Send { to, msg });
+        let parcel = Parcel(self.messages.insert(msg) as u32);
+        self.wants.push(Want::Send { to, parcel });
     }
 
     /// Answers a client's call.
     pub fn answer(&mut self, call: CallId, outcome: Outcome) {
-        self.effects.push(Effect::Answer { call, outcome });
+        self.wants.push(Want::Answer { call, outcome });
     }
 
     /// Writes to the disk; `Event::Saved` with this ticket tells when it is there.
     pub fn save(&mut self, delta: P::Delta) -> Ticket {
         let ticket = self.next_ticket;
         self.next_ticket = Ticket(ticket.0 + 1);
-        self.effects.push(Effect::Save(delta));
+        self.saves.push_back(delta);
+        self.wants.push(Want::Save);
         ticket
     }
 
     /// Arms a timer, or moves it where it is armed.
     pub fn arm(&mut self, timer: P::Timer, wait: RangeInclusive<Span>) {
-        self.effects.push(Effect::Arm(timer, wait));
+        let timer = self.key(timer);
+        self.wants.push(Want::Arm { timer, least: *wait.start(), most: *wait.end() });
     }
 
     /// Disarms a timer.
     pub fn disarm(&mut self, timer: P::Timer) {
-        self.effects.push(Effect::Disarm(timer));
+        let timer = self.key(timer);
+        self.wants.push(Want::Disarm(timer));
     }
 
     /// Says something.
     pub fn note(&mut self, note: Note) {
-        self.effects.push(Effect::Note(note));
+        self.wants.push(Want::Note(note));
     }
 
     /// Takes what was written so far, in its order.
     pub fn drain(&mut self) -> std::vec::Drain<'_, Effect<P>> {
-        self.effects.drain(..)
+        for want in self.wants.drain(..) {
+            let mut timer_of = |key: TimerKey| self.keys.remove(key.index());
+            self.drained.push(match want {
+                Want::Send { to, parcel } => {
+                    Effect::Send { to, msg: self.messages.remove(parcel.index()) }
+                }
+                Want::Answer { call, outcome } => Effect::Answer { call, outcome },
+                Want::Save => Effect::Save(self.saves.pop_front().expect("each save is kept")),
+                Want::Arm { timer, least, most } => Effect::Arm(timer_of(timer), least..=most),
+                Want::Disarm(timer) => Effect::Disarm(timer_of(timer)),
+                Want::Note(note) => Effect::Note(note),
+            });
+        }
+        self.drained.drain(..)
+    }
+
+    /// Keeps the name of a timer by a new number.
+    pub(super) fn key(&mut self, timer: P::Timer) -> TimerKey {
+        TimerKey(self.keys.insert(timer) as u32)
+    }
+
+    /// Makes an outbox that keeps the same by the same numbers, between two steps.
+    pub(super) fn fork(&self) -> Self {
+        let empty = Outbox::new(self.me, self.now, self.chance, self.identity, Ticket(0));
+        Outbox { messages: self.messages.clone(), keys: self.keys.clone(), ..empty }
+    }
+
+    /// Gives the steps to come other dice.
+    pub(super) fn reseed(&mut self, chance: Chance) {
+        self.chance = chance;
     }
 }

@@ -27,7 +27,8 @@ impl Kernel {
         match *want {
             Want::Send { parcel, .. } => self.program.discard(parcel),
             Want::Arm { timer, .. } | Want::Disarm(timer) => self.program.forget(timer),
-            _ => {}
+            Want::Save => self.program.unwrite(),
+            Want::Answer { .. } | Want::Note(_) => {}
         }
     }
 

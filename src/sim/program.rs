@@ -27,6 +27,18 @@ pub(super) struct Parcel(pub u32);
 #[derive(Clone, Copy, Debug)]
 pub(super) struct TimerKey(pub u32);
 
+impl Parcel {
+    pub const fn index(self) -> usize {
+        self.0 as usize
+    }
+}
+
+impl TimerKey {
+    pub const fn index(self) -> usize {
+        self.0 as usize
+    }
+}
+
 /// What a node is told: an `Event`, by number. The step uses up the parcel or key.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Told {
@@ -42,11 +54,6 @@ pub(super) enum Want {
     Send {
         to: Address,
         parcel: Parcel,
-    },
-    /// A message to somebody who is no node, and what it says to such a one.
-    Say {
-        to: Address,
-        aside: Option<Aside>,
     },
     Answer {
         call: CallId,
@@ -92,7 +99,7 @@ pub(super) trait Program: Any + Debug + Send + Sync {
 
     /// Starts a node from its disk.
     fn boot(&mut self, at: &Standpoint, wants: &mut Vec<Want>);
-    /// Steps a node.
+    /// Steps a node. What it wants takes the place of `wants`, which is empty.
     fn step(&mut self, at: &Standpoint, told: &Told, wants: &mut Vec<Want>) -> Stepped;
     /// Adds a node behind the last that is as another is now, with all of its writes on its disk.
     fn grow(&mut self, like: usize);
@@ -105,11 +112,15 @@ pub(super) trait Program: Any + Debug + Send + Sync {
     fn disk_mut(&mut self, body: usize) -> &mut dyn Drive;
     /// Hands the next save of the last step to its node's disk.
     fn write(&mut self, body: usize) -> Ticket;
+    /// Lets go of the next save of the last step.
+    fn unwrite(&mut self);
     /// Returns whether a node says what follows from a write before its disk has that.
     fn speaks_first(&self, body: usize) -> bool;
 
     /// Names a message.
     fn describe(&self, parcel: Parcel) -> Detail;
+    /// Lets go of a message to somebody who is no node; returns what it says to such a one.
+    fn aside(&mut self, parcel: Parcel) -> Option<Aside>;
     /// Makes a second message that says the same.
     fn copy(&mut self, parcel: Parcel) -> Parcel;
     /// Lets go of a message that nobody will get.

@@ -2,19 +2,17 @@
 //!
 //! Absent on purpose: any rule of the world. What stands here is compiled for each protocol.
 
-use std::collections::VecDeque;
 use std::sync::Arc;
-
-use slab::Slab;
 
 use super::address::Address;
 use super::chance::{Chance, Identity};
+use super::client::Aside;
 use super::disk::{Disk, Drive};
 use super::holds::TurnHold;
 use super::node::{Armed, Mood};
 use super::outbox::Outbox;
 use super::program::{Parcel, Program, Standpoint, Stepped, TimerKey, Told, Want};
-use super::protocol::{Detail, Effect, Event, Flip, Glance, Protocol, Report, Ticket, TimerKind};
+use super::protocol::{Detail, Event, Flip, Glance, Protocol, Report, Ticket, TimerKind};
 use super::scene::Pressure;
 use super::signed::Liar;
 use super::time::Instant;
@@ -34,87 +32,40 @@ struct Body<P: Protocol> {
 #[derive(Debug)]
 pub(super) struct Running<P: Protocol> {
     protocol: P,
-    chance: Chance,
     bodies: Vec<Body<P>>,
-    messages: Slab<P::Msg>,
-    keys: Slab<P::Timer>,
+    /// Serves one step after the other, and keeps what they sent and armed.
     outbox: Outbox<P>,
-    /// The saves of the last step that are not on its disk yet.
-    saves: VecDeque<P::Delta>,
-}
-
-/// Makes the outbox that serves one step after the other.
-fn outbox<P: Protocol>(chance: Chance) -> Outbox<P> {
-    Outbox::new(Address::Node(1), Instant::ZERO, chance, Identity(0), Ticket(0))
 }
 
 impl<P: Protocol> Running<P> {
     /// Makes a node for each disk; none has started yet.
     pub fn new(protocol: P, disks: Vec<Option<P::Stable>>, chance: Chance) -> Self {
-        let mut outbox = outbox(chance);
+        let outbox =
+            || Outbox::new(Address::Node(1), Instant::ZERO, chance, Identity(0), Ticket(0));
         let mut bodies = Vec::with_capacity(disks.len());
         for stable in disks {
             // The state is made anew when the node starts; booting is the only way to make one.
             let me = Address::Node(bodies.len() as u16 + 1);
-            let state = protocol.boot(me, stable.as_ref(), &mut outbox);
+            let state = protocol.boot(me, stable.as_ref(), &mut outbox());
             let disk = Disk::new(stable, Mood::default());
             bodies.push(Body { state, disk, timers: Timers::new(), own: None });
         }
-        outbox.drain();
-        let (messages, keys) = (Slab::new(), Slab::new());
-        Running { protocol, chance, bodies, messages, keys, outbox, saves: VecDeque::new() }
+        Running { protocol, bodies, outbox: outbox() }
     }
 
     pub fn state(&self, body: usize) -> &P::State {
         &self.bodies[body].state
     }
-
-    /// Keeps what the effects in the outbox carry, and says by number what they want.
-    #[inline]
-    fn hand_over(&mut self, wants: &mut Vec<Want>) {
-        if !self.saves.is_empty() {
-            self.saves.clear(); // a node that found no room on its disk has stopped
-        }
-        for effect in self.outbox.drain() {
-            match effect {
-                Effect::Send { to, msg } if to.is_node() => {
-                    let parcel = Parcel(self.messages.insert(msg) as u32);
-                    wants.push(Want::Send { to, parcel });
-                }
-                Effect::Send { to, msg } => wants.push(Want::Say { to, aside: P::aside(&msg) }),
-                Effect::Answer { call, outcome } => wants.push(Want::Answer { call, outcome }),
-                Effect::Save(delta) => {
-                    self.saves.push_back(delta);
-                    wants.push(Want::Save);
-                }
-                Effect::Arm(timer, wait) => {
-                    let timer = TimerKey(self.keys.insert(timer) as u32);
-                    wants.push(Want::Arm { timer, least: *wait.start(), most: *wait.end() });
-                }
-                Effect::Disarm(timer) => {
-                    wants.push(Want::Disarm(TimerKey(self.keys.insert(timer) as u32)));
-                }
-                Effect::Note(note) => wants.push(Want::Note(note)),
-            }
-        }
-    }
 }
 
 impl<P: Protocol> Program for Running<P> {
     fn fork(&self) -> Box<dyn Program> {
-        Box::new(Running {
-            protocol: self.protocol.clone(),
-            chance: self.chance,
-            bodies: self.bodies.clone(),
-            messages: self.messages.clone(),
-            keys: self.keys.clone(),
-            outbox: outbox(self.chance),
-            saves: VecDeque::new(),
-        })
+        let (protocol, bodies) = (self.protocol.clone(), self.bodies.clone());
+        Box::new(Running { protocol, bodies, outbox: self.outbox.fork() })
     }
 
     fn reseed(&mut self, chance: Chance) {
-        (self.chance, self.outbox) = (chance, outbox(chance));
+        self.outbox.reseed(chance);
     }
 
     fn boot(&mut self, at: &Standpoint, wants: &mut Vec<Want>) {
@@ -122,7 +73,7 @@ impl<P: Protocol> Program for Running<P> {
         self.outbox.reuse(at, Ticket(0));
         let protocol = body.own.as_deref().unwrap_or(&self.protocol);
         body.state = protocol.boot(at.name, body.disk.stable(), &mut self.outbox);
-        self.hand_over(wants);
+        std::mem::swap(wants, &mut self.outbox.wants);
     }
 
     fn step(&mut self, at: &Standpoint, told: &Told, wants: &mut Vec<Want>) -> Stepped {
@@ -130,9 +81,9 @@ impl<P: Protocol> Program for Running<P> {
         self.outbox.reuse(at, body.disk.written());
         let event = match *told {
             Told::Deliver { from, parcel } => {
-                Event::Deliver { from, msg: self.messages.remove(parcel.0 as usize) }
+                Event::Deliver { from, msg: self.outbox.messages.remove(parcel.index()) }
             }
-            Told::Timeout(timer) => Event::Timeout(self.keys.remove(timer.0 as usize)),
+            Told::Timeout(timer) => Event::Timeout(self.outbox.keys.remove(timer.index())),
             Told::Request { call, op } => {
                 self.outbox.receive_request(call, op);
                 Event::Request { call, op }
@@ -142,7 +93,7 @@ impl<P: Protocol> Program for Running<P> {
         let protocol = body.own.as_deref().unwrap_or(&self.protocol);
         protocol.step(&mut body.state, event, &mut self.outbox);
         let Glance { role, epoch, length, decided, .. } = self.protocol.glance(&body.state);
-        self.hand_over(wants);
+        std::mem::swap(wants, &mut self.outbox.wants);
         let bits = [epoch << 8 | role as u64, length << 32 ^ decided];
         Stepped { bits, read_clock: self.outbox.has_read_clock() }
     }
@@ -166,8 +117,12 @@ impl<P: Protocol> Program for Running<P> {
     }
 
     fn write(&mut self, body: usize) -> Ticket {
-        let delta = self.saves.pop_front().expect("each save is written once");
+        let delta = self.outbox.saves.pop_front().expect("each save is written once");
         self.bodies[body].disk.write(delta)
+    }
+
+    fn unwrite(&mut self) {
+        self.outbox.saves.pop_front();
     }
 
     fn speaks_first(&self, body: usize) -> bool {
@@ -175,19 +130,24 @@ impl<P: Protocol> Program for Running<P> {
     }
 
     fn describe(&self, parcel: Parcel) -> Detail {
-        P::describe(&self.messages[parcel.0 as usize])
+        P::describe(&self.outbox.messages[parcel.index()])
+    }
+
+    fn aside(&mut self, parcel: Parcel) -> Option<Aside> {
+        P::aside(&self.outbox.messages.remove(parcel.index()))
     }
 
     fn copy(&mut self, parcel: Parcel) -> Parcel {
-        Parcel(self.messages.insert(self.messages[parcel.0 as usize].clone()) as u32)
+        let msg = self.outbox.messages[parcel.index()].clone();
+        Parcel(self.outbox.messages.insert(msg) as u32)
     }
 
     fn discard(&mut self, parcel: Parcel) {
-        self.messages.remove(parcel.0 as usize);
+        self.outbox.messages.remove(parcel.index());
     }
 
     fn forge(&mut self, body: usize, parcel: Parcel, to: Address, liar: &Liar) -> bool {
-        let msg = &mut self.messages[parcel.0 as usize];
+        let msg = &mut self.outbox.messages[parcel.index()];
         let Some(lie) = self.protocol.forge(&self.bodies[body].state, msg, to, liar) else {
             return false;
         };
@@ -196,11 +156,11 @@ impl<P: Protocol> Program for Running<P> {
     }
 
     fn flip(&mut self, parcel: Parcel, bit: u64) -> bool {
-        P::flip(Flip::Msg(&mut self.messages[parcel.0 as usize]), bit)
+        P::flip(Flip::Msg(&mut self.outbox.messages[parcel.index()]), bit)
     }
 
     fn arm(&mut self, body: usize, timer: TimerKey, armed: &Armed) -> bool {
-        let key = &self.keys[timer.0 as usize];
+        let key = &self.outbox.keys[timer.index()];
         let timers = &mut self.bodies[body].timers;
         let Some(known) = timers.get_mut(key) else {
             timers.add(key.clone(), *armed);
@@ -214,11 +174,11 @@ impl<P: Protocol> Program for Running<P> {
     }
 
     fn armed(&mut self, body: usize, timer: TimerKey) -> Option<&mut Armed> {
-        self.bodies[body].timers.get_mut(&self.keys[timer.0 as usize])
+        self.bodies[body].timers.get_mut(&self.outbox.keys[timer.index()])
     }
 
     fn disarm(&mut self, body: usize, timer: TimerKey) -> Option<(Armed, TimerKind)> {
-        let key = &self.keys[timer.0 as usize];
+        let key = &self.outbox.keys[timer.index()];
         Some((self.bodies[body].timers.remove(key)?, P::timer(key)))
     }
 
@@ -229,17 +189,17 @@ impl<P: Protocol> Program for Running<P> {
     fn timer_keys(&mut self, body: usize) -> Vec<TimerKey> {
         let mut keys = Vec::new();
         for (timer, _) in self.bodies[body].timers.iter() {
-            keys.push(TimerKey(self.keys.insert(timer.clone()) as u32));
+            keys.push(self.outbox.key(timer.clone()));
         }
         keys
     }
 
     fn copy_key(&mut self, timer: TimerKey) -> TimerKey {
-        TimerKey(self.keys.insert(self.keys[timer.0 as usize].clone()) as u32)
+        self.outbox.key(self.outbox.keys[timer.index()].clone())
     }
 
     fn forget(&mut self, timer: TimerKey) {
-        self.keys.remove(timer.0 as usize);
+        self.outbox.keys.remove(timer.index());
     }
 
     fn timers(&self, body: usize) -> Vec<(&'static str, Instant)> {
@@ -251,15 +211,15 @@ impl<P: Protocol> Program for Running<P> {
     }
 
     fn kept(&self) -> usize {
-        self.messages.len() + self.keys.len()
+        self.outbox.messages.len() + self.outbox.keys.len()
     }
 
     fn works(&self, timer: TimerKey) -> bool {
-        P::works(&self.keys[timer.0 as usize])
+        P::works(&self.outbox.keys[timer.index()])
     }
 
     fn awaited(&self, body: usize, timer: TimerKey) -> Option<Address> {
-        self.protocol.awaited(self.state(body), &self.keys[timer.0 as usize])
+        self.protocol.awaited(self.state(body), &self.outbox.keys[timer.index()])
     }
 
     fn needs(&self, who: Address, whom: Address) -> bool {

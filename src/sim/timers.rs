@@ -1,4 +1,4 @@
-//! The timers of one member: of most so few that a list is faster than a tree, of a service that
+//! The timers of one node: of most so few that a list is faster than a tree, of a service that
 //! waits for hundreds of answers so many that it is not.
 
 use std::collections::BTreeMap;

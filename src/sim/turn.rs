@@ -197,17 +197,12 @@ impl Kernel {
 
     pub(super) fn fire_client(&mut self, me: Address, timer: ClientTimer, tape: &mut Tape) {
         let seat = self.seat(me);
-        let caller = &mut self.callers[seat];
-        let Some(armed) = caller.timers.get_mut(&timer) else { return };
-        if armed.queued != self.now {
+        let timers = &mut self.callers[seat].timers;
+        // A client's timer that is moved gets a new place in the queue.
+        if timers.get(timer.number()).is_none_or(|armed| armed.due != self.now) {
             return;
         }
-        if armed.due > self.now {
-            armed.queued = armed.due;
-            let at = armed.due;
-            return self.queue.push(at, Pending::ClientTimer { client: me, timer });
-        }
-        let armed = caller.timers.remove(&timer).expect("it was there just now");
+        let armed = timers.remove(timer.number()).expect("it was there just now");
         let identity = armed.identity;
         self.count(identity);
         let because = self.why_client_fired(me, &armed, timer, tape);

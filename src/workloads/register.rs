@@ -5,8 +5,9 @@
 //! one fault would make other calls than the run with it. So the beat draws first and decides
 //! later, and a beat that is skipped still uses up its number.
 
-use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
+
+use litemap::LiteMap;
 
 use super::breaker::{Breaker, Says};
 use super::retry::{NoMore, Retry};
@@ -95,9 +96,9 @@ pub struct RegisterClient {
     tells: Option<Vec<Address>>,
     /// Whom a call asks, and how many equal answers it takes.
     calls: Calls,
-    open: BTreeMap<u32, Open>,
+    open: LiteMap<u32, Open>,
     /// Who answered what, where one answer is not enough to be believed.
-    heard: BTreeMap<u32, BTreeMap<Address, Outcome>>,
+    heard: LiteMap<u32, LiteMap<Address, Outcome>>,
 }
 
 impl RegisterClient {
@@ -124,8 +125,8 @@ impl RegisterClient {
             rotation: Rotation::new(nodes, spec.pick, false),
             tells: None,
             calls: Calls::default(),
-            open: BTreeMap::new(),
-            heard: BTreeMap::new(),
+            open: LiteMap::new(),
+            heard: LiteMap::new(),
         }
     }
 

@@ -3,9 +3,7 @@
 //! A majority is enough for a promise, so a minority may lack it for a while; past the bound, or
 //! after a restart, it is an error that one more crash can turn into a failure.
 
-use std::collections::BTreeMap;
-
-use imbl::Vector;
+use std::collections::{BTreeMap, VecDeque};
 
 use crate::oracles::finding::in_words;
 use crate::oracles::{Bounds, Grade, Hears, Kind, Oracle, Signal, Subject, Truth};
@@ -25,7 +23,7 @@ pub static KIND: Kind = Kind {
 struct LacksAcknowledgedData {
     lag: Span,
     /// When up to which slot writes were acknowledged; what is older than the lag is in `due`.
-    young: Vector<(Instant, u64)>,
+    young: VecDeque<(Instant, u64)>,
     newest: u64,
     due: u64,
     /// Up to which slot each must have the log before it has caught up.
@@ -36,7 +34,7 @@ impl LacksAcknowledgedData {
     fn new(bounds: &Bounds) -> LacksAcknowledgedData {
         LacksAcknowledgedData {
             lag: bounds.lag,
-            young: Vector::new(),
+            young: VecDeque::new(),
             newest: 0,
             due: 0,
             standing: BTreeMap::new(),

@@ -6,8 +6,9 @@
 
 use std::collections::BTreeSet;
 
-use imbl::{OrdMap, Vector};
+use imbl::OrdMap;
 
+use crate::collections::Chunks;
 use crate::oracles::finding::{in_words, told_apart};
 use crate::oracles::ledger::{Entry, Log};
 use crate::oracles::{Grade, Hears, Kind, Oracle, Signal, Subject, Truth};
@@ -26,7 +27,7 @@ pub static KIND: Kind = Kind {
 /// Remembers a chain for each slot and term; most slots are filled in one term only.
 #[derive(Clone, Debug, Default)]
 struct LogMatching {
-    first: Vector<(u64, u64)>,
+    first: Chunks<(u64, u64)>,
     later: OrdMap<(u64, u64), u64>,
     broken: BTreeSet<(Address, Address)>,
 }
@@ -37,13 +38,13 @@ impl LogMatching {
         let (epoch, chain) = (entry.slot.epoch, entry.chain);
         let index = slot as usize - 1;
         if index == self.first.len() {
-            self.first.push_back((epoch, chain));
+            self.first.push((epoch, chain));
             return false;
         }
         match self.first.get(index) {
             Some(&(seen, old)) if seen == epoch => {
                 if old != chain {
-                    self.first.set(index, (epoch, chain));
+                    self.first[index] = (epoch, chain);
                 }
                 old != chain
             }

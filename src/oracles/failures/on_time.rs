@@ -3,7 +3,7 @@
 //! A call that is given up is a matter of availability. One that still waits when its bound has
 //! passed is late from then on, though no record says so.
 
-use imbl::OrdMap;
+use std::collections::BTreeMap;
 
 use crate::oracles::finding::in_millis;
 use crate::oracles::{Bounds, Finding, Grade, Hears, Kind, Oracle, Signal, Subject, Truth};
@@ -23,12 +23,12 @@ pub static KIND: Kind = Kind {
 struct OnTime {
     within: Span,
     /// The open calls, the oldest first, with what they ask.
-    open: OrdMap<EventId, (Instant, CallId, Op)>,
+    open: BTreeMap<EventId, (Instant, CallId, Op)>,
 }
 
 impl OnTime {
     fn new(bounds: &Bounds) -> OnTime {
-        OnTime { within: bounds.on_time, open: OrdMap::new() }
+        OnTime { within: bounds.on_time, open: BTreeMap::new() }
     }
 }
 
@@ -59,7 +59,7 @@ impl Oracle for OnTime {
     }
 
     fn unended(&self, now: Instant) -> Option<Finding> {
-        let (called, (since, call, op)) = self.open.get_min()?;
+        let (called, (since, call, op)) = self.open.first_key_value()?;
         let waited = now.since(*since);
         (waited > self.within).then(|| {
             let (waited, within) = (in_millis(waited), in_millis(self.within));

@@ -9,9 +9,9 @@
 //! the other. So a key that was never alike, while its holders fell into sides that heard nothing
 //! of each other, was not delivered either.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use imbl::{OrdMap, Vector};
+use imbl::OrdMap;
 
 use super::sides::Sides;
 use crate::oracles::{Bounds, Grade, Hears, Kind, Oracle, Signal, Subject, Truth};
@@ -40,9 +40,9 @@ struct Copies {
     newest: Version,
     event: EventId,
     /// What each node holds, first node first.
-    held: Vector<Version>,
+    held: Vec<Version>,
     /// Versions that some node which is up lacks, oldest first, each with when that began.
-    due: Vector<(Version, Instant)>,
+    due: Vec<(Version, Instant)>,
     /// Since when there has always been somebody who lacked the newest.
     unlike: Option<Instant>,
 }
@@ -71,12 +71,12 @@ struct Unmet {
 #[derive(Clone, Debug)]
 struct Delivers {
     within: Span,
-    up: Vector<bool>,
+    up: Vec<bool>,
     /// Who ever lied: it is owed nothing, and nobody knows what it holds.
     liars: BTreeSet<Address>,
     count: u32,
     keys: OrdMap<u64, Copies>,
-    due: OrdMap<(Instant, u64, Version), Due>,
+    due: BTreeMap<(Instant, u64, Version), Due>,
     sides: Sides,
     /// The key that the sides of a cut hold apart, as it was when last looked.
     apart: Option<u64>,
@@ -89,11 +89,11 @@ impl Delivers {
     fn new(bounds: &Bounds, nodes: u16) -> Delivers {
         Delivers {
             within: bounds.progress_within,
-            up: std::iter::repeat_n(true, usize::from(nodes)).collect(),
+            up: vec![true; usize::from(nodes)],
             liars: BTreeSet::new(),
             count: u32::from(nodes),
             keys: OrdMap::new(),
-            due: OrdMap::new(),
+            due: BTreeMap::new(),
             sides: Sides::new(bounds.progress_within),
             apart: None,
             standing: None,
@@ -104,7 +104,7 @@ impl Delivers {
     /// Returns a key of which some node has lacked an update for too long, since when, and which
     /// update; or the key that the sides of a cut hold apart, of which it is ever another.
     fn unmet(&self, apart: Option<u64>, now: Instant) -> Option<Unmet> {
-        let ((since, key, version), due) = self.due.get_min()?;
+        let ((since, key, version), due) = self.due.first_key_value()?;
         if now.since(*since) >= self.within {
             return Some(Unmet {
                 key: *key,
@@ -133,8 +133,8 @@ impl Delivers {
         let blank = || Copies {
             newest: NOTHING,
             event: record.id,
-            held: std::iter::repeat_n(NOTHING, nodes).collect(),
-            due: Vector::new(),
+            held: vec![NOTHING; nodes],
+            due: Vec::new(),
             unlike: None,
         };
         let copies = self.keys.entry(key).or_insert_with(blank);
@@ -143,7 +143,7 @@ impl Delivers {
             (copies.newest, copies.event) = (version, record.id);
             // Who holds it is one of those that are up; all others lack it.
             if self.count > 1 {
-                copies.due.push_back((version, record.at));
+                copies.due.push((version, record.at));
                 let due = Due { event: record.id, missing: self.count };
                 self.due.insert((record.at, key, version), due);
             }
@@ -160,7 +160,7 @@ impl Delivers {
             return;
         }
         if after < copies.newest && copies.due.last().is_none_or(|(v, _)| *v < copies.newest) {
-            copies.due.push_back((copies.newest, now));
+            copies.due.push((copies.newest, now));
             let due = Due { event: copies.event, missing: 0 };
             self.due.insert((now, key, copies.newest), due);
         }

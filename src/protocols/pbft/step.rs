@@ -178,8 +178,12 @@ impl Step<'_> {
             let all = left >= self.pbft.quorum();
             return if all { Watch::View(self.s.view) } else { Watch::Nothing };
         }
-        let oldest = self.s.oldest().filter(|_| !self.leads());
-        oldest.map_or(Watch::Nothing, Watch::Request)
+        match self.s.watch {
+            _ if self.leads() => Watch::Nothing,
+            // The oldest stays the oldest for as long as it waits.
+            Watch::Request(key) if self.s.waiting.contains_key(&key) => self.s.watch,
+            _ => self.s.oldest().map_or(Watch::Nothing, Watch::Request),
+        }
     }
 
     /// Returns how long the view timer runs: the second view change in a row waits twice as long

@@ -110,6 +110,9 @@ pub struct Judge {
 /// The longest silence that is judged; past it everybody is suspected.
 const SILENCE_MAX: Span = Span::secs(24 * 3_600);
 
+/// How many secants a guess takes at most.
+const SECANTS: usize = 8;
+
 impl Judge {
     /// Returns φ of a silence, as a number.
     pub fn exact(&self, silence: Span, window: &Window) -> f64 {
@@ -141,7 +144,16 @@ impl Judge {
         if let Detector::Fixed(timeout) = self.detector {
             return timeout;
         }
-        let (mut low, mut high) = (0, SILENCE_MAX.0);
+        // The bounds widen from a guess until it lies between them: a good guess saves most of the
+        // halving, and a bad one changes nothing.
+        let guess = self.guess(window).min(SILENCE_MAX.0);
+        let (mut low, mut high, mut reach) = (guess, guess, 1);
+        while low > 0 && self.suspects(Span(low - 1), window) {
+            (low, high, reach) = (low.saturating_sub(reach), low - 1, reach * 4);
+        }
+        while high >= guess && !self.suspects(Span(high), window) {
+            (low, high, reach) = (high + 1, (high + reach).min(SILENCE_MAX.0), reach * 4);
+        }
         while low < high {
             let middle = low + (high - low) / 2;
             if self.suspects(Span(middle), window) {
@@ -151,6 +163,29 @@ impl Judge {
             }
         }
         Span(low)
+    }
+
+    /// Guesses in microseconds when φ reaches the threshold, by secants: its root rises almost
+    /// evenly with the silence.
+    fn guess(&self, window: &Window) -> u64 {
+        let root = libm::sqrt(f64::from(self.threshold.0) / 1e3);
+        let off = |silence: f64| libm::sqrt(self.exact(Span(silence as u64), window)) - root;
+        let expected = window.mean_us() + self.pause.0 as f64;
+        let deviation = window.deviation_us().max(self.deviation_min.0 as f64);
+        let mut before = expected + deviation * root;
+        let (mut was_off, mut guess) = (off(before), before + deviation * root + 1.0);
+        for _ in 0..SECANTS {
+            let is_off = off(guess);
+            let step = is_off * (guess - before) / (is_off - was_off);
+            if !step.is_finite() {
+                break;
+            }
+            (before, was_off, guess) = (guess, is_off, guess - step);
+            if step.abs() < 100.0 {
+                break;
+            }
+        }
+        guess as u64
     }
 
     /// Returns by how many deviations a silence exceeds what is expected.

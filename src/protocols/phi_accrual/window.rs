@@ -1,7 +1,6 @@
 //! The window of inter-arrival times, in whole microseconds, with its sums kept up to date.
 
-use imbl::Vector;
-
+use crate::collections::Chunks;
 use crate::sim::Span;
 
 /// The longest interval that is learnt as such; a longer one counts as this. It keeps the sums
@@ -11,7 +10,7 @@ pub const INTERVAL_MAX: Span = Span::secs(3_600);
 /// The last intervals between heartbeats of one peer. Its clones share what is equal.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Window {
-    intervals: Vector<u64>,
+    intervals: Chunks<u64>,
     sum: u64,
     squares: u128,
 }
@@ -30,7 +29,7 @@ impl Window {
     /// Learns an interval, and forgets the oldest where there are more than `most`.
     pub fn push(&mut self, interval: Span, most: u16) {
         let interval = interval.min(INTERVAL_MAX).0;
-        self.intervals.push_back(interval);
+        self.intervals.push(interval);
         self.sum += interval;
         self.squares += u128::from(interval) * u128::from(interval);
         while self.intervals.len() > usize::from(most.max(1)) {

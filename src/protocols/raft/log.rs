@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use imbl::Vector;
-
+use crate::collections::Chunks;
 use crate::protocols::kv::{self, Command};
 use crate::sim::Slot;
 
@@ -91,7 +90,7 @@ impl FromIterator<Entry> for Entries {
 /// The log. Its clones share their entries, so that a snapshot of a long log is cheap.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Log {
-    entries: Vector<Entry>,
+    entries: Chunks<Entry>,
     /// The lists of members, each with the index of its entry; the newest last.
     lists: Vec<(u64, Members)>,
 }
@@ -104,14 +103,11 @@ impl Log {
 
     /// Returns the term of the last entry, or 0 where there is none.
     pub fn last_term(&self) -> u64 {
-        self.entries.back().map_or(0, |entry| entry.term)
+        self.entries.last().map_or(0, |entry| entry.term)
     }
 
     /// Returns an entry by its index.
     pub fn get(&self, index: u64) -> Option<Entry> {
-        if index == self.last_index() {
-            return self.entries.back().copied();
-        }
         self.entries.get(index.checked_sub(1)? as usize).copied()
     }
 
@@ -122,7 +118,7 @@ impl Log {
 
     /// Puts an entry at the end.
     pub fn push(&mut self, entry: Entry) {
-        self.entries.push_back(entry);
+        self.entries.push(entry);
     }
 
     /// Puts entries at the end, with the lists of members that they have.
@@ -173,8 +169,7 @@ impl Log {
             let most = most.min((self.last_index() + 1).saturating_sub(first));
             // A peer may answer what was sent before this node lost its newest entries.
             let skipped = first.saturating_sub(1).min(self.last_index()) as usize;
-            let focus = self.entries.focus().narrow(skipped..skipped + most as usize);
-            focus.into_iter().copied().collect()
+            (skipped..skipped + most as usize).map(|place| self.entries[place]).collect()
         };
         let sent = first..first + slice.len();
         if self.lists.iter().any(|(index, _)| sent.contains(index)) {
@@ -186,7 +181,7 @@ impl Log {
 
     /// Returns the entries, first entry first.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &Entry> + ExactSizeIterator + '_ {
-        self.entries.iter()
+        (0..self.entries.len()).map(|place| &self.entries[place])
     }
 
     /// Returns the index of the first entry whose term is `term` or later, or one past the end.

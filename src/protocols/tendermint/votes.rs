@@ -88,17 +88,20 @@ impl Round {
         if !self.has_quorum(kind, quorum) {
             return None;
         }
-        let mut tally: BTreeMap<BlockId, u16> = BTreeMap::new();
+        let mut tally: SmallVec<[(BlockId, u16); 2]> = SmallVec::new();
         for cast in self.ballots(kind).values() {
             let good = cast.iter().map(Signed::value).filter(|vote| counts(vote));
             let mut blocks: SmallVec<[BlockId; 2]> = good.filter_map(|vote| vote.block).collect();
             blocks.sort_unstable();
             blocks.dedup();
             for block in blocks {
-                *tally.entry(block).or_default() += 1;
+                match tally.iter_mut().find(|(known, _)| *known == block) {
+                    Some((_, count)) => *count += 1,
+                    None => tally.push((block, 1)),
+                }
             }
         }
-        tally.into_iter().find(|(_, count)| *count >= quorum).map(|(block, _)| block)
+        tally.iter().filter(|(_, count)| *count >= quorum).map(|(block, _)| *block).min()
     }
 
     /// Returns the block that a quorum precommitted, with one vote of each.
@@ -149,16 +152,19 @@ impl Rounds {
     /// Finds the quorums of prevotes that have come about (the field calls one a polka). A prevote
     /// counts only once its reason is known here too: a quorum for the same block in that round.
     pub fn settle(&mut self, quorum: u16) {
-        let mut polkas: BTreeMap<u64, BlockId> = BTreeMap::new();
+        let mut polkas: SmallVec<[(u64, BlockId); 4]> = SmallVec::new();
         for (round, heard) in &mut self.0 {
             if heard.polka.is_none() && heard.has_quorum(VoteKind::Prevote, quorum) {
                 let known = |vote: &Vote| match vote.reason {
                     None => true,
-                    Some(reason) => polkas.get(&reason).copied() == vote.block,
+                    Some(reason) => {
+                        let polka = polkas.iter().find(|(round, _)| *round == reason);
+                        polka.map(|(_, block)| *block) == vote.block
+                    }
                 };
                 heard.polka = heard.chosen(VoteKind::Prevote, quorum, known);
             }
-            heard.polka.and_then(|block| polkas.insert(*round, block));
+            polkas.extend(heard.polka.map(|block| (*round, block)));
         }
     }
 

@@ -5,10 +5,11 @@
 //! outcome comes though every failure is repaired; and non-blocking, which two-phase commit does
 //! not promise, if a participant that is up waits beyond the bound whatever failed elsewhere.
 
-use imbl::{OrdMap, OrdSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::name;
 use crate::oracles::finding::in_millis;
+use crate::oracles::panel::turned_liars;
 use crate::oracles::{Bounds, Grade, Hears, Kind, Oracle, Signal, Subject, Truth};
 use crate::sim::{Address, CallId, EventId, Instant, Life, Note, Record, Span, What};
 
@@ -57,16 +58,16 @@ struct Doubt {
 struct Doubts {
     kind: &'static Kind,
     within: Span,
-    open: OrdMap<(Address, CallId), Doubt>,
+    open: BTreeMap<(Address, CallId), Doubt>,
     /// Nodes that are not up.
-    away: OrdSet<Address>,
+    away: BTreeSet<Address>,
     /// Since when no fault is active and every node is up, as far as is known.
     stable: Option<Instant>,
     /// Nodes of which it was said that they wait for too long.
-    standing: OrdSet<Address>,
+    standing: BTreeSet<Address>,
     /// Whether it was ever so: no later outcome makes up for it.
     ever: bool,
-    /// Before this nobody can have waited for too long.
+    /// Before this, those wait for too long who did when it was last looked, and nobody else.
     quiet_until: Instant,
 }
 
@@ -75,10 +76,10 @@ impl Doubts {
         Doubts {
             kind,
             within,
-            open: OrdMap::new(),
-            away: OrdSet::new(),
+            open: BTreeMap::new(),
+            away: BTreeSet::new(),
             stable: Some(Instant::ZERO),
-            standing: OrdSet::new(),
+            standing: BTreeSet::new(),
             ever: false,
             quiet_until: Instant::ZERO,
         }
@@ -90,10 +91,14 @@ impl Doubts {
 
     /// Returns since when a doubt counts; `None` where it does not now.
     fn counts_since(&self, who: Address, doubt: &Doubt) -> Option<Instant> {
-        if self.kind.property == AC5.property {
+        if std::ptr::eq(self.kind, &raw const AC5) {
             return self.stable.map(|stable| stable.max(doubt.since));
         }
         (!self.away.contains(&who)).then_some(doubt.since)
+    }
+
+    fn is_overdue(&self, who: Address, doubt: &Doubt, now: Instant) -> bool {
+        self.counts_since(who, doubt).is_some_and(|since| now.since(since) >= self.within)
     }
 
     fn doubts_of(&self, who: Address) -> Vec<(Address, CallId)> {
@@ -101,12 +106,16 @@ impl Doubts {
     }
 
     fn fold(&mut self, record: &Record) {
-        for liar in super::liars(&record.what, OrdSet::new()) {
-            for key in self.doubts_of(liar) {
+        for liar in turned_liars(record) {
+            self.quiet_until = record.at;
+            for key in self.doubts_of(*liar) {
                 self.open.remove(&key);
             }
         }
         let Some(who) = record.who else { return };
+        if matches!(record.what, What::Life(_)) {
+            self.quiet_until = record.at;
+        }
         match record.what {
             What::Noted(Note::TransactionVoted { transaction, yes: true }) => {
                 let doubt = Doubt { since: record.at, voted: record.id };
@@ -114,7 +123,13 @@ impl Doubts {
                 self.quiet_until = self.quiet_until.min(record.at + self.within);
             }
             What::Noted(Note::TransactionEnded { transaction, .. }) => {
-                self.open.remove(&(who, transaction));
+                if self
+                    .open
+                    .remove(&(who, transaction))
+                    .is_some_and(|doubt| self.is_overdue(who, &doubt, record.at))
+                {
+                    self.quiet_until = record.at;
+                }
             }
             What::Life(Life::Paused) => {
                 self.away.insert(who);
@@ -138,11 +153,10 @@ impl Doubts {
     }
 
     /// Returns the doubt that a node has had for too long, the oldest first.
-    fn overdue(&self, now: Instant) -> OrdMap<Address, (CallId, Doubt)> {
-        let mut overdue = OrdMap::new();
+    fn overdue(&self, now: Instant) -> BTreeMap<Address, (CallId, Doubt)> {
+        let mut overdue = BTreeMap::new();
         for ((who, transaction), doubt) in &self.open {
-            let since = self.counts_since(*who, doubt);
-            if since.is_some_and(|since| now.since(since) >= self.within) {
+            if self.is_overdue(*who, doubt, now) {
                 let first = overdue.entry(*who).or_insert((*transaction, *doubt));
                 if doubt.since < first.1.since {
                     *first = (*transaction, *doubt);
@@ -154,7 +168,9 @@ impl Doubts {
 
     /// Finds the next instant at which somebody may have waited for too long.
     fn rest(&mut self, now: Instant) {
-        let due = self.open.values().map(|doubt| doubt.since + self.within);
+        let counted =
+            self.open.iter().filter_map(|((who, _), doubt)| self.counts_since(*who, doubt));
+        let due = counted.map(|since| since + self.within);
         let next = due.filter(|due| *due > now).min();
         self.quiet_until = next.unwrap_or(now + self.within);
     }
@@ -167,10 +183,11 @@ impl Oracle for Doubts {
 
     fn observe(&mut self, record: &Record, truth: &Truth, out: &mut Vec<Signal>) {
         let now = record.at;
-        self.stable = truth.stable_since();
+        if std::mem::replace(&mut self.stable, truth.stable_since()) != self.stable {
+            self.quiet_until = now;
+        }
         self.fold(record);
-        let calm = self.open.is_empty() || now < self.quiet_until;
-        if calm && self.standing.is_empty() {
+        if now < self.quiet_until {
             return;
         }
         let overdue = self.overdue(now);
@@ -181,7 +198,7 @@ impl Oracle for Doubts {
             }
         }
         for (who, (transaction, doubt)) in &overdue {
-            if self.standing.insert(*who).is_none() {
+            if self.standing.insert(*who) {
                 self.ever = true;
                 let (t, span) = (name(*transaction), in_millis(now.since(doubt.since)));
                 let text = format!(
@@ -192,10 +209,7 @@ impl Oracle for Doubts {
                 out.push(self.kind.raised(record, Subject::Node(*who), &evidence, text));
             }
         }
-        // Under AC5 the clock starts anew when the world is repaired, which no doubt tells.
-        if self.kind.property != AC5.property {
-            self.rest(now);
-        }
+        self.rest(now);
     }
 
     fn fork(&self) -> Box<dyn Oracle> {

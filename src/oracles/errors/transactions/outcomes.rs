@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use imbl::OrdMap;
-
 use super::{name, subject, word};
+use crate::collections::Memo;
 use crate::oracles::{Grade, Hears, Kind, Oracle, Signal, Truth};
 use crate::sim::{Address, CallId, EventId, Note, Record, What};
 
@@ -34,7 +33,7 @@ type Decided = (bool, Address, EventId);
 /// Remembers who decided each transaction first, and which were decided in two ways.
 #[derive(Clone, Debug, Default)]
 struct Agreement {
-    first: OrdMap<CallId, Decided>,
+    first: Memo<CallId, Decided>,
     broken: BTreeSet<(Address, u32)>,
 }
 
@@ -50,7 +49,7 @@ impl Oracle for Agreement {
             return;
         };
         let mine = (*commit, who, record.id);
-        let (first, by, event) = *self.first.entry(*transaction).or_insert(mine);
+        let (first, by, event) = *self.first.get_or(*transaction, || mine);
         // One node that decides in two ways breaks AC2; AC1 is about two.
         let differs = first != *commit && by != who;
         if differs && self.broken.insert((transaction.client, transaction.serial)) {
@@ -68,7 +67,7 @@ impl Oracle for Agreement {
 /// Remembers what each node decided.
 #[derive(Clone, Debug, Default)]
 struct NoReversal {
-    decided: OrdMap<(Address, CallId), (bool, EventId)>,
+    decided: Memo<(Address, CallId), (bool, EventId)>,
     broken: BTreeSet<(Address, u32)>,
 }
 
@@ -83,8 +82,7 @@ impl Oracle for NoReversal {
         else {
             return;
         };
-        let place = self.decided.entry((who, *transaction));
-        let (first, event) = *place.or_insert((*commit, record.id));
+        let (first, event) = *self.decided.get_or((who, *transaction), || (*commit, record.id));
         if first != *commit && self.broken.insert((transaction.client, transaction.serial)) {
             let (t, old, new) = (name(*transaction), word(first), word(*commit));
             let text = format!("{who} {old} {t} and then {new} it");

@@ -3,8 +3,11 @@
 use std::collections::BTreeSet;
 
 use imbl::{OrdMap, OrdSet};
+use smallvec::SmallVec;
 
-use super::{liars, name, subject};
+use super::{name, subject};
+use crate::collections::Memo;
+use crate::oracles::panel::turned_liars;
 use crate::oracles::{Grade, Hears, Kind, Oracle, Signal, Truth};
 use crate::sim::{Address, CallId, EventId, Instant, Note, Record, Role, What};
 
@@ -35,7 +38,7 @@ struct Tale {
     began: Option<(Address, Instant)>,
     /// How many have to vote, where the coordinator said so.
     participants: Option<u16>,
-    yes: OrdSet<Address>,
+    yes: SmallVec<[Address; 4]>,
     no: Option<(Address, EventId)>,
 }
 
@@ -44,9 +47,9 @@ struct Tale {
 struct Votes {
     kind: &'static Kind,
     nodes: u16,
-    tales: OrdMap<CallId, Tale>,
+    tales: Memo<CallId, Tale>,
     /// Who ever lied: their votes are not heard, and not missed.
-    liars: OrdSet<Address>,
+    liars: BTreeSet<Address>,
     /// When each node last suspected another.
     suspected: OrdMap<Address, Instant>,
     /// Who suspects whom now.
@@ -59,8 +62,8 @@ impl Votes {
         Votes {
             kind,
             nodes,
-            tales: OrdMap::new(),
-            liars: OrdSet::new(),
+            tales: Memo::default(),
+            liars: BTreeSet::new(),
             suspected: OrdMap::new(),
             suspects: OrdSet::new(),
             broken: BTreeSet::new(),
@@ -72,9 +75,8 @@ impl Votes {
         let votes = |who: &Address| {
             truth.member(*who).is_some_and(|member| member.role == Role::Participant)
         };
-        let liars = self.liars.iter().filter(|who| votes(who)).copied();
-        let heard: OrdSet<Address> = tale.yes.iter().copied().chain(liars).collect();
-        usize::from(participants).saturating_sub(heard.len())
+        let liars = self.liars.iter().filter(|who| votes(who) && !tale.yes.contains(who));
+        usize::from(participants).saturating_sub(tale.yes.len() + liars.count())
     }
 
     /// Says what is wrong with a commit, where something is.
@@ -85,9 +87,9 @@ impl Votes {
         truth: &Truth,
     ) -> Option<(String, Vec<EventId>)> {
         let unknown = Tale::default();
-        let tale = self.tales.get(&transaction).unwrap_or(&unknown);
-        let t = name(transaction);
+        let tale = self.tales.get(transaction).unwrap_or(&unknown);
         if let Some((against, event)) = tale.no {
+            let t = name(transaction);
             return Some((
                 format!("{who} committed {t}, on which {against} voted NO"),
                 vec![event],
@@ -96,6 +98,7 @@ impl Votes {
         match self.missing(tale, truth) {
             0 => None,
             missing => {
+                let t = name(transaction);
                 Some((format!("{who} committed {t}, on which {missing} had not voted"), vec![]))
             }
         }
@@ -103,7 +106,7 @@ impl Votes {
 
     /// Says that an abort was needless, where it was.
     fn needless(&self, who: Address, transaction: CallId, truth: &Truth) -> Option<String> {
-        let tale = self.tales.get(&transaction)?;
+        let tale = self.tales.get(transaction)?;
         let (coordinator, began) = tale.began?;
         let calm = truth.stable_since().is_some_and(|since| since <= began);
         let lately = self.suspected.get(&who).is_some_and(|at| *at >= began);
@@ -143,20 +146,20 @@ impl Oracle for Votes {
     }
 
     fn observe(&mut self, record: &Record, truth: &Truth, out: &mut Vec<Signal>) {
-        self.liars = liars(&record.what, std::mem::take(&mut self.liars));
+        self.liars.extend(turned_liars(record));
         let (What::Noted(note), Some(who)) = (&record.what, record.who) else { return };
         match *note {
             Note::TransactionBegan { transaction, participants } => {
-                let tale = self.tales.entry(transaction).or_default();
+                let tale = self.tales.get_or(transaction, Tale::default);
                 tale.began.get_or_insert((who, record.at));
                 tale.participants = Some(participants);
             }
             Note::TransactionVoted { transaction, yes } => {
-                let tale = self.tales.entry(transaction).or_default();
-                if yes {
-                    tale.yes.insert(who);
-                } else {
+                let tale = self.tales.get_or(transaction, Tale::default);
+                if !yes {
                     tale.no.get_or_insert((who, record.id));
+                } else if let Err(place) = tale.yes.binary_search(&who) {
+                    tale.yes.insert(place, who);
                 }
             }
             Note::TransactionEnded { transaction, commit } => {

@@ -1,0 +1,14 @@
+//! Collections for what changes at each event and is copied at each snapshot.
+//!
+//! A persistent collection makes the copy cheap and each change dear. Nearly all changes are to
+//! what is newest, so these keep the newest in plain memory and share only the rest.
+//!
+//! Absent on purpose: any way to go through a table in the order of its hashes.
+
+mod chunks;
+mod memo;
+mod table;
+
+pub use chunks::Chunks;
+pub use memo::Memo;
+pub use table::Table;
