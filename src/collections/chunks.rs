@@ -69,6 +69,9 @@ impl<T: Clone> Chunks<T> {
 
     /// Puts an item before the one at `place`, at a cost that grows with how many come after it.
     pub fn insert(&mut self, place: usize, item: T) {
+        if place == self.len() {
+            return self.push(item);
+        }
         self.own_from(place);
         self.end.insert(place - self.before, item);
         if self.end.len() > 2 * CHUNK {

@@ -7,8 +7,10 @@
 
 mod chunks;
 mod memo;
+mod slots;
 mod table;
 
 pub use chunks::Chunks;
 pub use memo::Memo;
+pub use slots::Slots;
 pub use table::Table;

@@ -150,10 +150,10 @@ fn name(of_type: &str) -> String {
 /// Returns whether two names are the same but for capitals and for what joins their words:
 /// `crash-recovery` and `CrashRecovery`.
 pub fn same_name(one: &str, other: &str) -> bool {
-    let letters = |name: &'_ str| -> Vec<char> {
-        name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
-    };
-    letters(one) == letters(other)
+    fn letters(name: &str) -> impl Iterator<Item = char> {
+        name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase)
+    }
+    letters(one).eq(letters(other))
 }
 
 /// Lists names: `` `a`, `b` or `c` ``.

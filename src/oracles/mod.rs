@@ -101,6 +101,9 @@ impl Hears {
     /// What users see of nodes, and what monitors judge of them.
     pub const VIEWS: Hears = Hears(1 << 15);
 
+    /// How many kinds of records can be told apart.
+    const KINDS: usize = u16::BITS as usize;
+
     /// Returns what either hears.
     #[must_use]
     pub const fn and(self, other: Hears) -> Hears {

@@ -17,7 +17,6 @@ pub const STANDING_MAX: usize = 256;
 #[derive(Debug)]
 struct Seat {
     oracle: Box<dyn Oracle>,
-    hears: Hears,
     standing: Vector<Arc<Finding>>,
     first: Option<Arc<Finding>>,
     count: u64,
@@ -27,7 +26,6 @@ impl Clone for Seat {
     fn clone(&self) -> Seat {
         Seat {
             oracle: self.oracle.fork(),
-            hears: self.hears,
             standing: self.standing.clone(),
             first: self.first.clone(),
             count: self.count,
@@ -105,6 +103,8 @@ pub(super) fn turned_traitors(record: &Record) -> &[Address] {
 pub struct Panel {
     truth: Truth,
     seats: Vec<Seat>,
+    /// For each kind of record, which seats hear it: a bit for each.
+    listeners: [u128; Hears::KINDS],
     /// Who ever lied: what such a node says of itself is no evidence of anything.
     liars: BTreeSet<Address>,
 }
@@ -115,14 +115,18 @@ impl Panel {
     pub fn new(bounds: &Bounds, nodes: u16, judged: &[&str]) -> Panel {
         let seat = |kind: &&Kind| Seat {
             oracle: (kind.make)(bounds, nodes),
-            hears: kind.hears,
             standing: Vector::new(),
             first: None,
             count: 0,
         };
         let kinds = ORACLES.iter().filter(|kind| judged.contains(&kind.property));
+        let listeners = std::array::from_fn(|place| {
+            let hear =
+                kinds.clone().enumerate().filter(|(_, kind)| kind.hears.meets(Hears(1 << place)));
+            hear.map(|(seat, _)| 1 << seat).sum()
+        });
         let seats = kinds.map(seat).collect();
-        Panel { truth: Truth::new(nodes, bounds), seats, liars: BTreeSet::new() }
+        Panel { truth: Truth::new(nodes, bounds), seats, listeners, liars: BTreeSet::new() }
     }
 
     /// Says how many nodes may be away while the others have to go on; none unless this is said.
@@ -145,17 +149,21 @@ impl Panel {
         if heard == Hears::NOTHING {
             return;
         }
-        self.liars.extend(turned_liars(record));
+        for liar in turned_liars(record) {
+            self.liars.insert(*liar);
+        }
         let noted = matches!(record.what, What::Noted(_));
         if noted && record.who.is_some_and(|who| self.liars.contains(&who)) {
             return;
         }
         self.truth.observe(record);
-        let by_all = self.truth.reborn().is_some();
-        for seat in &mut self.seats {
-            if !seat.hears.meets(heard) && !by_all {
-                continue;
-            }
+        let mut listeners = match self.truth.reborn() {
+            Some(_) => (1 << self.seats.len()) - 1,
+            None => self.listeners[heard.0.trailing_zeros() as usize],
+        };
+        while listeners != 0 {
+            let seat = &mut self.seats[listeners.trailing_zeros() as usize];
+            listeners &= listeners - 1;
             let before = out.len();
             seat.oracle.observe(record, &self.truth, out);
             for signal in &out[before..] {

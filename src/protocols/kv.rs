@@ -144,6 +144,25 @@ impl Session {
     fn place(&self, serial: u32) -> Result<usize, usize> {
         self.outcomes.search(serial, |(known, _)| *known)
     }
+
+    fn known(&self, serial: u32) -> Option<Applied> {
+        if serial <= self.forgotten {
+            return Some(Applied::Forgotten);
+        }
+        Some(Applied::Duplicate(self.outcomes[self.place(serial).ok()?].1))
+    }
+
+    fn remember(&mut self, serial: u32, outcome: Outcome) {
+        match self.place(serial) {
+            Ok(place) => self.outcomes[place].1 = outcome,
+            Err(place) => self.outcomes.insert(place, (serial, outcome)),
+        }
+        if self.outcomes.len() > CALLS_KEPT
+            && let Some((oldest, _)) = self.outcomes.pop_front()
+        {
+            self.forgotten = self.forgotten.max(oldest);
+        }
+    }
 }
 
 /// The values, and what is known of the calls that made them. Its clones share what is equal.
@@ -166,29 +185,30 @@ impl Store {
 
     /// Returns what is known of a call that was applied already, or `None` where it is new.
     pub fn known(&self, call: CallId) -> Option<Applied> {
-        let session = self.sessions.get(&call.series())?;
-        if call.serial <= session.forgotten {
-            return Some(Applied::Forgotten);
-        }
-        let place = session.place(call.serial).ok()?;
-        Some(Applied::Duplicate(session.outcomes[place].1))
+        self.sessions.get(&call.series())?.known(call.serial)
     }
 
     /// Applies a command, unless it has to be recognised as one that was applied before.
     pub fn apply(&mut self, command: &Command) -> Applied {
+        let CallId { serial, .. } = command.call;
+        let (session, is_new) = match self.sessions.get_mut(&command.call.series()) {
+            Some(session) => (session, false),
+            None => (self.sessions.entry(command.call.series()).or_default(), true),
+        };
         if command.once
-            && let Some(before) = self.known(command.call)
+            && !is_new
+            && let Some(before) = session.known(serial)
         {
             return before;
         }
         let outcome = match command.op {
-            Op::Read { key } => Outcome::Read(self.read(key)),
+            Op::Read { key } => Outcome::Read(self.values.get(&key).copied()),
             Op::Write { key, value } => {
                 self.values.insert(key, value);
                 Outcome::Written
             }
         };
-        self.remember(command.call, outcome);
+        session.remember(serial, outcome);
         Applied::Fresh(outcome)
     }
 
@@ -209,22 +229,6 @@ impl Store {
         let key = self.values.keys().nth((bit / BITS % count) as usize).copied();
         let place = key.and_then(|key| self.values.get_mut(&key));
         place.map(|value| *value ^= 1 << (bit % BITS)).is_some()
-    }
-
-    fn remember(&mut self, call: CallId, outcome: Outcome) {
-        let session = self.sessions.entry(call.series()).or_default();
-        match session.place(call.serial) {
-            Ok(place) => session.outcomes[place].1 = outcome,
-            Err(place) if place == session.outcomes.len() => {
-                session.outcomes.push((call.serial, outcome));
-            }
-            Err(place) => session.outcomes.insert(place, (call.serial, outcome)),
-        }
-        if session.outcomes.len() > CALLS_KEPT
-            && let Some((oldest, _)) = session.outcomes.pop_front()
-        {
-            session.forgotten = session.forgotten.max(oldest);
-        }
     }
 }
 

@@ -238,6 +238,10 @@ impl Kernel {
         freed: Option<EventId>,
         tape: &mut Tape,
     ) {
+        if self.needs_no_word(tape) {
+            letter.sent = self.skip_record();
+            return self.launch(letter, tape);
+        }
         let Some(route) = self.route(letter.from, letter.to) else {
             return self.discard_load(letter.load);
         };
@@ -282,6 +286,7 @@ impl Kernel {
     }
 
     /// Puts a message on its link.
+    #[inline]
     pub(super) fn transmit(
         &mut self,
         mut letter: Letter,

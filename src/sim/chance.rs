@@ -119,10 +119,15 @@ impl Chance {
     fn below(key: u64, count: u64) -> u64 {
         let product = u128::from(Chance::first(key)) * u128::from(count);
         if product as u64 > count.wrapping_neg() {
-            // So near to a border that the generator has to be asked again for the draw to be fair.
-            return Xoshiro256PlusPlus::seed_from_u64(key).random_range(0..count);
+            return Chance::near_border(key, count);
         }
         (product >> 64) as u64
+    }
+
+    /// Draws where the generator has to be asked again for the draw to be fair.
+    #[cold]
+    fn near_border(key: u64, count: u64) -> u64 {
+        Xoshiro256PlusPlus::seed_from_u64(key).random_range(0..count)
     }
 
     /// Draws a span from a range, each microsecond equally likely.
@@ -140,7 +145,11 @@ impl Chance {
         if range.start() >= range.end() {
             return *range.start();
         }
-        Xoshiro256PlusPlus::seed_from_u64(self.key(identity, purpose)).random_range(range.clone())
+        let key = self.key(identity, purpose);
+        match (range.end() - range.start()).checked_add(1) {
+            Some(count) => range.start() + Chance::below(key, count),
+            None => Chance::first(key),
+        }
     }
 
     /// Draws whether something with this rate happens.
@@ -198,6 +207,17 @@ mod tests {
             let (key, count) = (mix(k), mix(!k) >> (k % 64));
             let whole = Xoshiro256PlusPlus::seed_from_u64(key).random_range(0..count.max(1));
             assert_eq!(Chance::below(key, count.max(1)), whole, "{key} {count}");
+        }
+    }
+
+    #[test]
+    fn numbers_of_any_range_are_those_of_the_generator() {
+        let (chance, whole) = (Chance::new(5), 0..=u64::MAX);
+        let ranges = (0..20_000).map(|k| k % 9..=(mix(k) >> (k % 64)).max(9));
+        for (k, range) in (0..).zip(ranges.chain([whole, 0..=u64::MAX - 1, 1..=u64::MAX])) {
+            let key = chance.key(Identity(k), Purpose::Own);
+            let drawn = Xoshiro256PlusPlus::seed_from_u64(key).random_range(range.clone());
+            assert_eq!(chance.number(Identity(k), Purpose::Own, &range), drawn, "{range:?}");
         }
     }
 

@@ -39,7 +39,7 @@ pub fn tail(drawn: u64, mean: Span) -> Span {
 
 impl Latency {
     /// Draws how long this one takes.
-    #[inline]
+    #[inline(always)]
     pub fn draw(&self, chance: Chance, identity: Identity, purpose: Purpose) -> Span {
         match *self {
             Latency::Fixed(span) => span,

@@ -8,8 +8,6 @@ use std::collections::VecDeque;
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use slab::Slab;
-
 use super::address::Address;
 use super::chance::{Chance, Identity, Purpose};
 use super::client::{CallId, Op, Outcome};
@@ -18,6 +16,7 @@ use super::program::{Parcel, Standpoint, TimerKey, Want};
 use super::protocol::{Effect, Protocol, Ticket};
 use super::signed::Signed;
 use super::time::{Instant, Span};
+use crate::collections::Slots;
 
 /// Where a step writes what it wants done.
 #[derive(Debug)]
@@ -31,8 +30,8 @@ pub struct Outbox<P: Protocol> {
     drawn: u64,
     next_ticket: Ticket,
     pub(super) wants: Vec<Want>,
-    pub(super) messages: Slab<P::Msg>,
-    pub(super) keys: Slab<P::Timer>,
+    pub(super) messages: Slots<P::Msg>,
+    pub(super) keys: Slots<P::Timer>,
     pub(super) saves: VecDeque<P::Delta>,
     drained: Vec<Effect<P>>,
     /// Whether the step has asked what time it is.
@@ -60,8 +59,8 @@ impl<P: Protocol> Outbox<P> {
             drawn: 0,
             next_ticket,
             wants: Vec::new(),
-            messages: Slab::new(),
-            keys: Slab::new(),
+            messages: Slots::new(),
+            keys: Slots::new(),
             saves: VecDeque::new(),
             drained: Vec::new(),
             asked_time: AtomicBool::new(false),
@@ -120,8 +119,9 @@ impl<P: Protocol> Outbox<P> {
     }
 
     /// Sends a message.
+    #[inline]
     pub fn send(&mut self, to: Address, msg: P::Msg) {
-        let parcel = Parcel(self.messages.insert(msg) as u32);
+        let parcel = Parcel(self.messages.insert(msg));
         self.wants.push(Want::Send { to, parcel });
     }
 
@@ -140,6 +140,7 @@ impl<P: Protocol> Outbox<P> {
     }
 
     /// Arms a timer, or moves it where it is armed.
+    #[inline]
     pub fn arm(&mut self, timer: P::Timer, wait: RangeInclusive<Span>) {
         let timer = self.key(timer);
         self.wants.push(Want::Arm { timer, least: *wait.start(), most: *wait.end() });
@@ -152,6 +153,7 @@ impl<P: Protocol> Outbox<P> {
     }
 
     /// Says something.
+    #[inline]
     pub fn note(&mut self, note: Note) {
         self.wants.push(Want::Note(note));
     }
@@ -159,10 +161,10 @@ impl<P: Protocol> Outbox<P> {
     /// Takes what was written so far, in its order.
     pub fn drain(&mut self) -> std::vec::Drain<'_, Effect<P>> {
         for want in self.wants.drain(..) {
-            let mut timer_of = |key: TimerKey| self.keys.remove(key.index());
+            let mut timer_of = |key: TimerKey| self.keys.remove(key.0);
             self.drained.push(match want {
                 Want::Send { to, parcel } => {
-                    Effect::Send { to, msg: self.messages.remove(parcel.index()) }
+                    Effect::Send { to, msg: self.messages.remove(parcel.0) }
                 }
                 Want::Answer { call, outcome } => Effect::Answer { call, outcome },
                 Want::Save => Effect::Save(self.saves.pop_front().expect("each save is kept")),
@@ -176,7 +178,7 @@ impl<P: Protocol> Outbox<P> {
 
     /// Keeps the name of a timer by a new number.
     pub(super) fn key(&mut self, timer: P::Timer) -> TimerKey {
-        TimerKey(self.keys.insert(timer) as u32)
+        TimerKey(self.keys.insert(timer))
     }
 
     /// Makes an outbox that keeps the same by the same numbers, between two steps.

@@ -27,18 +27,6 @@ pub(super) struct Parcel(pub u32);
 #[derive(Clone, Copy, Debug)]
 pub(super) struct TimerKey(pub u32);
 
-impl Parcel {
-    pub const fn index(self) -> usize {
-        self.0 as usize
-    }
-}
-
-impl TimerKey {
-    pub const fn index(self) -> usize {
-        self.0 as usize
-    }
-}
-
 /// What a node is told: an `Event`, by number. The step uses up the parcel or key.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Told {

@@ -1,16 +1,15 @@
 //! What is to come, in the order of its time; what is due together comes in the order of its
 //! making.
 //!
-//! Most of it is due within a few milliseconds, and a heap would sift each such entry past all the
-//! timers that wait for much longer. So the near future is a wheel with room for one entry in each
-//! tick, and the heap takes what finds no room there.
+//! A heap would sift each message past all the timers that wait for much longer. So messages have a
+//! wheel of short ticks and timers one of long ticks, each with room for one entry a tick, and the
+//! heap takes what finds no room there.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use slab::Slab;
-
 use super::time::Instant;
+use crate::collections::Slots;
 
 /// One entry: when (64 bits), in which order of making (40), in which slot of the slab (24), in one
 /// number, so that one comparison orders two of them.
@@ -22,52 +21,65 @@ const NEVER: Entry = Entry::MAX;
 const SLOT_BITS: u32 = 24;
 const MADE_BITS: u32 = 40;
 /// How many events may be to come at once: what a world of 1,000 nodes needs, many times over.
-const PENDING_MAX: usize = 1 << SLOT_BITS;
+const PENDING_MAX: u32 = 1 << SLOT_BITS;
 
-/// How long a tick is: so short that two messages of a small cluster seldom meet in one.
-const TICK_US: u64 = 16;
-/// How many ticks the wheel has: 16 ms, which is longer than most messages travel.
+/// How many ticks a wheel has.
 const TICKS: usize = 64 * u16::BITS as usize;
 
 /// The queue: small entries over a slab, so that what is sorted is 16 bytes.
 #[derive(Clone, Debug)]
 pub(super) struct Queue<T> {
-    near: Wheel,
+    /// The next 16 ms, which is longer than most messages travel.
+    near: Wheel<16>,
+    /// The next 2 s, which is as long as most clients wait.
+    far: Wheel<2_048>,
     rest: BinaryHeap<Reverse<Entry>>,
-    slab: Slab<T>,
+    /// The first entry of those that are not near.
+    later: Entry,
+    slab: Slots<T>,
     made: u64,
 }
 
 impl<T> Queue<T> {
     pub fn new() -> Self {
-        Queue { near: Wheel::new(), rest: BinaryHeap::new(), slab: Slab::new(), made: 0 }
+        let (near, far, rest) = (Wheel::new(), Wheel::new(), BinaryHeap::new());
+        Queue { near, far, rest, later: NEVER, slab: Slots::new(), made: 0 }
     }
 
-    #[inline]
+    #[inline(always)]
     pub fn push(&mut self, at: Instant, pending: T) {
         let slot = self.slab.insert(pending);
         self.enter(at, slot);
     }
 
-    fn enter(&mut self, at: Instant, slot: usize) {
+    fn enter(&mut self, at: Instant, slot: u32) {
         assert!(slot < PENDING_MAX, "more is to come than any world needs");
         self.made += 1;
         debug_assert!(self.made < 1 << MADE_BITS, "a run ends before 2^40 events");
-        let entry = Entry::from(at.0) << 64 | Entry::from(self.made << SLOT_BITS | slot as u64);
+        let entry = Entry::from(at.0) << 64 | Entry::from(self.made << SLOT_BITS | u64::from(slot));
         if !self.near.take(entry) {
-            self.rest.push(Reverse(entry));
+            self.later = self.later.min(entry);
+            if !self.far.take(entry) {
+                self.rest.push(Reverse(entry));
+            }
         }
     }
 
     #[inline]
     pub fn pop(&mut self) -> Option<(Instant, T)> {
-        let entry = if self.near.first < self.first_of_rest() {
-            self.near.pop()
-        } else {
-            self.rest.pop()?.0
-        };
+        let entry = if self.near.first < self.later { self.near.pop() } else { self.pop_later()? };
         self.near.turn_to(entry);
+        self.far.turn_to(entry);
         Some((at_of(entry), self.slab.remove(slot_of(entry))))
+    }
+
+    fn pop_later(&mut self) -> Option<Entry> {
+        let first_of =
+            |rest: &BinaryHeap<Reverse<Entry>>| rest.peek().map_or(NEVER, |first| first.0);
+        let entry =
+            if self.far.first < first_of(&self.rest) { self.far.pop() } else { self.rest.pop()?.0 };
+        self.later = self.far.first.min(first_of(&self.rest));
+        Some(entry)
     }
 
     /// Returns how much is to come.
@@ -77,24 +89,20 @@ impl<T> Queue<T> {
 
     #[inline]
     pub fn next_at(&self) -> Option<Instant> {
-        let first = self.near.first.min(self.first_of_rest());
-        (!self.slab.is_empty()).then_some(at_of(first))
-    }
-
-    fn first_of_rest(&self) -> Entry {
-        self.rest.peek().map_or(NEVER, |Reverse(entry)| *entry)
+        (self.len() > 0).then_some(at_of(self.near.first).min(at_of(self.later)))
     }
 
     /// Lists what is to come, in no particular order.
     pub fn iter(&self) -> impl Iterator<Item = (Instant, &T)> {
-        let entries = self.near.iter().chain(self.rest.iter().map(|Reverse(entry)| *entry));
+        let rest = self.rest.iter().map(|Reverse(entry)| *entry);
+        let entries = self.near.iter().chain(self.far.iter()).chain(rest);
         entries.map(|entry| (at_of(entry), &self.slab[slot_of(entry)]))
     }
 }
 
 /// The entries of the next `TICKS` ticks, at most one of each.
 #[derive(Clone, Debug)]
-struct Wheel {
+struct Wheel<const TICK_US: u64> {
     /// The tick at which the wheel stands; none of its entries is due before.
     tick: u64,
     entries: Box<[Entry; TICKS]>,
@@ -105,8 +113,16 @@ struct Wheel {
     first: Entry,
 }
 
-impl Wheel {
-    fn new() -> Wheel {
+impl<const TICK_US: u64> Wheel<TICK_US> {
+    const fn tick_of(entry: Entry) -> u64 {
+        at_of(entry).0 / TICK_US
+    }
+
+    const fn place_of(entry: Entry) -> usize {
+        (Self::tick_of(entry) % TICKS as u64) as usize
+    }
+
+    fn new() -> Self {
         let entries = Box::new([0; TICKS]);
         Wheel { tick: 0, entries, taken: [0; _], words: 0, first: NEVER }
     }
@@ -114,8 +130,8 @@ impl Wheel {
     /// Takes an entry; returns whether there was room for it.
     #[inline]
     fn take(&mut self, entry: Entry) -> bool {
-        let place = place_of(entry);
-        if tick_of(entry).wrapping_sub(self.tick) >= TICKS as u64 || self.is_taken(place) {
+        let place = Self::place_of(entry);
+        if Self::tick_of(entry).wrapping_sub(self.tick) >= TICKS as u64 || self.is_taken(place) {
             return false;
         }
         self.entries[place] = entry;
@@ -128,7 +144,7 @@ impl Wheel {
     /// Takes out the first entry, which has to be there.
     #[inline]
     fn pop(&mut self) -> Entry {
-        let (first, place) = (self.first, place_of(self.first));
+        let (first, place) = (self.first, Self::place_of(self.first));
         let (word, bit) = (place / 64, place % 64);
         self.taken[word] &= !(1 << bit);
         self.words &= !(u16::from(self.taken[word] == 0) << word);
@@ -148,7 +164,7 @@ impl Wheel {
     /// Turns on to an entry that was the first of all.
     #[inline]
     fn turn_to(&mut self, entry: Entry) {
-        self.tick = self.tick.max(tick_of(entry));
+        self.tick = self.tick.max(Self::tick_of(entry));
     }
 
     fn is_taken(&self, place: usize) -> bool {
@@ -156,7 +172,9 @@ impl Wheel {
     }
 
     fn iter(&self) -> impl Iterator<Item = Entry> {
-        (0..TICKS).filter(|place| self.is_taken(*place)).map(|place| self.entries[place])
+        let words = (0..self.taken.len()).filter(|word| self.taken[*word] != 0);
+        let places = words.flat_map(|word| word * 64..(word + 1) * 64);
+        places.filter(|place| self.is_taken(*place)).map(|place| self.entries[place])
     }
 }
 
@@ -164,16 +182,8 @@ const fn at_of(entry: Entry) -> Instant {
     Instant((entry >> 64) as u64)
 }
 
-const fn tick_of(entry: Entry) -> u64 {
-    at_of(entry).0 / TICK_US
-}
-
-const fn place_of(entry: Entry) -> usize {
-    (tick_of(entry) % TICKS as u64) as usize
-}
-
-const fn slot_of(entry: Entry) -> usize {
-    entry as usize & (PENDING_MAX - 1)
+const fn slot_of(entry: Entry) -> u32 {
+    entry as u32 & (PENDING_MAX - 1)
 }
 
 #[cfg(test)]
@@ -186,7 +196,9 @@ mod tests {
     #[test]
     fn it_gives_out_what_a_sorted_list_would() {
         // From all at one instant, over a full wheel and just beyond it, to far ahead.
-        for (seed, spread) in (0..).zip([1, 40, 2_000, 16_384, 16_500, 40_000, 3_000_000]) {
+        for (seed, spread) in
+            (0..).zip([1, 40, 2_000, 16_384, 16_500, 40_000, 2_100_000, 9_000_000])
+        {
             let (mut queue, mut sorted) = (Queue::new(), BTreeSet::new());
             let mut now = 0_u64;
             for made in 0..20_000_u64 {

@@ -81,9 +81,9 @@ impl<P: Protocol> Program for Running<P> {
         self.outbox.reuse(at, body.disk.written());
         let event = match *told {
             Told::Deliver { from, parcel } => {
-                Event::Deliver { from, msg: self.outbox.messages.remove(parcel.index()) }
+                Event::Deliver { from, msg: self.outbox.messages.remove(parcel.0) }
             }
-            Told::Timeout(timer) => Event::Timeout(self.outbox.keys.remove(timer.index())),
+            Told::Timeout(timer) => Event::Timeout(self.outbox.keys.remove(timer.0)),
             Told::Request { call, op } => {
                 self.outbox.receive_request(call, op);
                 Event::Request { call, op }
@@ -130,24 +130,24 @@ impl<P: Protocol> Program for Running<P> {
     }
 
     fn describe(&self, parcel: Parcel) -> Detail {
-        P::describe(&self.outbox.messages[parcel.index()])
+        P::describe(&self.outbox.messages[parcel.0])
     }
 
     fn aside(&mut self, parcel: Parcel) -> Option<Aside> {
-        P::aside(&self.outbox.messages.remove(parcel.index()))
+        P::aside(&self.outbox.messages.remove(parcel.0))
     }
 
     fn copy(&mut self, parcel: Parcel) -> Parcel {
-        let msg = self.outbox.messages[parcel.index()].clone();
-        Parcel(self.outbox.messages.insert(msg) as u32)
+        let msg = self.outbox.messages[parcel.0].clone();
+        Parcel(self.outbox.messages.insert(msg))
     }
 
     fn discard(&mut self, parcel: Parcel) {
-        self.outbox.messages.remove(parcel.index());
+        self.outbox.messages.remove(parcel.0);
     }
 
     fn forge(&mut self, body: usize, parcel: Parcel, to: Address, liar: &Liar) -> bool {
-        let msg = &mut self.outbox.messages[parcel.index()];
+        let msg = &mut self.outbox.messages[parcel.0];
         let Some(lie) = self.protocol.forge(&self.bodies[body].state, msg, to, liar) else {
             return false;
         };
@@ -156,11 +156,11 @@ impl<P: Protocol> Program for Running<P> {
     }
 
     fn flip(&mut self, parcel: Parcel, bit: u64) -> bool {
-        P::flip(Flip::Msg(&mut self.outbox.messages[parcel.index()]), bit)
+        P::flip(Flip::Msg(&mut self.outbox.messages[parcel.0]), bit)
     }
 
     fn arm(&mut self, body: usize, timer: TimerKey, armed: &Armed) -> bool {
-        let key = &self.outbox.keys[timer.index()];
+        let key = &self.outbox.keys[timer.0];
         let timers = &mut self.bodies[body].timers;
         let Some(known) = timers.get_mut(key) else {
             timers.add(key.clone(), *armed);
@@ -174,11 +174,11 @@ impl<P: Protocol> Program for Running<P> {
     }
 
     fn armed(&mut self, body: usize, timer: TimerKey) -> Option<&mut Armed> {
-        self.bodies[body].timers.get_mut(&self.outbox.keys[timer.index()])
+        self.bodies[body].timers.get_mut(&self.outbox.keys[timer.0])
     }
 
     fn disarm(&mut self, body: usize, timer: TimerKey) -> Option<(Armed, TimerKind)> {
-        let key = &self.outbox.keys[timer.index()];
+        let key = &self.outbox.keys[timer.0];
         Some((self.bodies[body].timers.remove(key)?, P::timer(key)))
     }
 
@@ -195,11 +195,11 @@ impl<P: Protocol> Program for Running<P> {
     }
 
     fn copy_key(&mut self, timer: TimerKey) -> TimerKey {
-        self.outbox.key(self.outbox.keys[timer.index()].clone())
+        self.outbox.key(self.outbox.keys[timer.0].clone())
     }
 
     fn forget(&mut self, timer: TimerKey) {
-        self.outbox.keys.remove(timer.index());
+        self.outbox.keys.remove(timer.0);
     }
 
     fn timers(&self, body: usize) -> Vec<(&'static str, Instant)> {
@@ -215,11 +215,11 @@ impl<P: Protocol> Program for Running<P> {
     }
 
     fn works(&self, timer: TimerKey) -> bool {
-        P::works(&self.outbox.keys[timer.index()])
+        P::works(&self.outbox.keys[timer.0])
     }
 
     fn awaited(&self, body: usize, timer: TimerKey) -> Option<Address> {
-        self.protocol.awaited(self.state(body), &self.outbox.keys[timer.index()])
+        self.protocol.awaited(self.state(body), &self.outbox.keys[timer.0])
     }
 
     fn needs(&self, who: Address, whom: Address) -> bool {

@@ -3,7 +3,7 @@
 //! A call that is given up is a matter of availability. One that still waits when its bound has
 //! passed is late from then on, though no record says so.
 
-use std::collections::BTreeMap;
+use std::collections::VecDeque;
 
 use crate::oracles::finding::in_millis;
 use crate::oracles::{Bounds, Finding, Grade, Hears, Kind, Oracle, Signal, Subject, Truth};
@@ -23,12 +23,12 @@ pub static KIND: Kind = Kind {
 struct OnTime {
     within: Span,
     /// The open calls, the oldest first, with what they ask.
-    open: BTreeMap<EventId, (Instant, CallId, Op)>,
+    open: VecDeque<(EventId, Instant, CallId, Op)>,
 }
 
 impl OnTime {
     fn new(bounds: &Bounds) -> OnTime {
-        OnTime { within: bounds.on_time, open: BTreeMap::new() }
+        OnTime { within: bounds.on_time, open: VecDeque::new() }
     }
 }
 
@@ -39,10 +39,12 @@ impl Oracle for OnTime {
 
     fn observe(&mut self, record: &Record, truth: &Truth, out: &mut Vec<Signal>) {
         if let What::Client(ClientNote::Called { call, op }) = record.what {
-            self.open.insert(record.id, (record.at, call, op));
+            self.open.push_back((record.id, record.at, call, op));
         }
         let Some(closed) = truth.history().closed() else { return };
-        self.open.remove(&closed.called);
+        if let Ok(place) = self.open.binary_search_by_key(&closed.called, |(called, ..)| *called) {
+            self.open.remove(place);
+        }
         let What::Client(ClientNote::Returned { call, op, .. }) = record.what else { return };
         let took = record.at.since(closed.called_at);
         if took > self.within {
@@ -59,7 +61,7 @@ impl Oracle for OnTime {
     }
 
     fn unended(&self, now: Instant) -> Option<Finding> {
-        let (called, (since, call, op)) = self.open.first_key_value()?;
+        let (called, since, call, op) = self.open.front()?;
         let waited = now.since(*since);
         (waited > self.within).then(|| {
             let (waited, within) = (in_millis(waited), in_millis(self.within));

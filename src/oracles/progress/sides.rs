@@ -4,10 +4,9 @@
 //! writes what it never got from the other, and seems to lack nothing for long. What gives them
 //! away is that for all that time neither holds anything that the other wrote.
 
-use std::collections::BTreeSet;
-
 use imbl::OrdMap;
 
+use crate::collections::Table;
 use crate::sim::{Address, Instant, Span};
 
 /// How often it is looked whether there are sides: it takes a walk over all that was heard.
@@ -75,20 +74,23 @@ impl Sides {
     fn are_two(&self, nodes: impl Iterator<Item = Address>, now: Instant) -> bool {
         let settled =
             |who: &Address| self.rose.get(who).is_none_or(|rose| self.is_long(*rose, now));
-        let mut others: BTreeSet<Address> = nodes.filter(settled).collect();
-        let lately = self.took.iter().filter(|(_, at)| !self.is_long(**at, now));
-        let links: Vec<(Address, Address)> = lately.map(|(link, _)| *link).collect();
-        let mut side: BTreeSet<Address> = others.pop_first().into_iter().collect();
-        loop {
-            let before = side.len();
-            for (one, two) in &links {
-                if side.contains(one) || side.contains(two) {
-                    side.extend([*one, *two]);
-                }
-            }
-            if side.len() == before {
-                return others.iter().any(|other| !side.contains(other));
-            }
+        // Who has heard of whom is on the same side; each side is named after one of its nodes.
+        let mut joined = Table::default();
+        for ((one, two), _) in self.took.iter().filter(|(_, at)| !self.is_long(**at, now)) {
+            let (one, two) = (side_of(&mut joined, *one), side_of(&mut joined, *two));
+            *joined.get_or(one.max(two), || one) = one.min(two);
         }
+        let mut sides = nodes.filter(settled).map(|who| side_of(&mut joined, who));
+        sides.next().is_some_and(|first| sides.any(|side| side != first))
     }
+}
+
+/// Follows who has joined whom to the node that names the side, and shortens the way there.
+fn side_of(joined: &mut Table<Address, Address>, who: Address) -> Address {
+    let mut side = who;
+    while let Some(next) = joined.get(side).copied().filter(|next| *next != side) {
+        side = next;
+    }
+    *joined.get_or(who, || side) = side;
+    side
 }

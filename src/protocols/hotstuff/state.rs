@@ -208,10 +208,19 @@ impl State {
         consecutive.then_some(path)
     }
 
+    /// Returns whether it has each block from the tip to this one. Mostly this is the next.
+    fn reaches(&self, to: &Arc<Block>) -> bool {
+        if to.parent() == self.tip() {
+            to.height() == self.height() + 1
+        } else {
+            self.path(to).is_some()
+        }
+    }
+
     /// Returns the highest block that it knows to be prepared and not decided.
     pub fn open(&self) -> Option<&Arc<Block>> {
         let block = &self.promise.prepared.as_ref()?.block;
-        (block.height() > self.height() && self.path(block).is_some()).then_some(block)
+        (block.height() > self.height() && self.reaches(block)).then_some(block)
     }
 
     /// Returns whether there is anything to be decided.

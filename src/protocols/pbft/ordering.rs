@@ -217,9 +217,10 @@ impl Step<'_> {
         let primary = self.pbft.primary(view);
         let Some(slot) = self.s.slots.get(&seq).filter(|_| self.s.active) else { return };
         let already = slot.prepared.as_ref().is_some_and(|p| p.order.said.value().view == view);
-        let Some((order, digest)) = slot.accepted(primary, view).filter(|_| !already) else {
+        if already {
             return;
-        };
+        }
+        let Some((order, digest)) = slot.accepted(primary, view) else { return };
         let agreed = Statement { phase: Phase::Prepare, view, seq, digest };
         let all = || slot.phase(Phase::Prepare).filter(|(by, _)| *by != primary);
         let prepares = || all().map(|(_, said)| *said).filter(|said| *said.value() == agreed);

@@ -1,5 +1,6 @@
 //! What a replica keeps: on its disk, and in its memory, grouped by the rule that needs it.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
@@ -145,12 +146,13 @@ impl Slot {
     /// Puts a statement down, unless its author said as much of the phase in that view or a newer
     /// one.
     pub fn put(&mut self, by: u16, said: Signed<Statement>) -> bool {
-        let place = (said.value().phase, by);
-        let newer = self.said.get(&place).is_none_or(|old| old.value().view < said.value().view);
-        if newer {
-            self.said.insert(place, said);
+        match self.said.entry((said.value().phase, by)) {
+            Entry::Occupied(old) if old.get().value().view >= said.value().view => false,
+            place => {
+                place.insert_entry(said);
+                true
+            }
         }
-        newer
     }
 
     /// Lists what was said in one phase, smallest author first.

@@ -326,7 +326,7 @@ impl Step<'_> {
 
 /// Returns the highest number that so many of these reach; `none` where nobody has to.
 fn nth_highest(numbers: impl Iterator<Item = u64>, needed: usize, none: u64) -> u64 {
-    let mut numbers: Vec<u64> = numbers.collect();
+    let mut numbers: smallvec::SmallVec<[u64; 16]> = numbers.collect();
     numbers.sort_unstable_by(|a, b| b.cmp(a));
     match needed.checked_sub(1) {
         None => none,

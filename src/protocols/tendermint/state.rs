@@ -235,7 +235,7 @@ impl State {
 /// Returns the highest number that at least `count` validators have reached: at least one of them
 /// is honest, where `count` are more than may lie.
 pub fn reached(by: &BTreeMap<u16, u64>, count: u16) -> Option<u64> {
-    let mut numbers: Vec<u64> = by.values().copied().collect();
+    let mut numbers: smallvec::SmallVec<[u64; 16]> = by.values().copied().collect();
     numbers.sort_unstable_by(|a, b| b.cmp(a));
     numbers.get(usize::from(count).checked_sub(1)?).copied()
 }
