@@ -17,12 +17,13 @@ const COLUMNS_MAX: usize = 100;
 
 /// What each room may import, besides itself. Arrows point down only.
 const MAY_IMPORT: &[(&str, &[&str])] = &[
-    ("sim", &[]),
+    ("collections", &[]),
+    ("sim", &["collections"]),
     ("mechanisms", &["sim"]),
-    ("protocols", &["mechanisms", "sim"]),
+    ("protocols", &["mechanisms", "sim", "collections"]),
     ("workloads", &["mechanisms", "sim"]),
     ("faults", &["sim"]),
-    ("oracles", &["sim"]),
+    ("oracles", &["sim", "collections"]),
     ("lab", &["protocols", "faults", "mechanisms", "workloads", "oracles", "sim"]),
     ("causes", &["lab", "faults", "mechanisms", "workloads", "oracles", "sim"]),
     (

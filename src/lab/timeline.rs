@@ -134,14 +134,12 @@ impl Timeline {
             fates: Vector::new(),
             struck: BTreeMap::new(),
             snapshots: BTreeMap::new(),
-            frontier: Arc::new(start.clone()),
+            frontier: Arc::new(start),
             stride,
             spacing: stride,
             most: (PAIRS_MAX / (nodes * nodes)).clamp(SNAPSHOTS_MIN, SNAPSHOTS_MAX),
         };
-        let mut start = start;
-        timeline.take_in(&mut start, tape);
-        timeline.frontier = Arc::new(start);
+        timeline.take_in(tape, |_, _| true);
         timeline.snapshots.insert(0, timeline.frontier.clone());
         timeline
     }
@@ -149,17 +147,7 @@ impl Timeline {
     /// Makes the next move at the frontier; returns whether there was one.
     pub fn extend(&mut self, until: Instant, tape: &mut Tape) -> bool {
         debug_assert_eq!(tape.keep, Keep::Everything);
-        let mut frontier = std::mem::replace(&mut self.frontier, self.snapshots[&0].clone());
-        let went_on = {
-            // Where nobody else holds the frontier it is moved on in place; else it is forked.
-            let here = Arc::make_mut(&mut frontier);
-            let went_on = here.course.step(until, tape);
-            if went_on {
-                self.take_in(here, tape);
-            }
-            went_on
-        };
-        self.frontier = frontier;
+        let went_on = self.take_in(tape, |course, tape| course.step(until, tape));
         let moves = self.frontier.position().moves;
         if went_on && moves.is_multiple_of(self.stride) {
             self.snapshots.insert(moves, Arc::new((*self.frontier).clone()));
@@ -177,7 +165,15 @@ impl Timeline {
     }
 
     /// Reads what a move left on the tape: oracles, milestones, which faults have touched anything.
-    fn take_in(&mut self, here: &mut Snapshot, tape: &mut Tape) {
+    fn take_in(
+        &mut self,
+        tape: &mut Tape,
+        play: impl FnOnce(&mut Course, &mut Tape) -> bool,
+    ) -> bool {
+        let here = Arc::make_mut(&mut self.frontier);
+        if !play(&mut here.course, tape) {
+            return false;
+        }
         let moves = here.position().moves;
         let mut signals = Vec::new();
         for record in tape.records.drain(..) {
@@ -202,6 +198,7 @@ impl Timeline {
             }
             self.reel.push(record);
         }
+        true
     }
 
     /// Branches off at a position: the same past, and a future of its own.

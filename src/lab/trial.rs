@@ -60,13 +60,14 @@ impl Trial {
         watch: &mut impl FnMut(&Record, &[Signal]) -> ControlFlow<()>,
     ) -> ControlFlow<()> {
         let mut flow = ControlFlow::Continue(());
-        for record in self.tape.records.drain(..) {
-            self.panel.observe(&record, &mut self.signals);
+        for record in &self.tape.records {
+            self.panel.observe(record, &mut self.signals);
             if flow.is_continue() {
-                flow = watch(&record, &self.signals);
+                flow = watch(record, &self.signals);
             }
             self.signals.clear();
         }
+        self.tape.records.clear();
         flow
     }
 

@@ -57,6 +57,7 @@ pub struct History {
 
 impl History {
     /// Folds in one record.
+    #[inline]
     pub fn observe(&mut self, record: &Record) {
         self.closed = None;
         let What::Client(note) = &record.what else { return };

@@ -156,6 +156,7 @@ impl Views {
     }
 
     /// Folds in one record.
+    #[inline]
     pub fn observe(&mut self, record: &Record) {
         self.changes.clear();
         let (What::Client(note), Some(who)) = (&record.what, record.who) else { return };

@@ -18,8 +18,10 @@ pub struct Identity(pub u64);
 impl Identity {
     /// Returns the identity of the effect at `place` among what this event caused.
     #[must_use]
+    #[inline]
     pub const fn child(self, place: u64) -> Identity {
-        Identity(mix(self.0 ^ mix(place.wrapping_add(0xA076_1D64_78BD_642F))))
+        let is_known = place < PLACES.len() as u64;
+        Identity(mix(self.0 ^ if is_known { PLACES[place as usize] } else { of_place(place) }))
     }
 
     /// Returns the identity of another message beside this one, such as its second copy: what comes
@@ -31,11 +33,26 @@ impl Identity {
     }
 }
 
+const fn of_place(place: u64) -> u64 {
+    mix(place.wrapping_add(0xA076_1D64_78BD_642F))
+}
+
+/// The hashes of the first places, since few steps have more effects.
+static PLACES: [u64; 32] = {
+    let (mut places, mut place) = ([0; _], 0);
+    while place < places.len() {
+        places[place] = of_place(place as u64);
+        place += 1;
+    }
+    places
+};
+
 /// What `SplitMix64` adds for each number: 2^64 over the golden ratio.
 const GOLDEN: u64 = 0x9E37_79B9_7F4A_7C15;
 
 /// Finalises 64 bits so that each bit of the input changes half of the output (`SplitMix64`,
 /// Steele, Lea and Flood 2014). The named stable hash under identities and digests.
+#[inline]
 pub const fn mix(bits: u64) -> u64 {
     let mut z = bits.wrapping_add(GOLDEN);
     z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
@@ -103,6 +120,7 @@ impl Chance {
     }
 
     /// Returns what the generator of a draw is seeded with.
+    #[inline(always)]
     const fn key(self, identity: Identity, purpose: Purpose) -> u64 {
         mix(self.seed ^ mix(identity.0 ^ mix(purpose.stream())))
     }
@@ -115,7 +133,7 @@ impl Chance {
     }
 
     /// Draws from a range that begins at 0 and has `count` numbers.
-    #[inline]
+    #[inline(always)]
     fn below(key: u64, count: u64) -> u64 {
         let product = u128::from(Chance::first(key)) * u128::from(count);
         if product as u64 > count.wrapping_neg() {
@@ -131,7 +149,7 @@ impl Chance {
     }
 
     /// Draws a span from a range, each microsecond equally likely.
-    #[inline]
+    #[inline(always)]
     pub fn span(self, identity: Identity, purpose: Purpose, range: &RangeInclusive<Span>) -> Span {
         let (low, high) = (range.start().0, range.end().0);
         if low >= high {

@@ -5,13 +5,13 @@
 use std::cmp::Ordering;
 use std::fmt::{self, Debug};
 use std::hash::Hash;
-use std::ops::RangeInclusive;
 
 use super::address::Address;
-use super::chance::{Chance, Identity, Purpose};
 use super::circuit::Circuit;
 use super::protocol::{MessageKind, Nature};
-use super::time::{Instant, Span};
+use super::time::Span;
+
+pub use super::client_outbox::{ClientEffect, ClientOutbox};
 
 /// What a client may ask of a key-value store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -422,105 +422,4 @@ pub trait Client: Clone + Debug + Eq + Hash + Send + Sync + 'static {
     fn surge(&mut self, _factor: u32, _out: &mut ClientOutbox) {}
     /// Makes it call so many times at once, beside what it calls of itself.
     fn burst(&mut self, _calls: u32, _out: &mut ClientOutbox) {}
-}
-
-/// What a client may do to the world.
-#[derive(Clone, Debug)]
-pub enum ClientEffect {
-    /// Sends a call.
-    Call {
-        /// To which node.
-        to: Address,
-        /// Which call.
-        call: CallId,
-        /// What is asked.
-        op: Op,
-    },
-    /// Says something that is no call.
-    Say {
-        /// To whom.
-        to: Address,
-        /// What.
-        aside: Aside,
-    },
-    /// Arms a timer.
-    Arm(ClientTimer, RangeInclusive<Span>),
-    /// Disarms a timer.
-    Disarm(ClientTimer),
-    /// Says something of a call.
-    Note(ClientNote),
-}
-
-/// Where a client's step writes what it wants done.
-#[derive(Clone, Debug)]
-pub struct ClientOutbox {
-    now: Instant,
-    chance: Chance,
-    identity: Identity,
-    drawn: u64,
-    effects: Vec<ClientEffect>,
-}
-
-impl ClientOutbox {
-    /// Opens an outbox for one step.
-    pub fn new(now: Instant, chance: Chance, identity: Identity) -> ClientOutbox {
-        ClientOutbox { now, chance, identity, drawn: 0, effects: Vec::new() }
-    }
-
-    /// Opens it anew for the next step and keeps its buffer.
-    pub(super) fn reuse(&mut self, now: Instant, identity: Identity) {
-        (self.now, self.identity, self.drawn) = (now, identity, 0);
-        self.effects.clear();
-    }
-
-    /// Returns the client's clock.
-    pub fn now(&self) -> Instant {
-        self.now
-    }
-
-    /// Draws a number from the client's own stream.
-    pub fn draw(&mut self, range: &RangeInclusive<u64>) -> u64 {
-        self.drawn += 1;
-        self.chance.number(self.identity.child(u64::MAX - self.drawn), Purpose::Own, range)
-    }
-
-    /// Sends a call.
-    pub fn call(&mut self, to: Address, call: CallId, op: Op) {
-        self.effects.push(ClientEffect::Call { to, call, op });
-    }
-
-    /// Says something that is no call.
-    pub fn say(&mut self, to: Address, aside: Aside) {
-        self.effects.push(ClientEffect::Say { to, aside });
-    }
-
-    /// Arms a timer, or moves it where it is armed.
-    pub fn arm(&mut self, timer: ClientTimer, wait: RangeInclusive<Span>) {
-        self.effects.push(ClientEffect::Arm(timer, wait));
-    }
-
-    /// Disarms a timer.
-    pub fn disarm(&mut self, timer: ClientTimer) {
-        self.effects.push(ClientEffect::Disarm(timer));
-    }
-
-    /// Says something of a call.
-    pub fn note(&mut self, note: ClientNote) {
-        self.effects.push(ClientEffect::Note(note));
-    }
-
-    /// Lends the buffer for as long as its effects are carried out.
-    pub(super) fn lend(&mut self) -> Vec<ClientEffect> {
-        std::mem::take(&mut self.effects)
-    }
-
-    /// Takes the buffer back.
-    pub(super) fn take_back(&mut self, effects: Vec<ClientEffect>) {
-        self.effects = effects;
-    }
-
-    /// Takes what was written so far, in its order.
-    pub fn drain(&mut self) -> std::vec::Drain<'_, ClientEffect> {
-        self.effects.drain(..)
-    }
 }

@@ -2,7 +2,7 @@
 //!
 //! Here: virtual time, links, disks, clocks, lives, levers, draws, records, and the world that
 //! turns them. Absent on purpose: any protocol, any fault class, any judgement of what is right,
-//! any file, any screen, and anything of ours that lies outside of this room.
+//! any file, any screen, and anything of ours outside of this room but `collections`.
 //!
 //! To add a lever: a variant of `Lever` and its arm in `pull.rs`. To add an effect that protocols
 //! may have: a variant of `Effect`, its like in `Want`, and its arm in `carry.rs`.
@@ -14,6 +14,7 @@ mod cause;
 pub mod chance;
 pub mod circuit;
 pub mod client;
+mod client_outbox;
 pub mod clock;
 pub mod content;
 pub mod corrupt;
@@ -39,6 +40,7 @@ pub mod rollout;
 mod running;
 pub mod scene;
 pub mod seam;
+mod send;
 pub mod service;
 mod services;
 pub mod signed;

@@ -1,14 +1,16 @@
 //! One turn of the world: who the next event is for, whether it can be taken now, and what it does.
 
 use super::address::Address;
-use super::chance::Identity;
+use super::chance::{Identity, Purpose};
 use super::client::{Aside, ClientEvent, ClientTimer};
 use super::kernel::Kernel;
+use super::lever::{FaultId, Way};
 use super::node::{Armed, INBOX_MAX, Life};
 use super::pending::{Letter, Load, Pending};
 use super::program::{TimerKey, Told};
 use super::protocol::Ticket;
 use super::record::{Because, Causes, EventId, Tape, What, Withheld};
+use super::time::Span;
 
 impl Kernel {
     pub(super) fn count(&mut self, identity: Identity) {
@@ -25,6 +27,7 @@ impl Kernel {
             Pending::ClientTimer { client, timer } => self.fire_client(client, timer, tape),
             Pending::Timer { node, timer } if !self.runs_out(node, timer) => {}
             Pending::Turn { node, desk, incarnation } => self.turn(node, desk, incarnation, tape),
+            Pending::Timer { node, timer } if self.is_free(node) => self.fire(node, timer, tape),
             other => self.hand_in(other, tape),
         }
     }
@@ -118,7 +121,7 @@ impl Kernel {
             self.refuse(&letter, Withheld::Checksum, Some(lever), tape);
             return;
         }
-        if let Load::Call(..) = letter.load {
+        if matches!(letter.load, Load::Call(..)) && self.may_be_gray(&letter) {
             let Some(call) = self.pass_gray(letter, tape) else { return };
             letter = call;
         }
@@ -167,6 +170,54 @@ impl Kernel {
                 self.step_client(to, event, (id, identity), tape);
             }
         }
+    }
+
+    fn omitted_on_receipt(&self, letter: &Letter) -> Option<(FaultId, EventId)> {
+        let to = letter.to;
+        let holds = to.is_node().then(|| &self.nodes[to.index()].holds)?;
+        holds.omits(Way::Receive, letter.identity, self.chance)
+    }
+
+    /// Returns whether a gray fault holds the node that a call is for, or has left the call lying.
+    fn may_be_gray(&self, call: &Letter) -> bool {
+        call.left_by.is_some() || !self.nodes[call.to.index()].holds.grays.is_empty()
+    }
+
+    /// Lets through a client's call that no gray fault takes or makes late.
+    fn pass_gray(&mut self, mut call: Letter, tape: &mut Tape) -> Option<Letter> {
+        let (from, to, identity) = (call.from, call.to, call.identity);
+        let node = &self.nodes[to.index()];
+        if let Some(life) = call.left_by {
+            if life == node.incarnation {
+                return Some(call);
+            }
+            // It lay in a process that is gone.
+            self.refuse(&call, Withheld::Down, None, tape);
+            return None;
+        }
+        let mut wait = Span::ZERO;
+        for hold in &node.holds.grays {
+            let takes = hold.delay == Span::ZERO;
+            let key = if takes { identity.child(7) } else { identity.child(8) };
+            if !self.chance.hits(key, Purpose::Fault(hold.fault.0), hold.rate) {
+                continue;
+            }
+            if takes {
+                let (why, pulled) = (Withheld::Fault(hold.fault), hold.pulled);
+                self.refuse(&call, why, Some(pulled), tape);
+                return None;
+            }
+            wait = wait + hold.delay;
+            call.delayed = Some(hold.pulled);
+        }
+        if wait == Span::ZERO {
+            return Some(call);
+        }
+        call.left_by = Some(node.incarnation);
+        let pulled = call.delayed.expect("what is late was made late by a lever");
+        self.queue.push(self.now + wait, Pending::Deliver(call));
+        self.lack(from, pulled, to);
+        None
     }
 
     /// Returns whether an entry of the queue is that of an armed timer and its time has come. The

@@ -138,6 +138,7 @@ impl<'a> Step<'a> {
     }
 
     /// Sends to a node.
+    #[inline]
     pub fn send(&mut self, to: u16, msg: Message) {
         self.out.send(Address::Node(to), msg);
     }
@@ -152,11 +153,13 @@ impl<'a> Step<'a> {
     }
 
     /// Writes what has changed, if anything has. Returns the ticket of the write.
+    #[inline]
     pub fn save(&mut self) -> Option<Ticket> {
         let log_changed = self.keep.is_some() || !self.fresh.is_empty();
-        if !self.ballot && !log_changed {
-            return None;
-        }
+        (self.ballot || log_changed).then(|| self.write(log_changed))
+    }
+
+    fn write(&mut self, log_changed: bool) -> Ticket {
         let (keep, entries) = (self.keep.take(), std::mem::take(&mut self.fresh));
         let vote = self.s.vote.map(Address::Node);
         self.ballot = false;
@@ -164,7 +167,7 @@ impl<'a> Step<'a> {
         if log_changed {
             self.s.saves.push_back((ticket, self.s.log.last_index()));
         }
-        Some(ticket)
+        ticket
     }
 
     /// Changes term and vote.
