@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
+use faultlab::experiments::matrix::cells;
 use faultlab::faults::storm::{Weather, storm};
 use faultlab::faults::{FaultSpec, Target};
 use faultlab::lab::scenario::{PlannedFault, PlannedSwitch};
@@ -92,6 +93,25 @@ fn a_session_goes_the_way_of_a_trial_and_finds_what_it_finds() {
         }
         assert_eq!(session.digest(), trial.world().digest());
         assert_eq!(session.signals().cloned().collect::<Vec<_>>(), said);
+    }
+}
+
+/// Without records most messages pass no gate, and many moves are made in one stride. A copy of a
+/// world also checks, in tests, that no message or timer is kept of which nothing can come.
+#[test]
+fn every_cell_goes_one_way_with_records_and_without_and_in_each_copy_of_itself() {
+    for cell in cells().expect("they can be read") {
+        let end = cell.scenario.until.0;
+        let mut whole = Trial::new(&cell.scenario, 3, Keep::Nothing);
+        let mut copied = Trial::new(&cell.scenario, 3, Keep::Everything);
+        whole.run(Instant(end), |_, _| ControlFlow::Continue(()));
+        for part in 1..=16 {
+            copied.run(Instant(end * part / 16), |_, _| ControlFlow::Continue(()));
+            copied = copied.clone();
+        }
+        let came_to =
+            |trial: &Trial| (trial.position(), trial.world().next_record(), trial.world().digest());
+        assert_eq!(came_to(&whole), came_to(&copied), "{}", cell.name);
     }
 }
 

@@ -1,7 +1,7 @@
 //! Things that are kept by number for a short while.
 //!
-//! Each event passes through two of these. So a thing is written where it stays, and not handed to
-//! a function that copies it there: that alone is a tenth of what a message costs.
+//! Each message passes through two of these. So they are inlined, and a thing is written where it
+//! stays; the `slab` crate hands it to a function that copies it there.
 
 use std::ops::{Index, IndexMut};
 

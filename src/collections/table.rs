@@ -1,11 +1,12 @@
 //! Values by key, found by a hash that is the same in every run.
 
+use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
 
 use hashbrown::HashTable;
 
 /// A table; a copy of it shares nothing.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Table<K, V>(HashTable<(K, V)>);
 
 impl<K, V> Default for Table<K, V> {
@@ -41,6 +42,15 @@ impl<K: Copy + Eq + Hash, V> Table<K, V> {
     /// Takes everything out, for a collection that has an order of its own.
     pub(super) fn drain(&mut self) -> impl Iterator<Item = (K, V)> {
         self.0.drain()
+    }
+}
+
+/// In the order of the keys, so that tables which hold the same read the same.
+impl<K: Ord + Debug, V: Debug> Debug for Table<K, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut entries: Vec<&(K, V)> = self.0.iter().collect();
+        entries.sort_unstable_by_key(|(key, _)| key);
+        f.debug_list().entries(entries).finish()
     }
 }
 

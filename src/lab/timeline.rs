@@ -164,7 +164,8 @@ impl Timeline {
         self.snapshots.retain(|moves, _| *moves > newest || moves.is_multiple_of(spacing));
     }
 
-    /// Reads what a move left on the tape: oracles, milestones, which faults have touched anything.
+    /// Lets `play` make a move at the frontier, and reads what that left on the tape: oracles,
+    /// milestones, which faults have touched anything. Returns whether there was a move.
     fn take_in(
         &mut self,
         tape: &mut Tape,

@@ -423,3 +423,19 @@ pub trait Client: Clone + Debug + Eq + Hash + Send + Sync + 'static {
     /// Makes it call so many times at once, beside what it calls of itself.
     fn burst(&mut self, _calls: u32, _out: &mut ClientOutbox) {}
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn calls_are_ordered_by_caller_then_number_then_attempt() {
+        let mut calls = Vec::new();
+        for client in [Address::Client(1), Address::Client(u16::MAX), Address::Monitor(1)] {
+            for serial in [1, 1 << 16, u32::MAX] {
+                calls.extend([1, u16::MAX].map(|attempt| CallId { client, serial, attempt }));
+            }
+        }
+        assert!(calls.is_sorted_by(|a, b| a < b), "{calls:?}");
+    }
+}

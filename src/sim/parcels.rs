@@ -4,6 +4,7 @@
 use super::kernel::Kernel;
 use super::pending::{Load, Pending};
 use super::program::Want;
+use super::service::Line;
 
 impl Kernel {
     /// Lets go of a message that nobody will get.
@@ -58,7 +59,7 @@ impl Kernel {
         };
         let mut numbers = self.queue.iter().map(|(_, pending)| pending).filter(has_number).count();
         for node in &self.nodes {
-            let waiting = node.inbox.iter().chain(node.lines.iter().flat_map(|line| line.iter()));
+            let waiting = node.inbox.iter().chain(node.lines.iter().flat_map(Line::iter));
             numbers += waiting.filter(has_number).count() + node.said.len();
             numbers += node.held.iter().filter(|held| is_peers(&held.letter.load)).count();
         }

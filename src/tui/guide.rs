@@ -255,7 +255,7 @@ pub fn step(state: &mut State, input: Input) {
     let name = guide.name.clone();
     let is_over = guide.tutor.is_over();
     lab.look_up();
-    tracing::info!(target: "lesson", "{name}: beat {} of {}", page.0, page.1);
+    log::info!(target: "lesson", "{name}: beat {} of {}", page.0, page.1);
     keep(state);
     if is_over {
         // The map of the course has one more that is done.

@@ -227,7 +227,7 @@ impl State {
     /// Says one line to the reader.
     pub fn say(&mut self, text: impl Into<String>) {
         let text = text.into();
-        tracing::info!(target: "program", "{text}");
+        log::info!(target: "program", "{text}");
         if self.said.len() == SAID_MAX {
             self.said.pop_front();
         }

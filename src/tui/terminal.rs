@@ -25,10 +25,6 @@ use crossterm::{cursor, execute};
 use ratatui::Terminal;
 use ratatui::backend::CrosstermBackend;
 use tokio::time::{Interval, MissedTickBehavior, interval};
-use tracing_subscriber::filter::{LevelFilter, Targets};
-use tracing_subscriber::layer::SubscriberExt;
-use tracing_subscriber::util::SubscriberInitExt;
-use tracing_subscriber::{Layer, registry};
 
 use super::input::Input;
 use super::signals::{self, Caught, Signals};
@@ -143,13 +139,29 @@ pub(super) fn leave() {
     let _ = disable_raw_mode();
 }
 
-/// Lets the log pane hear the lab's own voices, and no others.
+/// Hands the log pane the lab's own voices, and no others.
+struct Voices;
+
+impl log::Log for Voices {
+    fn enabled(&self, metadata: &log::Metadata<'_>) -> bool {
+        ["engine", "lesson", "program"].contains(&metadata.target())
+    }
+
+    fn log(&self, record: &log::Record<'_>) {
+        if self.enabled(record.metadata()) {
+            tui_logger::Drain::new().log(record);
+        }
+    }
+
+    fn flush(&self) {}
+}
+
 fn listen_to_the_log() {
-    let voices = ["engine", "lesson", "program"].map(|voice| (voice, LevelFilter::INFO));
-    let layer = tui_logger::TuiTracingSubscriberLayer.with_filter(Targets::from_iter(voices));
-    tui_logger::set_default_level(tui_logger::LevelFilter::Info);
-    // Another subscriber may be there already, in a test for example; then that one listens.
-    let _ = registry().with(layer).try_init();
+    tui_logger::set_default_level(log::LevelFilter::Info);
+    // Another logger may be there already, in a test for example; then that one listens.
+    if log::set_logger(&Voices).is_ok() {
+        log::set_max_level(log::LevelFilter::Info);
+    }
 }
 
 /// Stays until the reader leaves; returns the exit code.
@@ -168,7 +180,7 @@ async fn stay(state: &mut State) -> Result<u8> {
     let [mut frames, mut looks, mut asks] = [FRAME, LOOK, HEAR].map(every);
     let mut batch: Vec<Event> = Vec::new();
     let mut ticked: Option<Instant> = None;
-    tracing::info!(target: "program", "ready");
+    log::info!(target: "program", "ready");
     loop {
         let mut dirty = false;
         tokio::select! {

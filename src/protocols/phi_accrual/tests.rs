@@ -132,3 +132,27 @@ fn settings_that_cannot_be_are_said_with_their_field() {
         assert_eq!(wrong(PhiSpec { monitors, ..PhiSpec::default() }), "monitors");
     }
 }
+
+#[test]
+fn patience_ends_at_the_very_microsecond_at_which_a_silence_is_suspect() {
+    use crate::sim::chance::mix;
+    for k in 0..6_000 {
+        // Anything from nothing to hours, as evenly in each order of magnitude.
+        let any = |place: u64, bits: u64| mix(k << 8 | place) >> (63 - mix(!k ^ place) % bits);
+        let judge = level::Judge {
+            detector: [Detector::Normal, Detector::Akka, Detector::Cassandra][k as usize % 3],
+            threshold: Level::thousandths(1 + any(0, 20) as u32),
+            deviation_min: Span(any(1, 22) / 2),
+            pause: Span(any(2, 24) / 2),
+        };
+        let mut window = window::Window::default();
+        (0..k % 5).for_each(|place| window.push(Span(any(3 + place, 32)), 4));
+        let patience = judge.patience(&window);
+        assert!(judge.suspects(patience, &window), "{judge:?} {window:?}");
+        let sooner = patience.0.checked_sub(1).map(Span);
+        assert!(
+            sooner.is_none_or(|sooner| !judge.suspects(sooner, &window)),
+            "{judge:?} {window:?}"
+        );
+    }
+}

@@ -316,7 +316,7 @@ impl Lab {
             .collect();
         new.reverse();
         for (at, what) in new {
-            tracing::info!(target: "engine", "t={at} {what}");
+            log::info!(target: "engine", "t={at} {what}");
         }
         let last = self.session.milestones().next_back();
         let next = last.map_or(EventId(0), |milestone| EventId(milestone.record.0 + 1));

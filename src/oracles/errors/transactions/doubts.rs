@@ -123,11 +123,8 @@ impl Doubts {
                 self.quiet_until = self.quiet_until.min(record.at + self.within);
             }
             What::Noted(Note::TransactionEnded { transaction, .. }) => {
-                if self
-                    .open
-                    .remove(&(who, transaction))
-                    .is_some_and(|doubt| self.is_overdue(who, &doubt, record.at))
-                {
+                let ended = self.open.remove(&(who, transaction));
+                if ended.is_some_and(|doubt| self.is_overdue(who, &doubt, record.at)) {
                     self.quiet_until = record.at;
                 }
             }
