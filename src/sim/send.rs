@@ -41,19 +41,18 @@ impl Kernel {
     ) {
         let node = &self.nodes[me.index()];
         let is_honest = node.holds.lies.is_empty() && node.holds.flips.is_empty();
-        if to.is_node() && is_honest && node.synced == node.written && self.is_unwatched(tape) {
+        if to.is_node() && is_honest && node.synced == node.written && self.goes_straight(tape) {
             // Nothing stands in its way, as with most messages: it passes no gate.
-            let sent = self.skip_record();
-            return self.launch(
-                Letter { sent, ..Letter::new(me, to, Load::Peer(parcel), identity) },
-                tape,
-            );
+            let mut letter = Letter::new(me, to, Load::Peer(parcel), identity);
+            letter.sent = self.skip_record();
+            return self.launch(letter, tape);
         }
         self.distort(me, to, parcel, identity, cause, tape);
     }
 
-    /// Returns whether each name is that of one body, and nobody asks why a message was sent.
-    fn is_unwatched(&self, tape: &Tape) -> bool {
+    /// Returns whether what leaves a node needs neither a route nor a record: no liar has a second
+    /// face, and the tape keeps no messages.
+    fn goes_straight(&self, tape: &Tape) -> bool {
         self.faces.is_empty() && !super::cause::keeps_messages(tape)
     }
 
@@ -117,7 +116,7 @@ impl Kernel {
         freed: Option<EventId>,
         tape: &mut Tape,
     ) {
-        if self.is_unwatched(tape) {
+        if self.goes_straight(tape) {
             letter.sent = self.skip_record();
             return self.launch(letter, tape);
         }

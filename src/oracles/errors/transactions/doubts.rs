@@ -67,7 +67,7 @@ struct Doubts {
     standing: BTreeSet<Address>,
     /// Whether it was ever so: no later outcome makes up for it.
     ever: bool,
-    /// Before this, those wait for too long who did when it was last looked, and nobody else.
+    /// Until this instant, who waits for too long cannot change.
     quiet_until: Instant,
 }
 
