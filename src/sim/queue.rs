@@ -194,6 +194,19 @@ mod tests {
     use crate::sim::chance::mix;
 
     #[test]
+    fn what_lies_just_beyond_a_wheel_does_not_come_round_early() {
+        for tick in [16, 2_048] {
+            for last in 1_020..1_030 {
+                // The second at instant zero finds its place taken, and goes to the far wheel.
+                let instants = [0, 0, 500 * tick, last * tick].map(Instant);
+                let mut queue = Queue::new();
+                instants.iter().for_each(|at| queue.push(*at, ()));
+                assert_eq!(instants.map(|_| queue.pop()), instants.map(|at| Some((at, ()))));
+            }
+        }
+    }
+
+    #[test]
     fn it_gives_out_what_a_sorted_list_would() {
         // From all at one instant, over a full wheel and just beyond it, to far ahead.
         for (seed, spread) in

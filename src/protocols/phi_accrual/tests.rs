@@ -140,7 +140,7 @@ fn patience_ends_at_the_very_microsecond_at_which_a_silence_is_suspect() {
         // Anything from nothing to hours, as evenly in each order of magnitude.
         let any = |place: u64, bits: u64| mix(k << 8 | place) >> (63 - mix(!k ^ place) % bits);
         let judge = level::Judge {
-            detector: [Detector::Normal, Detector::Akka, Detector::Cassandra][k as usize % 3],
+            detector: [Detector::Normal, Detector::Akka, Detector::Cassandra][(k % 3) as usize],
             threshold: Level::thousandths(1 + any(0, 20) as u32),
             deviation_min: Span(any(1, 22) / 2),
             pause: Span(any(2, 24) / 2),
