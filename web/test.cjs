@@ -66,6 +66,9 @@ async function theFirstMinute(page) {
   // A finger, or a mouse, presses the buttons.
   await tap(page, "Space");
   await sees(page, "keys", /Spacepause/);
+  // The run meets the fault again, if the step back led to before it.
+  await page.keyboard.press("c");
+  await sees(page, "screen", /DOWN/);
 }
 
 async function aLink(page, address) {
