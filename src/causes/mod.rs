@@ -9,7 +9,7 @@
 //! right (`oracles`), any knowledge of one protocol or one class of faults, and drawing.
 //!
 //! To teach the slice a new kind of cause: an arm in `slice::steps_back`. To name a container that
-//! can be switched off: a line in `containment::switch_of`. To measure either: `tests/causes.rs`.
+//! can be switched off: a line in `containment::switch_of`. To measure either: `tests/simulation/causes`.
 
 mod answers;
 mod apart;

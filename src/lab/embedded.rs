@@ -217,7 +217,7 @@ pub const SCENARIOS: &[(&str, &str)] = scenarios![
 ];
 
 /// What scenarios said in earlier releases, for the replays that name them: the name, and the text
-/// as it was. `tests/stored.rs` says when one is missing.
+/// as it was. A test fails if one is missing.
 pub const FORMER: &[(&str, &str)] = &[];
 
 /// A system of services with a word on each line, to be put into a file of one's own.

@@ -14,8 +14,8 @@ use faultlab::protocols::paxos::single::{self, Paxos, PaxosSpec};
 use faultlab::sim::chance::{Chance, Identity, Purpose};
 use faultlab::sim::{Address, CallId, Mood, Op, Outcome, Protocol};
 
-use crate::desk::Desk;
-use crate::stage::Staged;
+use super::desk::Desk;
+use super::stage::Staged;
 
 const SEEDS: u64 = 200;
 const MOVES: u64 = 400;

@@ -7,7 +7,7 @@ use faultlab::protocols::raft::{Raft, RaftSpec, Timer};
 use faultlab::sim::chance::{Chance, Identity, Purpose};
 use faultlab::sim::{Address, CallId, Mood, Op, Outcome, Role, Span};
 
-use crate::desk::Desk;
+use super::desk::Desk;
 
 const SEEDS: u64 = 300;
 const MOVES: u64 = 800;

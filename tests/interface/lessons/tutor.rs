@@ -18,14 +18,14 @@ use faultlab::sim::{Address, Mood, Span};
 use faultlab::tui::{Options, OwnLesson, Start, State, guide, own};
 
 /// A lesson with a beat of every kind.
-const SMALL: &str = include_str!("lessons/small.ron");
+const SMALL: &str = include_str!("../../lessons/small.ron");
 
 fn small() -> Lesson {
     read_lesson("small.ron", SMALL).expect("it is a lesson")
 }
 
 fn first() -> Lesson {
-    read_lesson("first", include_str!("lessons/first.ron")).expect("it is a lesson")
+    read_lesson("first", include_str!("../../lessons/first.ron")).expect("it is a lesson")
 }
 
 /// Goes on by right answers and first solutions until a beat begins.

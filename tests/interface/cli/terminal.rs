@@ -3,7 +3,7 @@
 
 #![allow(clippy::unwrap_used)]
 
-mod pty;
+use crate::pty;
 
 use std::process::{Command, Stdio};
 use std::time::Duration;

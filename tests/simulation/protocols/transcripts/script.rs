@@ -3,8 +3,8 @@
 use faultlab::sim::{Address, CallId, Liar, Mood, Op, Protocol, Span, Untruth};
 use goldenscript::{ArgumentConsumer, Command};
 
-use crate::desk::{Desk, Flight};
-use crate::stage::{Fallible, Staged};
+use super::desk::{Desk, Flight};
+use super::stage::{Fallible, Staged};
 
 /// Plays a script.
 pub struct Script<P: Staged> {

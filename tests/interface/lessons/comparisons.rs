@@ -10,8 +10,8 @@ use faultlab::lessons::{
 };
 use faultlab::sim::{Address, Instant, Life, Span};
 
-const SILENT: &str = include_str!("lessons/silent.ron");
-const SMALL: &str = include_str!("lessons/small.ron");
+const SILENT: &str = include_str!("../../lessons/silent.ron");
+const SMALL: &str = include_str!("../../lessons/small.ron");
 const N1: Address = Address::Node(1);
 
 fn silent() -> Lesson {

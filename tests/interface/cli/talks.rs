@@ -4,7 +4,7 @@
 #![allow(clippy::unwrap_used)]
 
 #[allow(dead_code, reason = "the tests of the screen need more of it")]
-mod pty;
+use crate::pty;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

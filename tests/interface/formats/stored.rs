@@ -68,7 +68,7 @@ const KEEP: &str = "says something else than in a release, and words that name i
 
 #[test]
 fn each_scenario_is_found_as_each_release_had_it() {
-    let named = include_str!("stored/named.txt");
+    let named = include_str!("../../stored/named.txt");
     let mut lost = Vec::new();
     for line in named.lines() {
         let (name, hash) = line.split_once(' ').expect("a name and a hash");
@@ -136,7 +136,7 @@ fn scenarios_and_lessons_of_the_first_release_are_read() {
 #[test]
 fn a_keymap_of_the_first_release_is_read() {
     let mut keymap = Keymap::default();
-    keymap.change("keys.ron", include_str!("stored/keys.ron")).expect("it is a keymap");
+    keymap.change("keys.ron", include_str!("../../stored/keys.ron")).expect("it is a keymap");
     let asks = |code| keymap.action(&KeyEvent::new(code, KeyModifiers::NONE));
     assert_eq!(asks(KeyCode::F(1)), Some(Action::Class('1')));
     assert_eq!(asks(KeyCode::Char('y')), Some(Action::Why));

@@ -195,7 +195,7 @@ fn each_system_that_comes_along_does_what_it_expects_whatever_the_seed() {
 /// comes to what it expects.
 #[test]
 fn each_example_of_the_page_does_what_it_says() {
-    let page = include_str!("../docs/mesh.md");
+    let page = include_str!("../../../docs/mesh.md");
     let examples =
         page.split("```").skip(1).step_by(2).filter_map(|code| code.strip_prefix("ron\n"));
     let mut count = 0;

@@ -9,19 +9,12 @@
 //! To add a protocol: a model of it in the file of its kind, one test in which it is safe, and one
 //! in which it is not.
 
-#[path = "checked/byzantine.rs"]
 mod byzantine;
-#[path = "checked/commit.rs"]
 mod commit;
-#[path = "checked/consensus.rs"]
 mod consensus;
-#[path = "checked/digest.rs"]
 mod digest;
-#[path = "checked/judge.rs"]
 mod judge;
-#[path = "checked/model.rs"]
 mod model;
-#[path = "checked/node.rs"]
 mod node;
 
 use std::hash::Hash;

@@ -11,7 +11,6 @@ use faultlab::oracles::{State, Verdict};
 use faultlab::sim::{Instant, Keep, Span};
 use proptest::prelude::*;
 
-#[path = "files/page.rs"]
 mod page;
 
 /// A good file of which each bad one is a change.

@@ -16,7 +16,7 @@ use faultlab::sim::{
     LogRow, Mood, Note, Op, Outbox, Outcome, Protocol, Record, Span, Ticket, What, Whom,
 };
 
-use crate::stage::{Staged, safety_of};
+use super::stage::{Staged, safety_of};
 
 /// A script that does not come to rest after so many deliveries has a loop in it.
 const DELIVERIES_MAX: usize = 10_000;

@@ -6,15 +6,10 @@
 //! difference before you keep it. The commands are listed in `transcripts/script.rs`. To add a
 //! protocol: its `Staged` in `transcripts/stage.rs`, its line in `folders!` below, and scripts.
 
-#[path = "transcripts/desk.rs"]
 mod desk;
-#[path = "transcripts/paxos_sweep.rs"]
 mod paxos_sweep;
-#[path = "transcripts/script.rs"]
 mod script;
-#[path = "transcripts/stage.rs"]
 mod stage;
-#[path = "transcripts/sweep.rs"]
 mod sweep;
 
 use std::collections::BTreeSet;

@@ -1,0 +1,35 @@
+//! Tests of the command line, the file formats, the lessons, the screens and the source tree.
+
+#[cfg(unix)]
+mod pty;
+
+mod cli {
+    mod commands;
+    mod talks;
+    mod terminal;
+}
+
+mod formats {
+    mod files;
+    mod stored;
+}
+
+mod lessons {
+    mod comparisons;
+    mod review;
+    mod tutor;
+}
+
+mod source {
+    mod architecture;
+    mod wording;
+}
+
+mod tui {
+    mod boards;
+    mod comparison;
+    mod lesson_screen;
+    mod panes;
+    mod screens;
+    mod space_time;
+}
