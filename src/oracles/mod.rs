@@ -16,6 +16,7 @@ pub mod failures;
 pub mod finding;
 pub mod history;
 pub mod ledger;
+pub(crate) mod names;
 mod panel;
 pub mod progress;
 #[cfg(test)]
