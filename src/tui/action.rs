@@ -116,6 +116,8 @@ pub enum Action {
     Suspend,
     /// Quits.
     Quit,
+    /// Shows the taxonomy of failure classes.
+    Taxonomy,
 }
 
 /// Where an action belongs in help.
@@ -261,6 +263,8 @@ pub static ACTIONS: &[Entry] = &[
         "Begins the run again with a seed that is typed."),
     entry(Action::Switches, "mechanisms", "mechanisms", None, Looking,
         "Shows what contains errors here, what it costs, and turns it on and off."),
+    entry(Action::Taxonomy, "taxonomy", "taxonomy", Some("taxonomy"), Looking,
+        "Shows the nine failure classes and which algorithms tolerate them."),
     entry(Action::Table, "table", "table of algorithms", Some("table"), Looking,
         "Plays every algorithm against every class of failure; Enter opens a cell's run."),
     entry(Action::Lattice, "lattice", "lattice of failures", None, Looking,
@@ -329,6 +333,7 @@ impl Action {
             | Action::Mouse
             | Action::Motion
             | Action::Palette
+            | Action::Taxonomy
             | Action::Table
             | Action::Lattice
             | Action::Remedies

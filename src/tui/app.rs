@@ -129,6 +129,7 @@ pub fn update(state: &mut State, action: Action) {
         Action::Switches | Action::Table | Action::Lattice | Action::Remedies => {
             boards::show(state, action);
         }
+        Action::Taxonomy => boards::show(state, Action::Table),
         Action::Suspend => state.suspend = true,
         Action::Quit => state.quit = true,
         Action::Home => state.place = Place::Home,

@@ -20,7 +20,7 @@ const STANDARD: &str = include_str!("../../../assets/keys.ron");
 pub const KEYMAP_MAX_BYTES: usize = 64 * 1024;
 
 /// Actions that got a key after the first release: a keymap from before may use that key.
-const LATE: [Action; 9] = [
+const LATE: [Action; 10] = [
     Action::Details,
     Action::Follow,
     Action::Again,
@@ -30,6 +30,7 @@ const LATE: [Action; 9] = [
     Action::Observe,
     Action::Picture,
     Action::Remedies,
+    Action::Taxonomy,
 ];
 
 /// Which key asks for what.
