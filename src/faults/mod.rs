@@ -17,6 +17,7 @@ pub mod crash_recovery;
 pub mod crash_stop;
 pub mod gray;
 pub mod label;
+mod names;
 pub mod omission;
 pub mod overload;
 pub mod partition;

@@ -26,11 +26,14 @@ pub mod liars;
 pub mod load;
 pub mod logs;
 pub mod members;
+mod names;
 pub mod observers;
 pub mod placement;
 pub mod promises;
 pub mod replicas;
 pub mod retry;
+
+pub(crate) use names::{deserialize_switch, switch_id, switch_title, title};
 
 /// Something that contains.
 #[derive(Debug)]

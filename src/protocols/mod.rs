@@ -15,6 +15,7 @@ pub mod gossip;
 pub mod hotstuff;
 pub mod kv;
 pub mod mesh;
+mod overview;
 pub mod paxos;
 pub mod pbft;
 pub mod phi_accrual;

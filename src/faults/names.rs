@@ -1,0 +1,58 @@
+//! Display names of fault classes and variants.
+//!
+//! `Class::name` and `Variant::name` are identifiers: lesson files and JSON output use them, so they
+//! never change. Text for people uses `title`.
+
+use super::catalogue::{Class, Variant};
+
+impl Class {
+    /// Returns the display name: `crash-stop`, `Byzantine`.
+    pub(crate) fn title(&self) -> &'static str {
+        match self.name {
+            "byzantine" => "Byzantine",
+            name => name,
+        }
+    }
+}
+
+impl Variant {
+    /// Returns the display name, at most 22 characters long: `receive omission`, `GC pause`.
+    pub(crate) fn title(&self) -> &'static str {
+        match self.name {
+            "disk kept" => "process restart",
+            "unsynced lost" => "power loss",
+            "disk wiped" => "amnesia",
+            "forgetful disk" => "lost fsync",
+            "full disk" => "disk full",
+            "pause" => "GC pause",
+            "clock step" => "clock jump",
+            "early answer" => "early response",
+            "frozen disk" => "disk stall",
+            "gray node" => "flaky node",
+            "leak" => "memory leak",
+            "gray link" => "lossy client link",
+            "stale answers" => "stale reads",
+            "wrong answers" => "corrupt reads",
+            "contrary answers" => "inverted replies",
+            "false values" => "fabricated values",
+            "denial" => "repudiation",
+            "withholding" => "selective silence",
+            "replay" => "message replay",
+            "wrong core" => "mercurial core",
+            "rack" => "rack failure",
+            "zone" => "zone failure",
+            "region" => "region failure",
+            "version" => "common-mode bug",
+            "one-way, cannot send" => "asymmetric, outbound",
+            "one-way, cannot receive" => "asymmetric, inbound",
+            "surge" => "load spike",
+            "burst" => "thundering herd",
+            "drop peers" => "wrong peer list",
+            "no sync" => "fsync disabled",
+            "slow timers" => "wrong timeouts",
+            "bad version" => "bad release",
+            "mixed settings" => "configuration drift",
+            name => name,
+        }
+    }
+}

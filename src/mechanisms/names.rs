@@ -1,0 +1,76 @@
+//! Display names of mechanisms and switches.
+//!
+//! `Mechanism::name` and the names of switches are identifiers: files, traces and JSON output use
+//! them, so they never change. Text for people uses the titles, and files may use them as aliases.
+
+use serde::{Deserialize, Deserializer};
+
+use super::{Mechanism, all, of_switch};
+
+impl Mechanism {
+    /// Returns the display name: `idempotency key`.
+    pub(crate) fn title(&self) -> &'static str {
+        title(self.name)
+    }
+}
+
+/// Returns the display name for a `Mechanism::name`, such as the `by` of a `Note::Contained`.
+pub(crate) fn title(name: &str) -> &str {
+    match name {
+        "request id" => "idempotency key",
+        "sync before speaking" => "fsync before acknowledging",
+        "backoff" => "client backoff",
+        "back-off" => "proposer backoff",
+        "read index" => "ReadIndex",
+        "check quorum" => "CheckQuorum",
+        "pre-vote" => "PreVote",
+        "one vote a term" => "one vote per term",
+        "log check" => "log consistency check",
+        "adopted value" => "value adoption",
+        "learning quorum" => "learner quorum",
+        "inbox first" => "messages before timers",
+        "death certificate" => "tombstone",
+        "scrub" => "disk scrubbing",
+        "majority of reports" => "majority vote",
+        "one order a number" => "pre-prepare check",
+        "deadlines" => "deadline propagation",
+        "write-back" => "read write-back",
+        name => name,
+    }
+}
+
+/// Returns the display name of a switch: `fsync before acknowledging` for `sync_first`.
+pub(crate) fn switch_title(switch: &str) -> String {
+    of_switch(switch).map_or_else(|| switch.replace('_', " "), |found| found.title().to_owned())
+}
+
+/// Resolves an alias to the name of its switch: `fsync_before_acknowledging` to `sync_first`. The
+/// alias of a switch is its display name, in any case and with any separators. Other names are
+/// returned unchanged.
+pub(crate) fn switch_id(name: &str) -> &str {
+    fn letters(name: &str) -> impl Iterator<Item = char> {
+        name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase)
+    }
+    let aliased = all().find(|mechanism| letters(mechanism.title()).eq(letters(name)));
+    aliased.and_then(|mechanism| mechanism.switch).unwrap_or(name)
+}
+
+/// Deserializes the name of a switch and resolves aliases.
+pub(crate) fn deserialize_switch<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
+    Ok(switch_id(&String::deserialize(from)?).to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_switch_is_found_by_its_name_and_by_its_title() {
+        for switch in all().filter_map(|mechanism| mechanism.switch) {
+            assert_eq!(switch_id(switch), switch);
+            assert_eq!(switch_id(&switch_title(switch)), switch);
+        }
+        assert_eq!(switch_id("fsync_before_acknowledging"), "sync_first");
+        assert_eq!(switch_id("hope"), "hope");
+    }
+}
