@@ -19,6 +19,7 @@ pub mod incident;
 pub mod journeys;
 pub mod milestone;
 pub mod named;
+pub(crate) mod outage;
 pub mod place;
 pub mod reading;
 mod reel;

@@ -188,6 +188,162 @@ fn of_data(detail: &Detail) -> &'static str {
     }
 }
 
+/// The maximum length of a short name.
+pub(crate) const SHORT_MAX: usize = 9;
+
+/// Returns the name of a message in at most `SHORT_MAX` ASCII characters: `vote req`, `append`.
+pub(crate) fn short(detail: &Detail, cause: Option<&Detail>) -> String {
+    let (full, short) = names(detail, cause);
+    if full.len() <= SHORT_MAX {
+        return full;
+    }
+    if short.len() <= SHORT_MAX { short } else { "message".to_owned() }
+}
+
+/// Returns the write or value that a message between nodes carries, if it is known: `k2=5`.
+pub(crate) fn payload(detail: &Detail, cause: Option<&Detail>) -> Option<String> {
+    let write = |key, value| Some(asked(Op::Write { key, value }));
+    match (detail.kind.name, detail.values) {
+        ("Prepare", [.., key, value]) if has(detail, "value") => write(key, value),
+        ("Tell", [_, 0, 0, _]) => None,
+        ("Put" | "Repair" | "Tell", [key, value, ..]) => write(key, value),
+        ("Promise", [_, _, carried, _]) | ("Accept", [_, carried, ..]) if has(detail, "value") => {
+            Some(format!("v={}", value(carried)))
+        }
+        ("AppendEntries" | "Accept" | "PrePrepare" | "Request" | "Update", _) => {
+            cause.and_then(Detail::asks).filter(|op| matches!(op, Op::Write { .. })).map(asked)
+        }
+        _ => None,
+    }
+}
+
+/// Returns the full and the abbreviated name of a message.
+fn names(detail: &Detail, cause: Option<&Detail>) -> (String, String) {
+    if let Some(op) = detail.asks() {
+        return request(op);
+    }
+    if let Some(outcome) = detail.answers() {
+        return response(outcome);
+    }
+    let (full, short) = label(detail, cause);
+    (full.to_owned(), short.to_owned())
+}
+
+fn request(op: Op) -> (String, String) {
+    let (full, short) = match op {
+        Op::Read { key: RESERVED_KEYS.. } => ("test read".to_owned(), "read"),
+        Op::Write { key: RESERVED_KEYS.., .. } => ("test write".to_owned(), "write"),
+        Op::Read { .. } => (asked(op), "read"),
+        Op::Write { value: DELETED, .. } => (asked(op), "delete"),
+        Op::Write { .. } => (format!("write {}", asked(op)), "write"),
+    };
+    (full, short.to_owned())
+}
+
+fn response(outcome: Outcome) -> (String, String) {
+    let (full, short) = match outcome {
+        Outcome::IN_PART => ("partial response", "partial"),
+        Outcome::OLD => ("stale response", "stale"),
+        Outcome::Read(Some(found)) => return (format!("value {}", value(found)), value(found)),
+        Outcome::Read(None) => ("not found", "not found"),
+        Outcome::Written => ("ok", "ok"),
+        Outcome::Refused => ("rejected", "rejected"),
+        Outcome::Busy => ("overloaded", "busy"),
+        Outcome::Redirect(Some(to)) => return (format!("redirect to {to}"), "redirect".to_owned()),
+        Outcome::Redirect(None) => ("leader unknown", "no leader"),
+    };
+    (full.to_owned(), short.to_owned())
+}
+
+/// Returns the full and the abbreviated name of a message between nodes.
+fn label(detail: &Detail, cause: Option<&Detail>) -> (&'static str, &'static str) {
+    let (name, values) = (detail.kind.name, detail.values);
+    let same = |name| (name, name);
+    match name {
+        // Monitors and membership.
+        "Ping" => same("ping"),
+        "PingRequest" => same("ping-req"),
+        "Heartbeat" => same("heartbeat"),
+        "report" => ("latency report", "report"),
+        "judgement" if values[1] == 1 => same("unhealthy"),
+        "judgement" | "Well" => same("healthy"),
+        // Raft.
+        "PreVoteReply" if values[2] == 1 => ("pre-vote granted", "granted"),
+        "PreVoteReply" => ("pre-vote denied", "denied"),
+        "RequestVote" => (name, "vote req"),
+        "Vote" if values[1] == 1 => ("vote granted", "granted"),
+        "Vote" => ("vote denied", "denied"),
+        "AppendEntries" => (name, "append"),
+        "AppendReply" | "Ack" | "Kept" | "Confirmed" => same("ack"),
+        "AppendRefusal" => match cause {
+            Some(refused) if refused.values[0] < values[0] => ("stale term", "nack"),
+            Some(_) => ("log mismatch", "nack"),
+            None => ("append rejected", "nack"),
+        },
+        // Paxos.
+        "Refusal" => ("stale ballot", "nack"),
+        "Ask" if has(detail, "first") => ("catch-up request", "fetch"),
+        "Teach" | "Decided" | "Decisions" => ("catch-up reply", "catch-up"),
+        // PBFT, Tendermint and HotStuff.
+        "PrePrepare" => (name, "pre-prep"),
+        "PrepareVote" | "PreCommitVote" | "CommitVote" => (name, "vote"),
+        "Prevote" if values[2] == 0 => ("Prevote nil", "nil vote"),
+        "Precommit" if values[2] == 0 => ("Precommit nil", "nil vote"),
+        "Checkpoint" => (name, "ckpt"),
+        "ViewChange" => (name, "view chg"),
+        "State" => ("state transfer", "state"),
+        "Known" => ("resent votes", "votes"),
+        "Testimony" => same("evidence"),
+        "Garbled" => same("corrupt"),
+        "Order" | "SignedOrder" if values[1] == 1 => ("order: attack", "attack"),
+        "Order" | "SignedOrder" => ("order: retreat", "retreat"),
+        "Report" | "SignedReport" if values[1] == 1 => ("relay: attack", "attack"),
+        "Report" | "SignedReport" => ("relay: retreat", "retreat"),
+        _ => data_label(detail),
+    }
+}
+
+/// Continues `label` for transactions, services and replicated stores.
+fn data_label(detail: &Detail) -> (&'static str, &'static str) {
+    let (name, values) = (detail.kind.name, detail.values);
+    let same = |name| (name, name);
+    match name {
+        // Transactions.
+        "VoteYes" => same("vote yes"),
+        "VoteNo" => same("vote no"),
+        "PreAck" => ("PreCommit ack", "ack"),
+        "DecisionRequest" => (name, "inquiry"),
+        "Uncertain" | "StillInDoubt" => same("in doubt"),
+        "StateRequest" => (name, "state req"),
+        "StateReply" | "StateRecovering" => ("StateReply", "state"),
+        // Services.
+        "Call" => same("request"),
+        "Response" if values[1] == 1 => ("partial response", "partial"),
+        "Response" if values[2] == 1 => ("stale response", "stale"),
+        "Response" => same("response"),
+        "Error" if values[1] == 1 => ("overloaded", "busy"),
+        "Error" => same("error"),
+        "Command?" => ("audit request", "audit"),
+        // Primary-backup.
+        "Acquire" => ("lease request", "acquire"),
+        "Renew" => ("lease renewal", "renew"),
+        "Granted" => ("lease granted", "granted"),
+        "Denied" => ("lease denied", "denied"),
+        "Copy" => ("state transfer", "state"),
+        "Closed" => ("stale epoch", "nack"),
+        // Quorum store and gossip.
+        "Ask" if has(detail, "key") => same("Get"),
+        "Tell" => ("Get reply", "reply"),
+        "Repair" => ("read repair", "repair"),
+        "Digest" | "Compare" => same("digest"),
+        "Differences" | "Updates" => ("anti-entropy", "sync"),
+        "Ask" => same("pull"),
+        "Rumours" => same("rumour"),
+        "Feedback" => same("feedback"),
+        _ => same(name),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;

@@ -63,17 +63,23 @@ impl<'a> Row<'a> {
         self.width == 0
     }
 
-    /// Draws the row on the first row of an area; what does not fit ends in `…`.
+    /// Draws the row on the first row of an area. A row that is too long is cut as by `clip`.
     pub fn draw(&self, area: Rect, buf: &mut Buffer) {
         let area = area.intersection(buf.area);
         if area.is_empty() {
             return;
         }
         self.clear(Rect { width: area.width.min(self.width as u16), height: 1, ..area }, buf);
-        buf.set_line(area.x, area.y, &self.line, area.width);
-        if self.width > usize::from(area.width) {
-            let last = (area.right() - 1, area.y);
-            buf[last].set_symbol("…");
+        if self.width <= usize::from(area.width) {
+            buf.set_line(area.x, area.y, &self.line, area.width);
+            return;
+        }
+        let text = self.line.to_string();
+        let (kept, is_cut) = whole_words(&text, usize::from(area.width));
+        area.columns().for_each(|column| _ = buf[(column.x, area.y)].set_char(' '));
+        let (end, _) = buf.set_line(area.x, area.y, &self.line, kept.width() as u16);
+        if is_cut {
+            buf[(end, area.y)].set_symbol("…");
         }
     }
 
@@ -93,6 +99,49 @@ impl<'a> Row<'a> {
     fn clear(&self, area: Rect, buf: &mut Buffer) {
         buf.set_style(area, Style::reset().patch(self.theme.ink(Ink::Text)));
     }
+}
+
+/// Shortens text to a width. The cut is at a word boundary and is marked with an ellipsis.
+pub(crate) fn clip(text: &str, width: usize) -> Cow<'_, str> {
+    match whole_words(text, width) {
+        (kept, true) if width > 0 => Cow::Owned(format!("{kept}…")),
+        (kept, _) => Cow::Borrowed(kept),
+    }
+}
+
+/// Returns the first of several wordings that fits a width, or else the last one, clipped.
+pub(crate) fn first_fit<T: AsRef<str>>(forms: impl IntoIterator<Item = T>, width: usize) -> String {
+    let mut last = None;
+    for form in forms {
+        if form.as_ref().width() <= width {
+            return form.as_ref().to_owned();
+        }
+        last = Some(form);
+    }
+    last.map_or_else(String::new, |form| clip(form.as_ref(), width).into_owned())
+}
+
+/// Returns the part of a text that fits a width, and whether words were left out. If they were,
+/// one column stays free for an ellipsis. A number is never separated from its unit.
+fn whole_words(text: &str, width: usize) -> (&str, bool) {
+    const UNITS: [&str; 6] = ["us", "ms", "s", "min", "%", "of"];
+    if text.width() <= width {
+        return (text, false);
+    }
+    let text = text.trim_end();
+    if text.width() <= width {
+        return (text, false);
+    }
+    let splits_quantity = |end: usize| {
+        let next = text[end + 1..].split([' ', ',', '.', ':', ';', ')']).next();
+        let (before, is_digit) = (&text[..end], |letter: char| letter.is_ascii_digit());
+        before.ends_with(is_digit) && next.is_some_and(|next| UNITS.contains(&next))
+            || before.strip_suffix(" of").is_some_and(|before| before.ends_with(is_digit))
+    };
+    let ends = text.match_indices(' ').map(|(end, _)| end);
+    let ends = ends.take_while(|end| text[..*end].width() < width);
+    let end = ends.filter(|end| !splits_quantity(*end)).last().unwrap_or(0);
+    (text[..end].trim_end_matches([' ', ',', ':', ';', '.', '·']), true)
 }
 
 /// Returns the rows of an area, each as an area of its own.
@@ -131,9 +180,22 @@ mod tests {
     fn a_row_that_is_too_long_says_so_and_stays_in_its_place() {
         let theme = Theme::named("terminal").expect("it comes along");
         let mut buf = Buffer::empty(Rect::new(0, 0, 8, 1));
-        Row::new(&theme).say(Ink::Text, "abcdefgh").draw(Rect::new(1, 0, 5, 1), &mut buf);
-        assert_eq!(buf, Buffer::with_lines([" abcd…  "]));
+        Row::new(&theme).say(Ink::Text, "abc defgh").draw(Rect::new(1, 0, 6, 1), &mut buf);
+        assert_eq!(buf, Buffer::with_lines([" abc…   "]));
         Row::new(&theme).say(Ink::Text, "abcdefgh").draw(Rect::new(9, 4, 5, 1), &mut buf);
+    }
+
+    #[test]
+    fn clipping_never_cuts_a_word_a_number_or_a_unit() {
+        let text = "24 of 212 timed out, slowest 1960 ms";
+        let mut forms: Vec<_> = (0..=text.len()).map(|width| clip(text, width)).collect();
+        assert!(forms.iter().enumerate().all(|(width, form)| form.width() <= width));
+        forms.dedup();
+        let kept = ["", "24 of 212", "24 of 212 timed", "24 of 212 timed out"];
+        let kept = kept.into_iter().chain(["24 of 212 timed out, slowest"]);
+        let cut: Vec<String> = kept.map(|kept| format!("{kept}…")).collect();
+        assert_eq!(forms[1..forms.len() - 1], cut);
+        assert_eq!(first_fit(["too long", "fits", "no"], 4), "fits");
     }
 
     #[test]
