@@ -1,11 +1,10 @@
 //! What was wrong with an answer that broke a promise: what the node that gave it held, and how
 //! that had come about.
 
-use super::between::{
-    FALSE_ANSWER, FORGOTTEN, Failed, IN_PART, OLD_COPY, Wrong, lasting, read, speaks_of,
-};
+use super::between::{FALSE_ANSWER, FORGOTTEN, Failed, IN_PART, OLD_COPY, Wrong, lasting, read};
 use super::deeds::FALSE_WORD;
 use super::hearsay::field;
+use super::memory::{Memory, evidence};
 use super::tries::Fate;
 use crate::oracles::{Grade, Subject};
 use crate::sim::{
@@ -63,8 +62,9 @@ impl Failed<'_> {
             return vec![wrong(FALSE_ANSWER, text)];
         }
         let older = writer.map(|(older, ..)| older);
-        let decided_two =
-            newer.is_some_and(|(newer, _)| known.iter().any(|wrong| is_fork(wrong, newer, older)));
+        let decided_two = newer.is_some_and(|(newer, _)| {
+            known.iter().any(|wrong| is_fork(self.memory, wrong, newer, older))
+        });
         // It has no old copy: its disk has none left, or it holds what its own side decided.
         if decided_two || self.forgot_since(node, known) {
             return Vec::new();
@@ -192,9 +192,10 @@ impl Failed<'_> {
 
 /// Returns whether two calls were both decided where only one can be, or one of them and something
 /// else.
-fn is_fork(wrong: &Wrong, one: CallId, two: Option<CallId>) -> bool {
+fn is_fork(memory: &dyn Memory, wrong: &Wrong, one: CallId, two: Option<CallId>) -> bool {
     let error = &wrong.finding;
-    let names = |call: CallId| speaks_of(error, (call.client, call.serial));
+    let requests = evidence(memory, error).requests();
+    let names = |call: CallId| requests.contains(&(call.client, call.serial));
     error.grade == Grade::Breach
         && matches!(error.subject, Subject::Slot(_))
         && names(one)

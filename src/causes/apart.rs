@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::between::{CUT_APART, Failed, ROUNDS, Wrong, lasting, names};
 use super::tries::Meanwhile;
-use crate::oracles::Subject;
+use crate::oracles::{Grade, Subject};
 use crate::sim::{Address, Instant, What};
 
 /// Adds to some nodes all that hear any of them, or are heard.
@@ -67,13 +67,9 @@ impl Failed<'_> {
             return None;
         }
         let side: Vec<Address> = side.into_iter().collect();
-        // Those are told who are told of, or else the fewer.
-        let text = &self.finding.text;
-        let mut named = text.split([' ', ',', '(', ')']).filter(|word| !word.is_empty());
-        let is_told = |side: &[Address], word: &str| side.iter().any(|who| who.to_string() == word);
-        let first = named.find(|word| is_told(&side, word) || is_told(&others, word));
-        let is_first = match first.filter(|_| matches!(self.finding.subject, Subject::Key(_))) {
-            Some(first) => is_told(&side, first),
+        // The side of the affected replica comes first, or else the smaller side.
+        let is_first = match self.affected_replica(&up) {
+            Some(replica) => side.contains(&replica),
             None => side.len() < others.len(),
         };
         let (fewer, more) = if is_first { (side, others) } else { (others, side) };
@@ -81,6 +77,17 @@ impl Failed<'_> {
         let text = format!("{} {hear} nothing from {}", names(&fewer), names(&more));
         let until = healed.map(|healed| healed.at);
         Some(lasting(CUT_APART, fewer[0], (event, self.since), until, text))
+    }
+
+    /// Returns the running node that holds a wrong value of the finding's key, or lacks an update.
+    fn affected_replica(&self, up: &[Address]) -> Option<Address> {
+        let Subject::Key(key) = self.finding.subject else { return None };
+        if self.finding.grade != Grade::Stall {
+            return self.memory.record(self.finding.event)?.who.filter(|who| up.contains(who));
+        }
+        let written = self.memory.record(*self.finding.evidence.first()?)?.at;
+        let is_overdue = self.finding.at.since(written) >= self.scenario.bounds.progress_within;
+        up.iter().copied().find(|who| is_overdue && !self.has_heard_of(*who, key))
     }
 
     /// Lists the pairs of these nodes, both ways round, between which a fault took something.

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 
 use super::episodes::is_fate;
 use super::marks::speakers;
-use super::memory::{Index, Memory, lever_of};
+use super::memory::{Index, Memory, evidence, lever_of};
 use super::tell::list;
 use super::told::share_call;
 use super::tries::Meanwhile;
@@ -110,16 +110,10 @@ pub(super) fn lives<'a>(signals: impl Iterator<Item = &'a Signal>) -> Vec<Wrong>
     wrong
 }
 
-/// Returns in what a node is impaired, where that is the error.
-pub(super) fn impaired_in(error: &Finding) -> Option<&str> {
-    let (_, by) = error.text.split_once(": ")?;
-    (error.property == "impaired").then_some(by)
-}
-
 /// Tells once what several nodes are impaired in: the first of them, and how many there are.
-fn join_alike(errors: &mut Vec<Wrong>) {
-    let by = |wrong: &Wrong| impaired_in(&wrong.finding).map(str::to_owned);
-    let all: Vec<Option<String>> = errors.iter().map(by).collect();
+fn join_alike(memory: &dyn Memory, errors: &mut Vec<Wrong>) {
+    let by = |wrong: &Wrong| evidence(memory, &wrong.finding).impairment();
+    let all: Vec<Option<&str>> = errors.iter().map(by).collect();
     let mut place = 0;
     errors.retain_mut(|wrong| {
         place += 1;
@@ -190,10 +184,10 @@ impl<'a> Failed<'a> {
         let stood = known.iter().filter(|wrong| {
             let (finding, until) = (&wrong.finding, wrong.until);
             finding.event < self.finding.event
-                && is_same_story(self.finding, finding)
+                && is_same_story(self.memory, self.finding, finding)
                 && until.is_none_or(|until| until >= self.since)
                 && concerns(finding, &nodes, self.call)
-                && (impaired_in(finding).is_none() || leads(finding.event))
+                && (evidence(self.memory, finding).impairment().is_none() || leads(finding.event))
                 && (!is_fate(self.finding) || is_felt(finding) || is_of_key(self.finding, finding))
                 && self.is_held_by(finding)
         });
@@ -229,7 +223,7 @@ impl<'a> Failed<'a> {
         if errors.iter().any(is_long) {
             errors.retain(|wrong| !is_brief(wrong));
         }
-        join_alike(&mut errors);
+        join_alike(self.memory, &mut errors);
         // Where a call waited stays, and so does what lies behind all that comes of it: what a disk
         // forgot, who the members are, who doesn't hear whom, and who was the first to suspect
         // somebody, since others only heard of it.
@@ -243,7 +237,10 @@ impl<'a> Failed<'a> {
                 || begins_rumour
                 || WAITS.contains(property)
                 || matches!(wrong.finding.subject, Subject::Slot(_))
-                    && share_call(&wrong.finding, self.finding);
+                    && share_call(
+                        &evidence(self.memory, &wrong.finding),
+                        &evidence(self.memory, self.finding),
+                    );
             let goes = surplus > 0 && !stays;
             surplus -= usize::from(goes);
             !goes
@@ -318,7 +315,8 @@ impl<'a> Failed<'a> {
     /// keeps its key locked.
     fn is_held_by(&self, error: &Finding) -> bool {
         let (Some(call), "in doubt") = (self.call, error.property) else { return true };
-        let named = |call| speaks_of(error, call);
+        let requests = evidence(self.memory, error).requests();
+        let named = |call| requests.contains(&call);
         // While a call waits, those who voted on it are in doubt because of that.
         if is_fate(self.finding) && named(call) {
             return false;
@@ -394,12 +392,6 @@ fn call_of(memory: &dyn Memory, index: &Index, finding: &Finding) -> Option<(Add
     waits.min().map(|(_, call)| call)
 }
 
-/// Returns whether an error names a call.
-pub(super) fn speaks_of(error: &Finding, (client, serial): (Address, u32)) -> bool {
-    let name = format!("{client}#{serial}");
-    error.text.split([' ', '.', ',']).any(|word| word == name)
-}
-
 /// Returns the role that a node says it has.
 pub(super) fn role_of(record: &Record) -> Option<Role> {
     match record.what {
@@ -433,7 +425,7 @@ fn is_of_key(finding: &Finding, error: &Finding) -> bool {
 
 /// Returns whether an error may belong to the story of a finding: the same promise, broken
 /// elsewhere, does not, nor does what was thought of somebody else.
-pub(super) fn is_same_story(finding: &Finding, error: &Finding) -> bool {
+pub(super) fn is_same_story(memory: &dyn Memory, finding: &Finding, error: &Finding) -> bool {
     match (finding.subject, error.subject) {
         (Subject::Node(node) | Subject::Pair(_, node), Subject::Pair(_, whom))
             if error.grade == Grade::Deviation =>
@@ -442,7 +434,8 @@ pub(super) fn is_same_story(finding: &Finding, error: &Finding) -> bool {
         }
         // Who is in doubt of one transaction breaks no promise about another.
         (Subject::Call(client, serial), _) if finding.grade == Grade::Breach => {
-            error.property != "in doubt" || speaks_of(error, (client, serial))
+            error.property != "in doubt"
+                || evidence(memory, error).requests().contains(&(client, serial))
         }
         _ => error.property != finding.property || error.same(finding),
     }

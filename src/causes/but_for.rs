@@ -11,15 +11,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
 use crate::lab::{Scenario, Trial};
+use crate::oracles::evidence::{self, Evidence, Request};
 use crate::oracles::failures::on_time;
 use crate::oracles::{self, Finding, Grade, Signal, Subject};
 use crate::sim::{
-    Address, ClientNote, FaultId, Input, Instant, Keep, Note, Placed, Record, Span, What,
+    Address, ClientNote, EventId, FaultId, Input, Instant, Keep, Note, Placed, Record, Span, What,
 };
 
 use super::containment::QUORUM;
 use super::pin;
-use super::told::calls_in;
 
 /// How much earlier or later than in the run a finding may come and still be the same one.
 pub const GRACE: Span = Span::millis(500);
@@ -69,6 +69,26 @@ pub struct Answer {
     pub ruled: BTreeMap<&'static str, u32>,
 }
 
+/// The requests that tell apart two findings with the same property and subject.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Requests {
+    /// The bad read of a key. Another read may reveal another problem with the same key.
+    read: Option<Request>,
+    /// The log entries in dispute. Slot numbers differ between runs, but requests do not.
+    entries: BTreeSet<Request>,
+}
+
+impl Requests {
+    pub(super) fn of(evidence: &Evidence<'_>) -> Requests {
+        let finding = evidence.finding;
+        let entries = match finding.subject {
+            Subject::Epoch(_) | Subject::Slot(_) if finding.breaks_promise() => evidence.requests(),
+            _ => BTreeSet::new(),
+        };
+        Requests { read: evidence.bad_read().and_then(evidence::request), entries }
+    }
+}
+
 /// A finding as it is looked for in other runs.
 #[derive(Clone, Debug)]
 pub struct Sought {
@@ -77,10 +97,7 @@ pub struct Sought {
     /// name, since the one is there for the other.
     is_rule: bool,
     subject: Subject,
-    /// Who found it, where it is about a key: another call may find another fault of it.
-    by: Option<String>,
-    /// Which calls it names, where it is about what a log holds: another slot is another story.
-    entries: BTreeSet<String>,
+    requests: Requests,
     /// When the call was made, where it is about one: what was asked long before waits for
     /// something else.
     asked: Option<Instant>,
@@ -107,8 +124,14 @@ impl Sought {
         let is_rule = finding.grade == Grade::Deviation
             && oracles::find(property).is_none_or(|kind| kind.grade != Grade::Deviation);
         let (at, until) = (finding.at, finding.at + GRACE);
-        let (by, entries, asked) = (who_found(finding), entries(finding), None);
-        Sought { property, is_rule, subject, by, entries, asked, since, at, until }
+        let requests = Requests::default();
+        Sought { property, is_rule, subject, requests, asked: None, since, at, until }
+    }
+
+    /// Counts a finding as the same only if it involves the same requests.
+    #[must_use]
+    pub(super) fn involving(self, requests: Requests) -> Sought {
+        Sought { requests, ..self }
     }
 
     /// Looks only for calls that were made at about the same time, or later.
@@ -129,9 +152,11 @@ impl Sought {
     }
 
     /// Returns how much of it a finding of its property is.
-    fn found(&self, other: &Finding) -> Shows {
-        let is_other = !self.entries.is_empty() && self.entries.is_disjoint(&entries(other));
-        if is_other || self.by.is_some() && self.by != who_found(other) {
+    fn found(&self, other: &Finding, records: &Records) -> Shows {
+        let Requests { read, entries } = &self.requests;
+        let theirs = Requests::of(&Evidence::of(other, |id| records.get(&id)));
+        let is_other = !entries.is_empty() && entries.is_disjoint(&theirs.entries);
+        if is_other || read.is_some() && *read != theirs.read {
             return Shows::Alike;
         }
         self.shows(other.subject)
@@ -148,19 +173,8 @@ impl Sought {
     }
 }
 
-/// Returns which call found something wrong with a key: its text begins with it.
-fn who_found(finding: &Finding) -> Option<String> {
-    let first = finding.text.split(' ').next().filter(|word| word.contains('#'));
-    first.filter(|_| matches!(finding.subject, Subject::Key(_))).map(str::to_owned)
-}
-
-/// Names the calls of a broken log that a finding is about.
-fn entries(finding: &Finding) -> BTreeSet<String> {
-    match finding.subject {
-        Subject::Epoch(_) | Subject::Slot(_) if finding.breaks_promise() => calls_in(finding),
-        _ => BTreeSet::new(),
-    }
-}
+/// The records of a rerun that may become evidence about a request.
+type Records = imbl::OrdMap<EventId, Record>;
 
 /// When calls were made, and how long they may take.
 #[derive(Clone, Debug)]
@@ -195,6 +209,7 @@ pub struct Retrial {
     begun: Instant,
     until: Instant,
     standing: BTreeSet<Subject>,
+    records: Records,
     calls: Calls,
     answer: Answer,
 }
@@ -235,6 +250,7 @@ impl Retrial {
             begun,
             until,
             standing: BTreeSet::new(),
+            records: Records::new(),
             calls: Calls { made: BTreeMap::new(), within: scenario.bounds.on_time },
             answer: Answer::default(),
         }
@@ -263,10 +279,14 @@ impl Retrial {
     /// Plays on to an instant, whatever that takes.
     pub fn play(&mut self, target: Instant) {
         let (sought, standing, answer) = (&self.sought, &mut self.standing, &mut self.answer);
-        let calls = &mut self.calls;
+        let (calls, records) = (&mut self.calls, &mut self.records);
+        let compares_requests = sought.requests != Requests::default();
         let begun = self.begun;
         self.trial.run(target, |record, signals| {
             hear_rule(sought, record, answer);
+            if compares_requests && evidence::request(record).is_some() {
+                records.insert(record.id, record.clone());
+            }
             if let What::Noted(Note::Contained { by, .. }) = record.what {
                 *answer.ruled.entry(by).or_default() += 1;
             }
@@ -294,7 +314,7 @@ impl Retrial {
                 if is_brief && signal.property() == sought.property {
                     answer.shows = answer.shows.max(Shows::Alike);
                 } else {
-                    hear(sought, signal, standing, answer);
+                    hear(sought, (signal, records), standing, answer);
                 }
             }
             ControlFlow::Continue(())
@@ -362,17 +382,23 @@ fn count_failure(finding: &Finding, calls: &Calls, answer: &mut Answer) {
 }
 
 /// Takes in what an oracle says in the other run.
-fn hear(sought: &Sought, signal: &Signal, standing: &mut BTreeSet<Subject>, answer: &mut Answer) {
+fn hear(
+    sought: &Sought,
+    (signal, records): (&Signal, &Records),
+    standing: &mut BTreeSet<Subject>,
+    answer: &mut Answer,
+) {
     match signal {
         Signal::Raised(finding) => {
             if finding.property != sought.property || finding.at > sought.until {
                 return;
             }
-            if finding.at <= sought.at && sought.found(finding) == Shows::Exactly {
+            let found = sought.found(finding, records);
+            if finding.at <= sought.at && found == Shows::Exactly {
                 standing.insert(finding.subject);
             }
             // The same call may have waited less there, and still too long.
-            let found = sought.found(finding);
+
             let is_same = found == Shows::Exactly && sought.asked.is_some_and(|at| at < finding.at);
             if finding.at >= sought.since || is_same {
                 answer.shows = answer.shows.max(found);

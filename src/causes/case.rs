@@ -11,11 +11,11 @@ use crate::oracles::{self, Finding, Subject};
 use crate::sim::{Address, ClientNote, EventId, FaultId, Instant, Note, Placed, Record, What};
 
 use super::between::{DISAGREEMENT, Failed, MISSED, WRONG_CLOCK, Wrong, is_felt, is_same_story};
-use super::but_for::{Calls, GRACE};
+use super::but_for::{Calls, GRACE, Requests};
 use super::containment::{self, Stopped};
 use super::deeds;
 use super::episodes::is_fate;
-use super::memory::{Index, Memory};
+use super::memory::{Index, Memory, evidence};
 use super::order;
 use super::path;
 use super::pin;
@@ -42,6 +42,8 @@ pub(super) struct Case {
     /// The run's inputs with every fault pinned.
     pub journal: Vec<Placed>,
     pub proposals: Vec<Proposal>,
+    /// The requests by which the finding is recognised in a rerun.
+    pub requests: Requests,
     /// Faults that the slice does not reach, with the first thing that they did before the finding.
     pub others: Vec<(FaultId, EventId)>,
     /// Faults that pulled levers before the finding and did nothing to be seen, with the levers: of
@@ -129,6 +131,7 @@ impl Case {
         Case {
             journal: pin::pin(asked.inputs, &pulled),
             proposals: slice.proposals,
+            requests: Requests::of(&evidence(memory, finding)),
             others,
             masked,
             errors,
@@ -223,7 +226,7 @@ fn errors(
     let on_the_way = |wrong: &&Wrong| {
         let f = &wrong.finding;
         f.event <= finding.event
-            && is_same_story(finding, f)
+            && is_same_story(memory, finding, f)
             && !(is_fate(finding) && f.property == "in doubt")
             && (!is_fate(finding) || is_felt(f) || f.same(finding))
             && (f.same(finding) && f.event == finding.event

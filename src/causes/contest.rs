@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::between::{Failed, LEADERLESS, Wrong, lasting, names};
+use super::between::{ASKED_IN_VAIN, Failed, LEADERLESS, Wrong, lasting, names, role_of};
+use super::memory::Index;
 use super::tries::Try;
-use super::waiting::WAITS;
-use crate::oracles::Finding;
+use crate::oracles::evidence::Evidence;
 use crate::sim::{Address, EventId, Instant, Life, Note, Record, Role, Span, What};
 
 /// How often nodes have to stand for the lead until that is a duel.
@@ -135,11 +135,16 @@ impl Failed<'_> {
         Some(wrong)
     }
 
-    /// Says until when nobody led where a node stopped that did: `, and nobody led until …`.
-    pub(super) fn vacancy(&self, node: Address, since: Instant) -> String {
+    /// Returns the leaderless period that began when a leader stopped, if there was one: the record
+    /// of its election, and a clause that says when the period ended.
+    pub(super) fn vacancy(&self, node: Address, since: Instant) -> Option<(EventId, String)> {
         let gaps = self.gaps(Role::is_alone);
-        let its = gaps.iter().find(|(from, _)| from.who == Some(node) && from.at == since);
-        its.map_or_else(String::new, |(_, to)| format!(", and {}", successor(*to)))
+        let (from, to) =
+            gaps.iter().find(|(from, _)| from.who == Some(node) && from.at == since)?;
+        let states = Index::recent(&self.index.states, node, self.memory, (Instant::ZERO, from.id));
+        let mut states = states.filter_map(|id| self.memory.record(id));
+        let elected = states.find(|record| role_of(record).is_some_and(Role::is_alone))?;
+        Some((elected.id, format!(", and {}", successor(*to))))
     }
 
     /// Says that nobody proposed anything for most of the time that the call waited, where nodes
@@ -220,10 +225,15 @@ fn successor(to: Option<&Record>) -> String {
     }
 }
 
-/// Returns whether where a call waited says that nobody led.
-pub(super) fn tells_of_gap(wait: &Finding) -> bool {
-    let says = ["nobody led", "nobody leads", "nobody has led"];
-    WAITS.contains(&wait.property) && says.iter().any(|said| wait.text.contains(said))
+/// Returns whether an error reports that a request waited through a leaderless period.
+pub(super) fn tells_of_gap(wait: &Evidence<'_>) -> bool {
+    let mut later = wait.records.iter().filter(|record| record.id != wait.finding.event);
+    match wait.finding.property {
+        // A request that was only redirected has its next attempt as evidence.
+        LEADERLESS => !later.any(|record| matches!(record.what, What::Sent { .. })),
+        ASKED_IN_VAIN => later.any(|record| role_of(record).is_some_and(Role::is_alone)),
+        _ => false,
+    }
 }
 
 /// Returns what a node says that it is, and in which epoch.

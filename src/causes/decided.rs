@@ -7,7 +7,7 @@
 use crate::lab::Session;
 use crate::sim::{Instant, Span};
 
-use super::but_for::{GRACE, Question, Retrial, Shows, Sought};
+use super::but_for::{GRACE, Question, Requests, Retrial, Shows, Sought};
 use super::chain::Chain;
 use super::inquiry::Progress;
 use super::path::weight;
@@ -62,7 +62,8 @@ impl Decided {
         let first = struck.map(|(fault, _)| fault.at).min().unwrap_or(found);
         let before = |at: Instant, span: Span| Instant(at.0.saturating_sub(span.0));
         let begin = before(first, BEFORE).max(before(found, BACK));
-        let sought = Sought::new(&chain.finding, session.signals());
+        let requests = Requests::of(&session.evidence(&chain.finding));
+        let sought = Sought::new(&chain.finding, session.signals()).involving(requests);
         let journal = session.journal();
         let again = Question::Without(std::collections::BTreeSet::new());
         let looked_for = (&sought, Instant::ZERO, found + GRACE);

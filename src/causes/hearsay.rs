@@ -79,7 +79,7 @@ impl Failed<'_> {
     }
 
     /// Returns whether a node ever held what a finding is about, or something newer.
-    fn has_heard_of(&self, who: Address, key: u64) -> bool {
+    pub(super) fn has_heard_of(&self, who: Address, key: u64) -> bool {
         let held = |record: &Record| match &record.what {
             What::Noted(Note::Holds(held)) if held.key == key => Some(held.version),
             _ => None,

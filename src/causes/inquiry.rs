@@ -247,7 +247,8 @@ impl Inquiry {
             }
             _ => None,
         };
-        let sought = self.sought.clone().asked(asked);
+        let requests = self.case.as_ref().map(|case| case.requests.clone()).unwrap_or_default();
+        let sought = self.sought.clone().asked(asked).involving(requests);
         let later = self.case.as_ref().map(|case| &case.later).filter(|later| !later.is_empty());
         let question = &match (question, later) {
             (Question::Without(gone), Some(later)) => Question::Without(gone | later),

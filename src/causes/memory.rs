@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, VecDeque};
 use super::members;
 use crate::lab::Session;
 use crate::lab::scenario::{LatencySpec, NetworkSpec};
+use crate::oracles::Finding;
+use crate::oracles::evidence::Evidence;
 use crate::sim::{
     Address, ClientNote, EventId, FaultId, Instant, Lever, Life, Note, Record, Span, What,
 };
@@ -256,6 +258,11 @@ impl Index {
         let newest_first = these[..place].iter().rev().copied();
         newest_first.take_while(move |id| memory.record(*id).is_some_and(|r| r.at >= since))
     }
+}
+
+/// Returns a finding with its evidence records.
+pub(super) fn evidence<'a>(memory: &'a dyn Memory, finding: &'a Finding) -> Evidence<'a> {
+    Evidence::of(finding, |id| memory.record(id))
 }
 
 /// Returns the call that a client speaks of, if it speaks of one.

@@ -296,8 +296,8 @@ fn is_rule(change: &Change) -> bool {
 /// Returns whether a change forbids what a node did by itself on the way to a failure: the node
 /// names the risk that it takes.
 fn is_taken(chain: &Chain, change: &Change) -> bool {
-    let Change::Switch { switch, on: false } = change else { return false };
-    chain.errors.iter().any(|error| error.property == ALONE && error.text.contains(switch))
+    matches!(change, Change::Switch { switch: "heuristic", on: false })
+        && chain.errors.iter().any(|error| error.property == ALONE)
 }
 
 /// Returns whether a change has to do with what failed.
@@ -382,7 +382,9 @@ pub fn tell(remedies: &[Remedy]) -> Vec<String> {
     let same = with(Outcome::Same, true);
     if !same.is_empty() {
         let names: Vec<String> = same.iter().map(|remedy| remedy.change.name()).collect();
-        said.push(capital(&format!("{} would not have helped.", list(&names, "and"))));
+        let text = format!("{} would not have helped.", list(&names, "and"));
+        // A setting is written as a file has it.
+        said.push(if matches!(same[0].change, Change::Setting(_)) { text } else { capital(&text) });
     }
     if said.len() < SENTENCES_MAX
         && let Some(worse) = with(Outcome::Worse, true).first()
@@ -398,10 +400,6 @@ pub fn tell(remedies: &[Remedy]) -> Vec<String> {
 }
 
 fn capital(text: &str) -> String {
-    // A setting is written as a file has it.
-    if text.split(' ').next().is_some_and(|word| word.contains('.')) {
-        return text.to_owned();
-    }
     let mut letters = text.chars();
     let first = letters.next().into_iter().flat_map(char::to_uppercase);
     first.chain(letters).collect()

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::between::{
-    ALONE, AWAY, CUT_APART, FORGOTTEN, LET_GO, MISSED, MUTE, NO_QUORUM, WRONG_CLOCK, impaired_in,
+    ALONE, AWAY, CUT_APART, FORGOTTEN, LET_GO, MISSED, MUTE, NO_QUORUM, WRONG_CLOCK,
 };
 use super::blame::share_lines;
 use super::chain::{Chain, Confirmed, Containment, Named};
@@ -14,12 +14,15 @@ use super::memory::lever_of;
 use super::open_call;
 use super::path::weight;
 use super::told::ERRORS_MAX;
+use crate::faults::{FaultSpec, Target};
 use crate::lab::Session;
 use crate::lab::words::remark;
 use crate::mechanisms;
+use crate::oracles::errors::impaired;
 use crate::oracles::{self, Finding, Grade};
 use crate::sim::{
-    Address, ClientNote, Lever, Life, Note, Outcome, Rate, Record, Role, What, Withheld, Words,
+    Address, Choice, ClientNote, Lever, Life, Note, Occasion, Outcome, Rate, Record, Role, What,
+    Withheld, Words,
 };
 
 /// How many lines a chain takes at most.
@@ -30,6 +33,15 @@ const COUNTED: [&str; 2] = ["overloaded", "false alarm"];
 impl Chain {
     /// Tells the chain: the finding first, then what led to it, and at the end how that is known.
     pub fn tell(&self, session: &Session) -> Vec<String> {
+        self.tell_with(session, |named| fault(session, named))
+    }
+
+    /// Tells the chain, with the faults described by `fault`.
+    pub(crate) fn tell_with(
+        &self,
+        session: &Session,
+        fault: impl Fn(&Named) -> String,
+    ) -> Vec<String> {
         let mut close: Vec<String> = self.contained().into_iter().collect();
         close.push(self.confirmation(session));
         let room = LINES_MAX - 1 - close.len();
@@ -51,7 +63,7 @@ impl Chain {
         let lines = if told.len() > room - lines { lines.min(most) } else { lines };
         let errors = self.errors_told(session, room - lines);
         let faults = self.faults_after(session, errors.last().copied());
-        let faults: Vec<String> = faults.into_iter().map(|named| fault(session, named)).collect();
+        let faults: Vec<String> = faults.into_iter().map(fault).collect();
         let faults = share_lines(&faults, lines);
         let room = room - errors.len();
         let links = self.path.iter().skip(1).filter(|id| **id != self.finding.event);
@@ -112,7 +124,7 @@ impl Chain {
             What::Noted(Note::TransactionVoted { .. }) => is_fate(&self.finding),
             What::Fired { .. } => {
                 any(&[MISSED, AWAY])
-                    || self.errors.iter().any(|error| impaired_in(error).is_some())
+                    || any(&[impaired::KIND.property])
                     || record.who.is_some_and(|who| !who.is_node())
             }
             // That a message came says nothing beside what was wrong.
@@ -269,15 +281,27 @@ fn stood(session: &Session, errors: &[&Finding]) -> Option<Address> {
 fn fault(session: &Session, named: &Named) -> String {
     let id = named.fault;
     let known = session.faults().into_iter().find(|(fault, _)| fault.id == id);
+    let is_role = known.as_ref().is_some_and(|(fault, _)| involves_leader(&fault.spec));
     let text = known.map_or_else(String::new, |(fault, _)| format!(": {}", fault.spec));
     let lever = session.record(named.via).and_then(|via| {
         via.because.iter().filter_map(|cause| session.record(cause.id())).find_map(lever_of)
     });
-    let whom = lever.map(names).filter(|names| text.contains("leader") && !names.is_empty());
+    let whom = lever.map(names).filter(|names| is_role && !names.is_empty());
     match whom {
         Some(whom) => format!("{id}{text} ({whom})"),
         None => format!("{id}{text}"),
     }
+}
+
+/// Returns whether a fault's target or trigger is the leader, whichever node that is.
+fn involves_leader(spec: &FaultSpec) -> bool {
+    matches!(spec, FaultSpec::After { event: Occasion::Proposes | Occasion::Commits, .. })
+        || spec.aims(|target| {
+            matches!(
+                target,
+                Target::Leader | Target::NextLeader | Target::Chosen(Choice::LeaderAnd(_))
+            )
+        })
 }
 
 /// Names whom a lever took hold of; of a link, the smaller end.

@@ -1,10 +1,9 @@
 //! Which of the errors on the way are told, and in which order: the nearest to the failure first.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 
 use super::between::{
-    ASKED_IN_VAIN, CUT_APART, FORGOTTEN, OLD_LIST, SLOW_ANSWER, TWO_LISTS, WRONG_CLOCK, impaired_in,
+    ASKED_IN_VAIN, CUT_APART, FORGOTTEN, OLD_LIST, SLOW_ANSWER, TWO_LISTS, WRONG_CLOCK,
 };
 use super::chain::{Chain, Confirmed};
 use super::contest::tells_of_gap;
@@ -12,6 +11,7 @@ use super::deeds::FALSE_WORD;
 use super::episodes::is_fate;
 use crate::lab::Session;
 use crate::oracles::errors::no_leader;
+use crate::oracles::evidence::Evidence;
 use crate::oracles::{self, Finding, Subject};
 use crate::sim::{Address, What};
 
@@ -23,6 +23,8 @@ impl Chain {
     /// one.
     pub(super) fn errors_told(&self, session: &Session, room: usize) -> Vec<&Finding> {
         let mut told: Vec<&Finding> = Vec::new();
+        let ours = session.evidence(&self.finding);
+        let impairment = |error: &Finding| session.evidence(error).impairment();
         // What became of the thing that failed says more than what else was wrong.
         let marks = [FORGOTTEN, WRONG_CLOCK];
         let follows = |error: &&Finding| {
@@ -30,7 +32,7 @@ impl Chain {
                 && !(is_fate(&self.finding) && marks.contains(&error.property))
         };
         let is_new = |error: &&Finding| {
-            let is_said = self.is_of_disk(error) || self.is_of_wait(error);
+            let is_said = self.is_of_disk(error) || self.is_of_wait(session, error);
             let is_spare = error.property == WRONG_CLOCK && !self.needs_clock(session, error);
             !error.same(&self.finding) && !is_said && !is_spare && !self.is_company(error)
         };
@@ -41,19 +43,23 @@ impl Chain {
         // is what became of another slot.
         let (same, before): (Vec<&Finding>, Vec<&Finding>) = rest.partition(|error| {
             let is_slot = matches!(error.subject, Subject::Slot(_));
-            error.event == self.finding.event || is_slot && !share_call(error, &self.finding)
+            error.event == self.finding.event
+                || is_slot && !share_call(&session.evidence(error), &ours)
         });
         for error in lists.chain(errors().filter(follows)).chain(before).chain(same) {
-            if !told.iter().any(|known| is_alike(known, error)) {
+            // Services that are impaired in different ways count as different kinds.
+            let kind = |error: &Finding| (error.property, impairment(error));
+            if !told.iter().any(|known| kind(known) == kind(error)) {
                 told.push(error);
             }
         }
         // Where one part fails by another, each of them is a link; and a wrong clock is seldom all
         // that it took.
         let is_more =
-            |error: &&Finding| impaired_in(error).is_some() || error.property == WRONG_CLOCK;
+            |error: &&Finding| impairment(error).is_some() || error.property == WRONG_CLOCK;
         told.truncate(room.min(ERRORS_MAX + usize::from(told.iter().any(is_more))));
-        let mut told: Vec<&Finding> = told.into_iter().map(|error| self.origin(error)).collect();
+        let mut told: Vec<&Finding> =
+            told.into_iter().map(|error| self.origin(session, error)).collect();
         // What became of a call stands next to it; the rest goes back in time.
         let is_deed = |error: &Finding| {
             !is_fate(&self.finding)
@@ -107,14 +113,16 @@ impl Chain {
     }
 
     /// Returns whether an error says what a wait says already: that nobody led.
-    fn is_of_wait(&self, error: &Finding) -> bool {
-        error.property == no_leader::KIND.property && self.errors.iter().any(tells_of_gap)
+    fn is_of_wait(&self, session: &Session, error: &Finding) -> bool {
+        error.property == no_leader::KIND.property
+            && self.errors.iter().any(|wait| tells_of_gap(&session.evidence(wait)))
     }
 
     /// Returns the first error of a kind about the same node: what others passed on began there. A
     /// call that waits at several nodes came to the first of them because of what is new. Of what
     /// several nodes did wrong, that is told which the one did whose disk forgot.
-    fn origin<'a>(&'a self, error: &'a Finding) -> &'a Finding {
+    fn origin<'a>(&'a self, session: &Session, error: &'a Finding) -> &'a Finding {
+        let ours = session.evidence(&self.finding);
         if error.property == ASKED_IN_VAIN {
             let first = self.errors.iter().find(|other| other.property == error.property);
             return first.unwrap_or(error);
@@ -122,7 +130,7 @@ impl Chain {
         if let Subject::Slot(_) = error.subject {
             // Of many slots that differ, the one with what the finding is about.
             let alike = |other: &&Finding| {
-                other.property == error.property && share_call(other, &self.finding)
+                other.property == error.property && share_call(&session.evidence(other), &ours)
             };
             return self.errors.iter().rfind(alike).unwrap_or(error);
         }
@@ -135,10 +143,8 @@ impl Chain {
         }
         let Subject::Pair(_, whom) = error.subject else { return error };
         // Who did what the finding tells of says more than somebody else.
-        let is_named = |who: Address| {
-            let name = who.to_string();
-            self.finding.text.split([' ', ',']).any(|word| word == name)
-        };
+        let named = ours.nodes();
+        let is_named = |who: Address| named.contains(&who);
         let about = |these: &dyn Fn(Address) -> bool| {
             self.errors.iter().find(|other| {
                 other.property == error.property
@@ -150,18 +156,7 @@ impl Chain {
     }
 }
 
-/// Returns whether two errors are of one kind: parts may be impaired in different things.
-fn is_alike(one: &Finding, other: &Finding) -> bool {
-    one.property == other.property && impaired_in(one) == impaired_in(other)
-}
-
-/// Returns whether two findings name the same call.
-pub(super) fn share_call(one: &Finding, other: &Finding) -> bool {
-    !calls_in(one).is_disjoint(&calls_in(other))
-}
-
-/// Lists the calls that a finding names.
-pub(super) fn calls_in(finding: &Finding) -> BTreeSet<String> {
-    let words = finding.text.split([' ', ',', '.', ':', '(', ')']);
-    words.filter(|word| word.contains('#')).map(str::to_owned).collect()
+/// Returns whether two findings involve the same request.
+pub(super) fn share_call(one: &Evidence<'_>, other: &Evidence<'_>) -> bool {
+    !one.requests().is_disjoint(&other.requests())
 }

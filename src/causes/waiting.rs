@@ -73,20 +73,15 @@ impl Failed<'_> {
     pub(super) fn wait(&self, made: &Try) -> Option<Wrong> {
         let (client, serial) = self.call?;
         let (node, call) = (made.node, format!("{client}#{serial}"));
-        // Of several times down, the one that the call met.
-        let met = made.withheld.filter(|_| made.fate == Fate::Lost(Withheld::Down));
-        let met = met.and_then(|id| self.memory.record(id)).map_or(made.until, |record| record.at);
-        let (property, text) = if let Some((life, since)) =
-            self.index.stopped(self.memory, node, met)
-            && matches!(made.fate, Fate::Lost(Withheld::Down) | Fate::Open | Fate::Taken(_))
-        {
+        let stop = self.stop_met(made);
+        let vacancy = stop.and_then(|(_, since, _)| self.vacancy(node, since));
+        let (property, text) = if let Some((life, since, received)) = stop {
             let went = if life == Life::Paused { "froze" } else { "went down" };
-            let vacant = self.vacancy(node, since);
-            let text = match made.fate {
-                Fate::Taken(at) if at <= since => {
-                    format!("{node} took {call} and {went} at {since}{vacant}")
-                }
-                _ => format!("{call} waits for {node}, which {went} at {since}{vacant}"),
+            let vacant = vacancy.as_ref().map_or("", |(_, clause)| clause);
+            let text = if received {
+                format!("{node} took {call} and {went} at {since}{vacant}")
+            } else {
+                format!("{call} waits for {node}, which {went} at {since}{vacant}")
             };
             (ASKED_IN_VAIN, text)
         } else {
@@ -126,7 +121,28 @@ impl Failed<'_> {
             ASKED_IN_VAIN => self.stop(&whole),
             _ => None,
         });
+        wrong.finding.evidence.extend(vacancy.map(|(elected, _)| elected));
         Some(wrong)
+    }
+
+    /// Returns how and when the node of an attempt stopped, and whether it had received the request.
+    fn stop_met(&self, made: &Try) -> Option<(Life, Instant, bool)> {
+        // Of several times down, the one that the call met.
+        let met = made.withheld.filter(|_| made.fate == Fate::Lost(Withheld::Down));
+        let met = met.and_then(|id| self.memory.record(id)).map_or(made.until, |record| record.at);
+        match (made.fate, self.index.stopped(self.memory, made.node, met)) {
+            (Fate::Taken(at), Some((life, since))) => Some((life, since, at <= since)),
+            (Fate::Lost(Withheld::Down) | Fate::Open, Some((life, since))) => {
+                Some((life, since, false))
+            }
+            (Fate::Taken(_) | Fate::Answered, _) => {
+                let is_open = made.fate != Fate::Answered && made.replied.is_none();
+                let crashed = || self.stopped_meanwhile(made).filter(|_| is_open);
+                let paused = self.froze_meanwhile(made).map(|at| (Life::Paused, at, true));
+                paused.or_else(|| Some((Life::Down, crashed()?, true)))
+            }
+            _ => None,
+        }
     }
 
     /// Returns the record with which a node last stopped before a try was over.
@@ -180,13 +196,6 @@ impl Failed<'_> {
     /// Why a node that took a call was so long about it.
     fn undecided(&self, made: &Try, call: &str) -> (&'static str, String) {
         let node = made.node;
-        let is_open = made.fate != Fate::Answered && made.replied.is_none();
-        let froze = self.froze_meanwhile(made).map(|at| ("froze", at));
-        let stopped = || self.stopped_meanwhile(made).filter(|_| is_open);
-        if let Some((went, at)) = froze.or_else(stopped) {
-            let vacant = self.vacancy(node, at);
-            return (ASKED_IN_VAIN, format!("{node} took {call} and {went} at {at}{vacant}"));
-        }
         let unheard = self.unheard(made);
         // Who gave up the lead when nobody waited for it any more kept the call for another reason.
         let whole = self.kept(made);
@@ -296,9 +305,9 @@ impl Failed<'_> {
         many.then(|| format!("the disks of {}", names(&late)))
     }
 
-    /// Returns how a node stopped with a call in its hands, and when, if it did. One that was soon
+    /// Returns when a node crashed with a call in its hands, if it did. One that was soon
     /// back and hears too few others lacks them, and not the time.
-    fn stopped_meanwhile(&self, made: &Try) -> Option<(&'static str, Instant)> {
+    fn stopped_meanwhile(&self, made: &Try) -> Option<Instant> {
         let lives = self.index.lives.get(&made.node)?.iter();
         let mut known = lives.filter_map(|id| self.memory.record(*id));
         let is_stop = |record: &&Record| {
@@ -307,7 +316,7 @@ impl Failed<'_> {
         let stop = known.find(is_stop)?;
         let back = known.next().map_or(made.until, |next| next.at);
         let is_brief = back.since(stop.at).0 * 2 < made.until.since(made.since).0;
-        (!(is_brief && self.lacks_others(made))).then_some(("went down", stop.at))
+        (!(is_brief && self.lacks_others(made))).then_some(stop.at)
     }
 
     /// Returns when a node froze that stood still for most of the time that it had a call.

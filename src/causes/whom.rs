@@ -180,7 +180,10 @@ impl Failed<'_> {
             )
         };
         (all && is_most).then(|| {
-            lasting(LEADERLESS, first.node, (first.sent, first.since), Some(last.since), text)
+            let begun = (first.sent, first.since);
+            let mut wrong = lasting(LEADERLESS, first.node, begun, Some(last.since), text);
+            wrong.finding.evidence.push(sent_on[1].sent);
+            wrong
         })
     }
 

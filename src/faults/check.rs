@@ -251,18 +251,14 @@ fn each(
             within(field, u32::from(count), 1, 1_000)
         }
         Target::Named(names) => {
-            let found = names
-                .iter()
-                .enumerate()
-                .find_map(|(k, name)| Some((k, name.parse::<Address>().err()?)));
-            let Some((k, wrong)) = found else { return Ok(()) };
-            let (message, expected) = wrong.split_once("; expected ").unwrap_or((&wrong, "a node"));
+            let found = names.iter().position(|name| name.parse::<Address>().is_err());
+            let Some(k) = found else { return Ok(()) };
             Err(Wrong {
                 field,
                 member: (names.len() > 1).then_some(k),
                 names_a_node: names.len() == 1,
-                message: message.to_owned(),
-                expected: expected.to_owned(),
+                message: format!("`{}` isn't an address", names[k]),
+                expected: "a node such as \"n1\" or a client such as \"c1\"".to_owned(),
             })
         }
         Target::Node(node) => check(*node).map_err(|(message, expected)| Wrong {

@@ -4,6 +4,8 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use imbl::OrdMap;
+
 use crate::sim::{EventId, Record};
 
 /// How many records one chunk holds.
@@ -17,6 +19,8 @@ pub struct Reel {
     /// The number of the first record that is kept.
     first: u32,
     chunks: VecDeque<Arc<Vec<Record>>>,
+    /// Evidence of findings, which outlives its chunk.
+    evidence: OrdMap<EventId, Record>,
 }
 
 impl Reel {
@@ -51,8 +55,21 @@ impl Reel {
         self.chunks.get(place / CHUNK)?.get(place % CHUNK)
     }
 
+    /// Keeps a record as evidence, even after its chunk is dropped.
+    pub(crate) fn keep_as_evidence(&mut self, id: EventId) {
+        if let Some(record) = self.get(id).cloned() {
+            self.evidence.insert(id, record);
+        }
+    }
+
+    /// Returns a record that was kept as evidence.
+    pub(crate) fn evidence(&self, id: EventId) -> Option<&Record> {
+        self.evidence.get(&id)
+    }
+
     /// Lets go of this record and all after it.
     pub fn truncate(&mut self, from: EventId) {
+        self.evidence = self.evidence.split(&from).0;
         if from.0 < self.first {
             // All that is kept came after it: what is made next begins a memory of its own.
             self.chunks.clear();

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, Vector};
 
-use crate::oracles::{Panel, Signal};
+use crate::oracles::{Panel, Signal, Subject};
 use crate::sim::{Address, EventId, FaultId, Instant, Keep, Record, Tape, What};
 
 use super::act::Stage;
@@ -193,11 +193,16 @@ impl Timeline {
                 }
                 _ => {}
             }
+            self.reel.push(record);
             for signal in signals.drain(..) {
+                // Findings about one request are numerous, and their subject says enough.
+                let kept = signal.raised().filter(|f| !matches!(f.subject, Subject::Call(..)));
+                for id in kept.into_iter().flat_map(|finding| &finding.evidence) {
+                    self.reel.keep_as_evidence(*id);
+                }
                 self.milestones.extend(Milestone::of_signal(&signal, moves, &mut here.told));
                 self.signals.push_back(signal);
             }
-            self.reel.push(record);
         }
         true
     }

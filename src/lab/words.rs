@@ -7,9 +7,10 @@
 use std::fmt::Display;
 
 use crate::faults::{Change, Cut, Effect, FaultSpec, Target};
+use crate::oracles::evidence::Evidence;
 use crate::oracles::{Finding, Subject};
 use crate::protocols::raft::NEXT_MEMBERS;
-use crate::sim::{Address, Content, Mood, Rate, Span, Spot, Untruth};
+use crate::sim::{Address, Content, Mood, Note, Rate, Span, Spot, Untruth};
 
 use super::act::Fault;
 use super::session::Session;
@@ -234,17 +235,26 @@ pub const fn lasts(spec: &FaultSpec) -> Option<Span> {
 /// Names what went wrong after what somebody got, not after the property that broke: `stale read of
 /// k3`. What has no short name is told by the oracle's own sentence.
 pub fn found(finding: &Finding) -> String {
+    headline(&Evidence::of(finding, |_| None))
+}
+
+/// Like [`found`], but more specific, since the evidence records are available.
+pub(crate) fn headline(evidence: &Evidence<'_>) -> String {
+    let finding = evidence.finding;
     let text = || finding.text.clone();
     match (finding.property, finding.subject) {
         ("available", Subject::Call(client, _)) => format!("no answer for {client}"),
         ("on time", Subject::Call(client, _)) => format!("late answer for {client}"),
-        ("linearizable" | "regular", Subject::Key(key)) if text().contains("nobody") => {
+        ("linearizable" | "regular", Subject::Key(key)) if evidence.is_invented_value() => {
             format!("read of k{key}: a value that nobody wrote")
         }
         ("linearizable" | "regular", Subject::Key(key)) => format!("stale read of k{key}"),
         ("regular", Subject::Call(client, _)) => format!("stale read for {client}"),
         ("durable" | "no lost update", _) => "an acknowledged write is lost".to_owned(),
-        ("no lost write", _) => text().split(':').next().unwrap_or_default().to_owned(),
+        ("no lost write", _) if finding.evidence.len() > 2 => {
+            "acknowledged writes are lost".to_owned()
+        }
+        ("no lost write", _) => "1 acknowledged write is lost".to_owned(),
         ("no leader", _) => "nobody leads".to_owned(),
         ("two leaders", Subject::Pair(a, b)) => format!("{a} and {b} both lead"),
         ("stale leader", Subject::Node(who)) => format!("{who} thinks it still leads"),
@@ -263,14 +273,16 @@ pub fn found(finding: &Finding) -> String {
             format!("{who} is left in doubt")
         }
         ("AC1 agreement", _) => "one committed, one aborted".to_owned(),
-        ("overloaded", Subject::Node(who)) if finding.text.contains("no connection left") => {
+        ("overloaded", Subject::Node(who))
+            if matches!(evidence.note(), Some(Note::Taken { .. })) =>
+        {
             format!("{who} has no connection left")
         }
         ("overloaded", Subject::Node(who)) => format!("{who} turns calls away"),
         ("locked out", Subject::Node(who)) => format!("{who} can't get in to mend it"),
         ("agreement" | "state machine safety" | "one certificate a number" | "log matching", _) => {
-            match nodes_of(&finding.text).as_slice() {
-                [one, .., other] if one != other => {
+            match evidence.nodes().as_slice() {
+                [one, other, ..] if one != other => {
                     format!("{one} and {other} hold different writes")
                 }
                 _ => "two nodes hold different writes".to_owned(),
@@ -279,14 +291,6 @@ pub fn found(finding: &Finding) -> String {
         ("proven culprit", Subject::Pair(who, whom)) => format!("{who} can prove that {whom} lied"),
         _ => text(),
     }
-}
-
-/// Returns the nodes that a sentence names.
-fn nodes_of(text: &str) -> Vec<&str> {
-    let words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '#');
-    let is_node =
-        |word: &&str| word.strip_prefix('n').is_some_and(|rest| rest.parse::<u16>().is_ok());
-    words.filter(is_node).collect()
 }
 
 /// Says in ten letters at most what a fault has made of what it struck, as loud as a headline.

@@ -13,9 +13,6 @@ use crate::sim::{
 use super::predicate::{Calls, Predicate, Who};
 use super::words;
 
-/// How the words for a time that passed end.
-pub(super) const WENT_BY: &str = "went by";
-
 /// The record that made a predicate true, with what a text may say of it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Match {
@@ -239,10 +236,10 @@ impl Predicate {
             Predicate::Heard { from, by } => look.heard(from, by),
             Predicate::Passed(span) => {
                 let gone = look.session.clock().since(look.since_at);
-                let text = format!("{span} {WENT_BY}");
-                (gone >= *span).then(|| Match { text, ..look.now() })
-            }
-            Predicate::All(parts) => {
+                let text = format!("{span} went by");
+                (gone >= *span).then(|| Match { text, took: Some(*span), ..look.now() })
+}
+Predicate::All(parts) => {
                 let matches: Option<Vec<Match>> =
                     parts.iter().map(|part| part.holds(look)).collect();
                 matches?.into_iter().max_by_key(|found| found.record)
@@ -433,7 +430,7 @@ fn of_finding(session: &Session, finding: &Finding) -> Match {
     let (who, term) = of_subject(finding.subject);
     // Of a finding about a key or a term, whose record showed it.
     let who = who.or_else(|| session.record(finding.event)?.who);
-    let (record, at, text) = (finding.event, finding.at, words::found(finding));
+    let (record, at, text) = (finding.event, finding.at, words::found(session, finding));
     Match { record, at, who, term, text, took: None, count: 1 }
 }
 

@@ -5,7 +5,7 @@ use crate::lab::{Names, Session};
 use super::asked::Asked;
 use super::compare::Compare;
 use super::lesson::{Beat, Choice, Explain, Label, Named, Question, Tag, Task, Watch};
-use super::look::WENT_BY;
+
 use super::page::{Block, FREE_PLAY, Lane, Mark, Offer, Page, Reply, sureness};
 use super::predicate::Match;
 use super::probe::{behind, letter};
@@ -147,7 +147,7 @@ impl Writer<'_> {
     fn mark(&mut self, name: &str) {
         if let Some(found) = self.tutor.marks.get(name) {
             // That time went by is no event of the run.
-            if !found.text.ends_with(WENT_BY) {
+            if found.who.is_some() || found.took.is_none() {
                 self.event(found);
             }
         } else {

@@ -2,10 +2,13 @@
 
 use std::fmt;
 
+use crate::lab::Session;
 use crate::lab::whiteboard;
-use crate::lab::words::{asked_for, names, remark};
-use crate::oracles::Finding;
-use crate::sim::{Address, ClientNote, Detail, Life, Note, Op, Outcome, Record, Role, What, Words};
+use crate::lab::words::{asked_for, headline, names, remark};
+use crate::oracles::{Finding, Subject};
+use crate::sim::{
+    Address, ClientNote, Detail, EventId, Life, Note, Op, Outcome, Record, Role, What, Words,
+};
 
 use super::predicate::{Calls, Predicate, Who};
 
@@ -40,23 +43,37 @@ pub(super) fn record(record: &Record, words: &Words) -> String {
 }
 
 /// Says what an oracle found, as a sentence of a lesson.
-pub(super) fn found(finding: &Finding) -> String {
-    // An entry of the log is a slot to the engine, and to nobody who learns.
-    let came_back = finding.text.split_once(" restarted without slot ");
-    if let Some((who, rest)) = came_back {
-        let entry = rest.split(' ').next().unwrap_or_default();
-        return format!("{who} came back without entry {entry}, which it had saved");
-    }
-    // Of an order to generals, only what they made of it matters.
-    if let Some((who, rest)) = finding.text.split_once(" orders ")
-        && let Some(other) = rest.strip_suffix(" obeys retreat")
-    {
-        let other = other.rsplit(' ').next().unwrap_or_default();
-        return format!("{who} said \"attack\", but {other} retreats");
-    }
-    // Which fault it was has been said, and not by its number.
-    let text = crate::lab::words::found(finding);
-    text.split_once(", under F").map_or(text.clone(), |(says, _)| says.to_owned())
+pub(super) fn found(session: &Session, finding: &Finding) -> String {
+    let evidence = session.evidence(finding);
+    let special = match (finding.property, finding.subject, &evidence.records[..]) {
+        // Only a node that restarted has a second record as evidence.
+        ("lacks acknowledged data", Subject::Node(who), [told, _]) => {
+            let entry = slot_of(session, told.id);
+            entry.map(|entry| format!("{who} came back without entry {entry}, which it had saved"))
+        }
+        ("IC2", _, [ordered, obeyed]) => match (ordered.who, obeyed.who, &obeyed.what) {
+            (Some(who), Some(other), What::Noted(Note::Decided { entry, .. }))
+                if entry.value == 0 =>
+            {
+                Some(format!("{who} said \"attack\", but {other} retreats"))
+            }
+            _ => None,
+        },
+        // The lesson has already named the fault.
+        ("progress", _, [since]) => {
+            Some(format!("calls are waiting, but nothing has been decided since {}", since.at))
+        }
+        _ => None,
+    };
+    special.unwrap_or_else(|| headline(&evidence))
+}
+
+/// Returns the log index that a record committed or acknowledged.
+fn slot_of(session: &Session, event: EventId) -> Option<u64> {
+    let ledger = session.panel().truth().ledger();
+    (1..=ledger.len()).find(|slot| {
+        ledger.get(*slot).is_some_and(|it| it.event == event || it.acknowledged == Some(event))
+    })
 }
 
 /// Says what a node heard another one say: `n2 heard n1 say "I lead"`.

@@ -12,6 +12,7 @@
 //! in `ORACLES`.
 
 pub mod errors;
+pub(crate) mod evidence;
 pub mod failures;
 pub mod finding;
 pub mod history;

@@ -155,14 +155,12 @@ fn progress(lab: &Lab) -> String {
 
 /// Tells a chain as the stage speaks: the fault by what it did, and calls by whose they are.
 fn tell(lab: &Lab, chain: &Chain) -> Vec<String> {
-    let mut lines: Vec<String> = chain.tell(&lab.session).iter().map(|line| plain(line)).collect();
-    for (fault, _) in &lab.faults {
-        let begins = format!("← {}: ", fault.id);
-        for line in lines.iter_mut().filter(|line| line.starts_with(&begins)) {
-            *line = format!("{begins}{}", lab::words::broke(&lab.session, fault));
-        }
-    }
-    lines
+    let lines = chain.tell_with(&lab.session, |named| {
+        let known = lab.faults.iter().find(|(fault, _)| fault.id == named.fault);
+        let did = known.map(|(fault, _)| lab::words::broke(&lab.session, fault));
+        format!("{}: {}", named.fault, did.unwrap_or_default())
+    });
+    lines.iter().map(|line| plain(line)).collect()
 }
 
 /// Says what would have helped against what the newest chain tells of, as far as that is known.

@@ -102,14 +102,17 @@ pub const fn awaits_leader(role: Role) -> bool {
 
 /// Tells what a fault is. Who led when it struck is named: another may lead by now.
 pub fn fault(session: &Session, fault: &Fault) -> String {
-    let text = fault.spec.to_string();
-    match (fault.spec.target(), session.struck(fault.id)) {
-        (
-            Some(leader @ (Target::Leader | Target::NextLeader | Target::Chosen(_))),
-            Some(struck),
-        ) => text.replace(&leader.to_string(), &group(struck.iter().copied(), 5)),
-        _ => text,
-    }
+    let role = fault
+        .spec
+        .target()
+        .filter(|target| matches!(target, Target::Leader | Target::NextLeader | Target::Chosen(_)));
+    let named = role.zip(session.struck(fault.id)).map(|(role, struck)| match struck {
+        [_, _, _, _, _, _, ..] => (role, Target::Named(vec![format!("{} nodes", struck.len())])),
+        few => (role, Target::Nodes(few.to_vec())),
+    });
+    let name =
+        |target: &Target| named.clone().filter(|(role, _)| *role == target).map(|(_, to)| to);
+    fault.spec.clone().aimed(name).to_string()
 }
 
 /// Returns when the scenario breaks something next, if it still does.
@@ -348,8 +351,7 @@ pub fn waits(waited: Span, most: Span) -> String {
 
 /// Writes an instant as a reader writes a time: `0.286 s`.
 pub fn instant(at: Instant) -> String {
-    let text = at.to_string();
-    text.strip_suffix('s').map_or_else(|| text.clone(), |number| format!("{number} s"))
+    format!("{}.{:03} s", at.0 / 1_000_000, at.0 / 1_000 % 1_000)
 }
 
 /// Writes a sentence of the records as a person says it: `c3#9` is a call of c3, and a time has no

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::lab::act::{Fault, Stage};
 use crate::lab::milestone::Milestone;
+use crate::oracles::evidence::Evidence;
 use crate::oracles::{Finding, Panel, Signal, Verdict};
 use crate::sim::{Address, EventId, FaultId, Inspection, Pressure, Record, Scene};
 
@@ -54,6 +55,11 @@ impl Session {
     pub fn memory_begins(&self) -> EventId {
         let again = self.again.first().map(|record| record.id);
         again.unwrap_or_else(|| self.current.reel.first())
+    }
+
+    /// Returns a finding with its evidence records, from which typed facts about it are read.
+    pub(crate) fn evidence<'a>(&'a self, finding: &'a Finding) -> Evidence<'a> {
+        Evidence::of(finding, |id| self.record(id).or_else(|| self.current.reel.evidence(id)))
     }
 
     /// Lists what the oracles said up to the position, in order.

@@ -151,7 +151,10 @@ fn error(account: &Account<'_>) -> Link {
     };
     // Where two stories are told, one example stands for all that came of it.
     let stories = account.stories.as_ref().filter(|_| account.is_forked());
-    let mut first = stories.map_or_else(|| plain(&words::found(finding)), Stories::differ);
+    let mut first = stories.map_or_else(
+        || plain(&words::headline(&account.moment.session.evidence(finding))),
+        Stories::differ,
+    );
     let second = match over {
         None if account.ago(finding.at) < MOMENT => "since just now".to_owned(),
         None => format!("for {}", span(account.ago(finding.at))),
@@ -242,7 +245,7 @@ fn failure(account: &Account<'_>) -> Link {
     }
     if let Some(finding) = account.broken.filter(|finding| !is_served(finding)) {
         let lines = [
-            (Ink::Failure, words::found(finding)),
+            (Ink::Failure, words::headline(&account.moment.session.evidence(finding))),
             (Ink::Muted, format!("at {}", account.when(finding.at))),
         ];
         return Link { lit: true, lines, target: Selection::Record(finding.event) };

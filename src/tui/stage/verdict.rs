@@ -167,7 +167,10 @@ fn found(account: &Account<'_>, kinds: &[Kind]) -> Option<Verdict> {
         return Some(Verdict::new(kind.word, ink, now, second));
     }
     let stories = account.stories.as_ref().filter(|_| kind.word == "FORK");
-    let first = stories.map_or_else(|| plain(&words::found(finding)), Stories::differ);
+    let first = stories.map_or_else(
+        || plain(&words::headline(&account.moment.session.evidence(finding))),
+        Stories::differ,
+    );
     let first = sentence(&first);
     let unseen = finding.grade == Grade::Breach && account.noticed.is_none();
     let seen = if unseen { "No node has noticed. " } else { "" };

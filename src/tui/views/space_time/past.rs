@@ -188,7 +188,7 @@ fn remarks(moment: &Moment<'_>, first: EventId, until: EventId) -> Vec<Remark> {
         let is_new = |before| finding.event >= first && finding.at.since(before) >= CROWD;
         if before.is_none_or(is_new) {
             let ink = if finding.grade < Grade::Failure { Ink::Error } else { Ink::Failure };
-            let text = words::found(finding).replace("hold different writes", "disagree");
+            let text = words::headline(&session.evidence(finding));
             let on = finding.event;
             remarks.push(Remark { on, text, marks: Vec::new(), ink });
         }

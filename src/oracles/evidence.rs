@@ -1,0 +1,135 @@
+//! Typed facts about a finding, derived from its subject and its evidence records.
+//!
+//! `Finding::text` is for people and may be reworded at any time. Code that needs to know which
+//! requests or nodes a finding involves asks here.
+
+use std::collections::BTreeSet;
+
+use super::failures::linearizable;
+use super::finding::{Finding, Subject, call_of};
+use crate::sim::{Address, ClientNote, EventId, Note, Op, Outcome, Record, What};
+
+/// A client and its serial number for one request.
+pub(crate) type Request = (Address, u32);
+
+/// A finding with those of its evidence records that are still available, oldest first.
+#[derive(Clone, Debug)]
+pub(crate) struct Evidence<'a> {
+    pub(crate) finding: &'a Finding,
+    pub(crate) records: Vec<&'a Record>,
+}
+
+impl<'a> Evidence<'a> {
+    /// Looks up the evidence records of a finding.
+    pub(crate) fn of(finding: &'a Finding, record: impl Fn(EventId) -> Option<&'a Record>) -> Self {
+        Evidence {
+            finding,
+            records: finding.evidence.iter().filter_map(|id| record(*id)).collect(),
+        }
+    }
+
+    /// Returns the note in the record that raised the finding.
+    pub(crate) fn note(&self) -> Option<&'a Note> {
+        match &self.records.iter().find(|record| record.id == self.finding.event)?.what {
+            What::Noted(note) => Some(note),
+            _ => None,
+        }
+    }
+
+    /// Returns how a service is impaired, if the finding reports an impairment.
+    pub(crate) fn impairment(&self) -> Option<&'static str> {
+        match self.note() {
+            Some(Note::Impaired { by }) if self.finding.property == "impaired" => Some(by),
+            _ => None,
+        }
+    }
+
+    /// Returns the requests that the finding is about.
+    pub(crate) fn requests(&self) -> BTreeSet<Request> {
+        if self.finding.subject == Subject::World {
+            return BTreeSet::new();
+        }
+        // The value that a bad read returned is not in dispute, so its write is left out.
+        let read = self.bad_read();
+        let is_disputed = |record: &&&Record| {
+            read.is_none_or(|read| read.id == record.id || value(read) != value(record))
+        };
+        let named = self.records.iter().filter(is_disputed).filter_map(|record| request(record));
+        let subject = match self.finding.subject {
+            Subject::Call(client, serial) => Some((client, serial)),
+            _ => None,
+        };
+        named.chain(subject).collect()
+    }
+
+    /// Returns the nodes that the finding is about: those in the evidence, then the subject.
+    pub(crate) fn nodes(&self) -> Vec<Address> {
+        let Finding { subject, event, .. } = *self.finding;
+        let mut nodes = Vec::new();
+        for record in &self.records {
+            match record.what {
+                // An earlier decision only shows what was committed, unless two decisions conflict.
+                What::Noted(Note::Decided { .. })
+                    if record.id != event && !matches!(subject, Subject::Slot(_)) => {}
+                What::Noted(Note::Voted { candidate, .. }) => nodes.push(candidate),
+                _ => nodes.extend(record.who.filter(|who| who.is_node())),
+            }
+        }
+        match subject {
+            Subject::Node(node) => nodes.push(node),
+            Subject::Pair(one, other) => nodes.extend([one, other]),
+            _ => {}
+        }
+        nodes
+    }
+
+    /// Returns the read that violated linearizability, or `None` if two reads contradict each
+    /// other and neither is wrong by itself.
+    pub(crate) fn bad_read(&self) -> Option<&'a Record> {
+        if self.finding.property != linearizable::KIND.property {
+            return None;
+        }
+        let reads = || self.records.iter().copied().filter(|record| is_read(record));
+        let newest = reads().next_back()?;
+        let agree = reads().all(|read| value(read) == value(newest));
+        reads().rfind(|read| value(read).is_none()).or(agree.then_some(newest))
+    }
+
+    /// Returns whether a client read a value that no client had written.
+    pub(crate) fn is_invented_value(&self) -> bool {
+        // Every other anomaly needs a second request as evidence.
+        self.finding.evidence.len() == 1
+    }
+}
+
+/// Returns the request that a record belongs to or stores.
+pub(crate) fn request(record: &Record) -> Option<Request> {
+    match &record.what {
+        What::Client(note) => note.call().map(|call| (call.client, call.serial)),
+        What::Noted(
+            Note::Appended { entry, .. }
+            | Note::Prepared { entry, .. }
+            | Note::Decided { entry, .. },
+        ) => call_of(entry.value),
+        What::Noted(
+            Note::TransactionVoted { transaction, .. } | Note::TransactionEnded { transaction, .. },
+        ) => Some((transaction.client, transaction.serial)),
+        _ => None,
+    }
+}
+
+fn is_read(record: &Record) -> bool {
+    matches!(record.what, What::Client(ClientNote::Returned { outcome: Outcome::Read(_), .. }))
+}
+
+/// Returns the value that a request wrote or read.
+fn value(record: &Record) -> Option<u64> {
+    match record.what {
+        What::Client(ClientNote::Returned { outcome: Outcome::Read(value), .. }) => value,
+        What::Client(
+            ClientNote::Called { op: Op::Write { value, .. }, .. }
+            | ClientNote::Returned { op: Op::Write { value, .. }, .. },
+        ) => Some(value),
+        _ => None,
+    }
+}
