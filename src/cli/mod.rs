@@ -39,6 +39,7 @@ mod review;
 pub mod run;
 mod screen;
 mod sweep;
+mod text;
 mod traffic;
 mod why;
 

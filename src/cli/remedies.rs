@@ -1,86 +1,151 @@
-//! `faultlab remedies`: what each mechanism does about each class of failure, computed.
+//! `faultlab remedies`: the measured effect of each mechanism on each fault class.
 
 use std::fmt::Write;
 use std::process::ExitCode;
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::experiments::Trials;
-use crate::experiments::remedies::{Cell, Effect, Line, compute};
+use crate::experiments::remedies::{Comparison, Difference, Line, Metric, Played, Runs, Trend};
+use crate::faults::FAULTS;
 use crate::lab::named;
 
+use super::text::{count, hanging, paragraph, thousands};
 use super::{Result, input, say, say_json};
 
-/// What `remedies` is given.
+/// The width of a column of counts.
+const COLUMN: usize = 17;
+
+/// The arguments of `remedies`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The algorithm that the faults strike
+    /// The protocol to inject the faults into
     #[arg(default_value = "raft")]
     protocol: String,
-    /// How many seeds each class is played with, another variant of it for each
+    /// Number of seeds per fault class; each seed uses the next variant of the class
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=10_000))]
     seeds: u64,
-    /// The seed that the others are derived from
+    /// The seed from which the seeds of the runs are derived
     #[arg(long, default_value_t = input::SEED)]
     seed: u64,
-    /// Write one JSON object
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
 }
 
-/// Computes the table.
+/// Performs the runs and prints the results.
 pub fn run(args: &Args) -> Result<ExitCode> {
     let protocol = named::protocol(&args.protocol)?;
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
-    let lines = compute(protocol, &Trials { count: args.seeds, seed: args.seed, threads })?;
+    let runs = Runs::new(protocol, Trials { count: args.seeds, seed: args.seed, threads })?;
+    let played = runs.play_all();
+    let results = Results { lines: runs.lines(&played), runs, played };
     if args.json {
         let (seed, seeds) = (args.seed, args.seeds);
         say_json(&json!({
-            "protocol": protocol.name, "seed": seed, "seeds": seeds, "mechanisms": lines,
+            "protocol": protocol.name, "seed": seed, "seeds": seeds, "mechanisms": results.json(),
         }))?;
     } else {
-        say(in_words(protocol.name, args.seeds, &lines))?;
+        let (name, seeds) = (protocol.display_name(), count(args.seeds, "seed"));
+        let title = format!("Effect of each mechanism on {name}, {seeds} per fault class\n");
+        say(title + &results.text())?;
     }
     Ok(ExitCode::SUCCESS)
 }
 
-fn in_words(protocol: &str, seeds: u64, lines: &[Line]) -> String {
-    let mut text = format!(
-        "What fails in {protocol} with a mechanism, against without it ({seeds} seeds each)\n\n"
-    );
-    let wide = lines.iter().map(|line| line.mechanism.chars().count()).max().unwrap_or(0);
-    let classes = lines.first().map_or(&[][..], |line| &line.cells[..]);
-    // Names of two words stand over each other.
-    for row in 0..2 {
-        let _ = write!(text, "{:wide$}", "");
-        for cell in classes {
-            let mut words = cell.class.splitn(2, ['-', ' ']);
-            let _ = write!(text, " {:>10}", words.nth(row).unwrap_or(""));
-        }
-        let _ = writeln!(text, "{}", if row == 0 { "  without faults" } else { "  events   time" });
-    }
-    for line in lines {
-        let _ = write!(text, "{:wide$}", line.mechanism);
-        for cell in &line.cells {
-            let _ = write!(text, " {:>10}", word(cell));
-        }
-        let _ = writeln!(text, " {:>+6}% {:>+5}%", line.events_percent, line.time_percent);
-    }
-    text.push_str(
-        "\ncontains: three quarters of the failures are gone with it or more. A call that nobody\n\
-         answered counts as four late ones. -: nothing fails either way.\n\
-         `faultlab mechanisms` says what each of them is.\n",
-    );
-    text
+struct Results {
+    runs: Runs,
+    played: Vec<Played>,
+    lines: Vec<Line>,
 }
 
-/// Says what a mechanism does about a class.
-fn word(cell: &Cell) -> &'static str {
-    match cell.effect {
-        Effect::Contains => "contains",
-        Effect::Helps => "helps",
-        Effect::None => "·",
-        Effect::Harmless => "-",
-        Effect::Worsens => "worsens",
+impl Results {
+    fn compare(&self, mechanism: usize, class: usize) -> Comparison {
+        self.runs.compare(&self.played, mechanism, class)
+    }
+
+    fn json(&self) -> Value {
+        let mut lines = json!(self.lines);
+        for mechanism in 0..self.lines.len() {
+            for class in 0..FAULTS.len() {
+                lines[mechanism]["cells"][class]["comparison"] =
+                    json!(self.compare(mechanism, class));
+            }
+        }
+        lines
+    }
+
+    fn text(&self) -> String {
+        if self.lines.is_empty() {
+            return paragraph(
+                "This protocol has no mechanism switches. `faultlab run` lists the settings that \
+                 would have helped in a given scenario.",
+            );
+        }
+        let width = self.lines.iter().map(|line| line.mechanism.chars().count()).max().unwrap_or(0);
+        let mut text = paragraph(
+            "Counts are totals over all seeds, without → with the mechanism. They are shown only \
+             if several seeds agree; ? means that too few did, and · means no difference. A run is \
+             unsafe if it violates a safety property, and stalled if it violates a liveness \
+             property such as progress.",
+        );
+        text.push('\n');
+        text += &row("", width, Metric::ALL.map(|metric| metric.title().to_owned()));
+        for class in 0..FAULTS.len() {
+            text += &self.class(class, width);
+        }
+        let _ = writeln!(text, "\nCost without faults\n  {:width$}  events  mean latency", "");
+        for (place, line) in self.lines.iter().enumerate() {
+            let Line { mechanism, events_percent, time_percent, .. } = line;
+            let cost = if self.runs.has_cost(&self.played, place) {
+                format!("{events_percent:>+4} %  {time_percent:>+10} %")
+            } else {
+                "not tested (needs request queues, which only the overload runs have)".to_owned()
+            };
+            let _ = writeln!(text, "  {mechanism:width$}  {cost}");
+        }
+        text + "\n`faultlab mechanisms NAME` describes a mechanism. --json has all counts.\n"
+    }
+
+    /// Writes the findings for one fault class.
+    fn class(&self, class: usize, width: usize) -> String {
+        let variants = self.runs.variants(&self.played, class);
+        let variants: Vec<&str> = variants.iter().map(|variant| variant.title()).collect();
+        let title = FAULTS[class].title();
+        if variants.is_empty() {
+            return format!("{title}: not tested\n");
+        }
+        let mut text = match variants[..] {
+            [only] if only == title => format!("{title}\n"),
+            _ => hanging(&format!("{title} "), &format!("({})", variants.join("; "))),
+        };
+        let compared: Vec<Comparison> =
+            (0..self.lines.len()).map(|mechanism| self.compare(mechanism, class)).collect();
+        for (line, comparison) in self.lines.iter().zip(&compared) {
+            if comparison.finding().is_some() {
+                text += &row(&line.mechanism, width, comparison.differences.each_ref().map(cell));
+            }
+        }
+        if compared.iter().all(Comparison::is_harmless) {
+            text.push_str("  no failures, with or without any mechanism\n");
+        } else if compared.iter().all(|comparison| comparison.finding().is_none()) {
+            text.push_str("  no mechanism made a consistent difference\n");
+        }
+        text
+    }
+}
+
+fn row(name: &str, width: usize, cells: [String; 4]) -> String {
+    let [unsafe_runs, stalled, failed, slow] = cells;
+    format!("  {name:width$}  {unsafe_runs:>11}  {stalled:>12} {failed:>COLUMN$} {slow:>COLUMN$}\n")
+}
+
+fn cell(difference: &Difference) -> String {
+    match difference.trend {
+        Trend::Better | Trend::Worse => {
+            format!("{} → {}", thousands(difference.without), thousands(difference.with))
+        }
+        Trend::Inconclusive => "?".to_owned(),
+        Trend::Same => "·".to_owned(),
     }
 }

@@ -24,6 +24,7 @@ pub mod published;
 pub mod raft_election;
 pub mod raft_storm;
 pub mod remedies;
+pub(crate) mod requests;
 pub mod retry_storm;
 pub mod rumour;
 mod silent;

@@ -1,8 +1,10 @@
-//! Mechanism by failure class: what fails with a mechanism on, and what fails without it.
+//! The effect of each mechanism on each fault class.
 //!
-//! Each class strikes one algorithm as its keys do, a variant of it for each seed. The same run is
-//! played with each mechanism turned, and all that fails is weighed. A run without any fault says
-//! what the mechanism costs.
+//! Each class is injected into one protocol, with the next variant for each seed. Every run is
+//! repeated with each mechanism toggled, and the pairs are compared. A run without faults measures
+//! the mechanism's cost.
+
+mod comparison;
 
 use std::ops::ControlFlow;
 
@@ -12,12 +14,18 @@ use crate::faults::{Class, FAULTS, Target, Variant, overload};
 use crate::lab::change::name_of;
 use crate::lab::scenario::{PlannedFault, ServiceSpec};
 use crate::lab::{Change, Report, Scenario, Trial, embedded, read_scenario};
+use crate::oracles::names::{self, Category};
 use crate::oracles::toll::Toll;
+use crate::oracles::{Grade, History, State, Verdict};
 use crate::protocols::{self, Entry};
 use crate::sim::{Address, Instant, Keep, Span};
 
 use super::Trials;
+use super::requests::Losses;
 use super::trials::spread;
+use comparison::Pair;
+
+pub(crate) use comparison::{Comparison, Difference, Metric, Trend};
 
 /// When a fault strikes.
 const STRIKES: Span = Span::secs(4);
@@ -27,26 +35,20 @@ const HEALS: Span = Span::secs(9);
 const ENDS: Span = Span::secs(14);
 /// How long a node works on each call where load is the fault.
 const WORK: Span = Span::millis(10);
-/// How much less has to fail, in hundredths, for a mechanism to contain a class.
-const CONTAINS: i64 = -75;
-/// How much more or less has to fail for any difference to be told.
-const TELLS: i64 = 20;
-/// How many failures a run two tables apart may differ by luck.
-const LUCK: u64 = 3;
 
 /// What a mechanism does about a class.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Effect {
-    /// At least three quarters of the failures are gone with it.
+    /// It consistently removes at least three quarters of the failures.
     Contains,
-    /// Less fails with it.
+    /// It consistently reduces failures.
     Helps,
-    /// No difference to speak of.
+    /// There is no consistent difference.
     None,
     /// Nothing fails either way.
     Harmless,
-    /// More fails with it.
+    /// It consistently increases failures.
     Worsens,
 }
 
@@ -86,6 +88,9 @@ pub struct Run {
     weight: u64,
     events: u64,
     answer_us: u64,
+    is_unsafe: bool,
+    stalled: bool,
+    losses: Losses,
 }
 
 /// How far a run of the table is.
@@ -141,7 +146,14 @@ impl Runs {
         let scene = begun.world().scene();
         let leads = scene.nodes.iter().any(|node| node.glance.role.leads());
         let target = if leads { Target::Leader } else { Target::Node(Address::Node(1)) };
-        let turned = scene.switches.iter().map(|(switch, on)| (*switch, *on)).collect();
+        // The overload class adds queues, which have switches of their own.
+        let queued = Trial::new(&with_queues(base.clone()), trials.seed, Keep::Nothing);
+        let mut turned = scene.switches.clone();
+        for switch in queued.world().scene().switches {
+            if !turned.iter().any(|(known, _)| *known == switch.0) {
+                turned.push(switch);
+            }
+        }
         Ok(Runs { base, target, turned, trials })
     }
 
@@ -153,10 +165,9 @@ impl Runs {
         let found = protocols::find(protocol).ok_or_else(|| format!("no protocol `{protocol}`"))?;
         if found.name == "mesh" {
             // What guards a system are its own settings, and no two systems have the same.
-            return Err(
-                "A system has settings of its own: why names those that would have helped."
-                    .to_owned(),
-            );
+            let advice = "A service graph has no mechanism switches. Inject a fault, and the \
+                          explanation lists the settings that would have helped.";
+            return Err(advice.to_owned());
         }
         Runs::new(found, trials).map_err(|report| report.to_string())
     }
@@ -181,7 +192,10 @@ impl Runs {
         };
         let turned = change.checked_sub(1).map(|place| self.turned[place]);
         let change = turned.map(|(switch, on)| Change::Switch { switch, on: !on });
-        let changed = change.and_then(|change| change.apply(&struck)).unwrap_or(struck);
+        let changed = match change {
+            Some(change) => change.apply(&struck)?,
+            None => struck,
+        };
         Some((changed, self.trials.seed_of(seed as u64)))
     }
 
@@ -190,7 +204,8 @@ impl Runs {
         let (scenario, seed) = self.scenario(number)?;
         let trial = Trial::new(&scenario, seed, Keep::Milestones);
         let (end, on_time) = (Instant(scenario.until.0), scenario.bounds.on_time);
-        Some(Playing { trial, toll: Toll::default(), end, on_time })
+        let (toll, history, losses) = Default::default();
+        Some(Playing { trial, toll, history, losses, end, on_time })
     }
 
     /// Returns the run in which a mechanism made most difference to a class, without it, of those
@@ -241,36 +256,67 @@ impl Runs {
         all.filter(move |group| self.is_over(runs, *group))
     }
 
+    /// Returns the finished pairs of a mechanism. Column 0 has no fault; the classes follow.
+    fn pairs(&self, runs: &[Played], mechanism: usize, column: usize) -> Vec<Pair> {
+        let Some((_, on)) = self.turned.get(mechanism) else { return Vec::new() };
+        let variants = column.checked_sub(1).map_or(1, |class| FAULTS[class].variants.len());
+        let pair = |group: usize| {
+            let first = group * self.changes();
+            let (default, toggled) = (runs[first].run()?, runs[first + mechanism + 1].run()?);
+            let (with, without) = if *on { (default, toggled) } else { (toggled, default) };
+            Some(Pair { variant: group / STRUCK % variants, with, without })
+        };
+        self.groups(runs, column).filter_map(pair).collect()
+    }
+
+    /// Compares the finished runs of a class with and without a mechanism.
+    pub(crate) fn compare(&self, runs: &[Played], mechanism: usize, class: usize) -> Comparison {
+        Comparison::of(&self.pairs(runs, mechanism, class + 1))
+    }
+
+    /// Lists the variants of a class that the finished runs injected.
+    pub(crate) fn variants(&self, runs: &[Played], class: usize) -> Vec<&'static Variant> {
+        let all = FAULTS[class].variants;
+        let done = |group: &usize| runs[group * self.changes()].run().is_some();
+        let injected: Vec<usize> =
+            self.groups(runs, class + 1).filter(done).map(|g| g / STRUCK % all.len()).collect();
+        (0..all.len()).filter(|k| injected.contains(k)).map(|k| &all[k]).collect()
+    }
+
+    /// Returns whether the cost of a mechanism was measured in a run without faults.
+    pub(crate) fn has_cost(&self, runs: &[Played], mechanism: usize) -> bool {
+        !self.pairs(runs, mechanism, 0).is_empty()
+    }
+
+    /// Performs all runs.
+    pub(crate) fn play_all(&self) -> Vec<Played> {
+        spread(self.count(), self.trials.threads, |number| {
+            let run = self.begin(number).and_then(|mut playing| playing.work(ENDS));
+            run.map_or(Played::Never, Played::Done)
+        })
+    }
+
     /// Returns the table as far as the runs were played: of a class, those seeds that are done.
     pub fn lines(&self, runs: &[Played]) -> Vec<Line> {
-        let changes = self.changes();
-        let seeds = |class: usize| self.groups(runs, class);
-        let sum = |change: usize, class: usize| {
-            let all = seeds(class).filter_map(|group| runs[group * changes + change].run());
-            all.fold(Run::default(), |sum, run| Run {
-                weight: sum.weight + run.weight,
-                events: sum.events + run.events,
-                answer_us: sum.answer_us + run.answer_us,
-            })
+        let sums = |pairs: &[Pair], of: fn(&Run) -> u64| {
+            let sum =
+                |(with, without), pair: &Pair| (with + of(&pair.with), without + of(&pair.without));
+            pairs.iter().fold((0, 0), sum)
         };
         let lines = self.turned.iter().enumerate().map(|(place, (switch, on))| {
-            // The run as it is has the mechanism where it is on.
-            let pair = |class| {
-                let (as_it_is, turned) = (sum(0, class), sum(place + 1, class));
-                if *on { (as_it_is, turned) } else { (turned, as_it_is) }
-            };
             let cells = FAULTS.iter().enumerate().map(|(k, class)| {
-                let (with, without) = pair(k + 1);
-                cell(class, with.weight, without.weight, seeds(k + 1).count() as u64)
+                let pairs = self.pairs(runs, place, k + 1);
+                let (with, without) = sums(&pairs, |run| run.weight);
+                Cell { class: class.name, with, without, effect: Comparison::of(&pairs).effect() }
             });
-            let (with, without) = pair(0);
+            let fault_free = self.pairs(runs, place, 0);
             Line {
                 mechanism: name_of(switch),
                 switch,
                 on: *on,
                 cells: cells.collect(),
-                events_percent: percent(with.events, without.events),
-                time_percent: percent(with.answer_us, without.answer_us),
+                events_percent: percent(sums(&fault_free, |run| run.events)),
+                time_percent: percent(sums(&fault_free, |run| run.answer_us)),
             }
         });
         lines.collect()
@@ -282,6 +328,8 @@ impl Runs {
 pub struct Playing {
     trial: Trial,
     toll: Toll,
+    history: History,
+    losses: Losses,
     end: Instant,
     on_time: Span,
 }
@@ -294,13 +342,25 @@ impl Playing {
         let next = world.next_at().map_or(end, |at| at.max(world.now() + slice).min(end));
         self.trial.run(next, |record, signals| {
             toll.hear(record, signals);
+            self.history.observe(record);
+            if let Some(request) = self.history.closed() {
+                self.losses.add(request, self.on_time);
+            }
             ControlFlow::Continue(())
         });
         if next < end {
             return None;
         }
         toll.close(self.trial.panel().truth(), (end, self.on_time));
+        let mut losses = self.losses;
+        self.history.open().for_each(|request| losses.add_open(request, end, self.on_time));
+        let verdicts = self.trial.panel().verdicts(end);
+        let violated = || verdicts.iter().filter(|v| v.state != State::Held || v.count > 0);
+        let is_safety = |v: &Verdict| names::of(v.property).category() == Category::Safety;
         Some(Run {
+            is_unsafe: violated().any(is_safety),
+            stalled: violated().any(|verdict| verdict.grade == Grade::Stall),
+            losses,
             weight: u64::from(toll.weight()),
             events: self.trial.world().events(),
             answer_us: toll.answer_time().0,
@@ -314,11 +374,7 @@ impl Playing {
 /// Says what is wrong with the algorithm's scenario.
 pub fn compute(protocol: &Entry, trials: &Trials) -> Result<Vec<Line>, Report> {
     let runs = Runs::new(protocol, *trials)?;
-    let played = spread(runs.count(), trials.threads, |number| {
-        let run = runs.begin(number).and_then(|mut playing| playing.work(ENDS));
-        run.map_or(Played::Never, Played::Done)
-    });
-    Ok(runs.lines(&played))
+    Ok(runs.lines(&runs.play_all()))
 }
 
 /// Plans a fault of a class; which variant of it depends on the seed. `None` where the algorithm
@@ -328,29 +384,21 @@ fn strike(base: &Scenario, class: &Class, seed: usize, target: &Target) -> Optio
     let fault = (variant.make)(target, base.nodes);
     let mut scenario = base.clone();
     if class.name == overload::OVERLOAD.name {
-        // Where work costs no time, no load is too much.
-        scenario.service.get_or_insert(ServiceSpec { time: WORK, ..ServiceSpec::default() });
+        scenario = with_queues(scenario);
     }
-    let id = variant.name.replace(' ', "-");
+    let id = "injected".to_owned();
     scenario.faults.push(PlannedFault { id, at: STRIKES, until: Some(HEALS), fault });
     scenario.check().is_ok().then_some(scenario)
 }
 
-fn cell(class: &Class, with: u64, without: u64, seeds: u64) -> Cell {
-    let change = percent(with, without);
-    let effect = match change {
-        _ if with + without == 0 => Effect::Harmless,
-        _ if with.abs_diff(without) <= LUCK * seeds => Effect::None,
-        ..=CONTAINS => Effect::Contains,
-        _ if change <= -TELLS => Effect::Helps,
-        _ if change >= TELLS => Effect::Worsens,
-        _ => Effect::None,
-    };
-    Cell { class: class.name, with, without, effect }
+/// Gives requests a service time, without which a node cannot be overloaded.
+fn with_queues(mut scenario: Scenario) -> Scenario {
+    scenario.service.get_or_insert(ServiceSpec { time: WORK, ..ServiceSpec::default() });
+    scenario
 }
 
-/// Returns by how many hundredths one is more than the other.
-fn percent(one: u64, other: u64) -> i64 {
+/// Returns by how many percent the first number exceeds the second.
+fn percent((one, other): (u64, u64)) -> i64 {
     if other == 0 { 100 * one.min(1) as i64 } else { one as i64 * 100 / other as i64 - 100 }
 }
 
@@ -370,5 +418,8 @@ mod tests {
         let retry = one.iter().find(|line| line.switch == "retry").expect("clients retry");
         let crash = retry.cells.iter().find(|cell| cell.class == "crash-stop").expect("a class");
         assert!(crash.with < crash.without, "{crash:?}");
+        let mut cells = one.iter().flat_map(|line| &line.cells);
+        let is_neutral = |cell: &Cell| matches!(cell.effect, Effect::None | Effect::Harmless);
+        assert!(cells.all(is_neutral), "one seed is not enough for a finding");
     }
 }

@@ -1,0 +1,78 @@
+//! Text layout for command output: wrapping, columns and numbers.
+
+use std::fmt::Write;
+
+use unicode_width::UnicodeWidthStr;
+
+use crate::sim::Span;
+
+/// The maximum width of a line of output, in columns.
+pub const WIDTH: usize = 100;
+
+/// Wraps `text` after `prefix`, and indents the following lines to the width of the prefix.
+pub fn hanging(prefix: &str, text: &str) -> String {
+    let indent = prefix.width();
+    let (mut out, mut column) = (prefix.to_owned(), indent);
+    for word in text.split(' ') {
+        if column > indent && column + 1 + word.width() > WIDTH {
+            out.truncate(out.trim_end().len());
+            let _ = write!(out, "\n{:indent$}", "");
+            column = indent;
+        } else if column > indent {
+            out.push(' ');
+            column += 1;
+        }
+        out.push_str(word);
+        column += word.width();
+    }
+    format!("{}\n", out.trim_end())
+}
+
+/// Wraps a paragraph.
+pub fn paragraph(text: &str) -> String {
+    hanging("", text)
+}
+
+/// Lays out terms and their descriptions in two columns, and wraps the descriptions.
+pub fn definitions(indent: usize, rows: &[(impl AsRef<str>, impl AsRef<str>)]) -> String {
+    let width = rows.iter().map(|(term, _)| term.as_ref().width()).max().unwrap_or(0);
+    let row = |(term, text): (&str, &str)| hanging(&format!("{:indent$}{term:width$}  ", ""), text);
+    rows.iter().map(|(term, text)| row((term.as_ref(), text.as_ref()))).collect()
+}
+
+/// Joins words as in a sentence: `a, b and c`.
+pub fn list(words: &[impl ToString], conjunction: &str) -> String {
+    let words: Vec<String> = words.iter().map(ToString::to_string).collect();
+    match &words[..] {
+        [] => String::new(),
+        [only] => only.clone(),
+        [first @ .., last] => format!("{} {conjunction} {last}", first.join(", ")),
+    }
+}
+
+/// Writes a number with thousands separators: `3,381`.
+pub fn thousands(number: u64) -> String {
+    match number {
+        0..1_000 => number.to_string(),
+        _ => format!("{},{:03}", thousands(number / 1_000), number % 1_000),
+    }
+}
+
+/// Writes a number with a noun that has a regular plural: `1 seed`, `2 seeds`.
+pub fn count(number: u64, noun: &str) -> String {
+    format!("{} {noun}{}", thousands(number), if number == 1 { "" } else { "s" })
+}
+
+/// Writes a duration in milliseconds, with a decimal below 10 ms.
+pub fn millis(span: Span) -> String {
+    match span.0 {
+        ..9_950 if !span.0.is_multiple_of(1_000) => format!("{:.1} ms", span.0 as f64 / 1e3),
+        micros => format!("{} ms", thousands((micros + 500) / 1_000)),
+    }
+}
+
+/// Converts the first letter to upper case.
+pub fn capitalised(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
+}
