@@ -1,10 +1,60 @@
-//! Whether what a scenario expects came true.
+//! Expectations: how a file writes them, and whether a run met them.
 
 use std::fmt;
 
+use serde::Deserialize;
+
+use crate::oracles::names::{NAMES, Names};
 use crate::oracles::{self, Grade, State, Verdict};
 
 use super::scenario::Expectation;
+use super::wording::same_name;
+
+/// An expectation as a file may write it. Reading normalises it to an [`Expectation`] with a
+/// property id, so the spelling does not affect a scenario's hash.
+#[derive(Deserialize)]
+#[serde(rename = "Expectation")]
+pub(super) enum Written {
+    Held(String),
+    Violated(String),
+    Stalled(String),
+    #[serde(alias = "Interrupted")]
+    Deviation(String),
+    Seen(String),
+    NotSeen(String),
+}
+
+impl From<Written> for Expectation {
+    fn from(written: Written) -> Expectation {
+        // `Held`, `Violated` and `Stalled` name a guarantee; the others name what went wrong.
+        let guarantee = |name| id(name, |names| names.guarantee);
+        let violation = |name| id(name, |names| names.violation);
+        match written {
+            Written::Held(name) => Expectation::Held(guarantee(name)),
+            Written::Violated(name) => Expectation::Violated(guarantee(name)),
+            Written::Stalled(name) => Expectation::Stalled(guarantee(name)),
+            Written::Deviation(name) => Expectation::Deviation(violation(name)),
+            Written::NotSeen(name) => Expectation::Held(violation(name)),
+            Written::Seen(name) => {
+                let named = NAMES.iter().find(|names| same_name(names.violation, &name));
+                match named.and_then(|names| oracles::find(names.id)).map(|kind| kind.grade) {
+                    Some(Grade::Breach | Grade::Failure) => Expectation::Violated(violation(name)),
+                    Some(Grade::Stall) => Expectation::Stalled(violation(name)),
+                    Some(Grade::Deviation) | None => Expectation::Deviation(violation(name)),
+                }
+            }
+        }
+    }
+}
+
+/// Returns the id of the property with this id or standard name. A name that is unknown, or that
+/// several properties share, is returned as it is.
+fn id(name: String, standard: fn(&Names) -> &'static str) -> String {
+    let by_id = NAMES.iter().find(|names| same_name(names.id, &name));
+    let mut by_name = NAMES.iter().filter(|names| same_name(standard(names), &name));
+    let unique = by_name.next().filter(|_| by_name.next().is_none());
+    by_id.or(unique).map_or(name, |names| names.id.to_owned())
+}
 
 impl fmt::Display for Expectation {
     /// Writes it as a scenario has it: `Held("agreement")`.
@@ -17,6 +67,30 @@ impl fmt::Display for Expectation {
 }
 
 impl Expectation {
+    /// Resolves a violation name that several properties share, such as "stale read", to the one
+    /// among the `checked` properties.
+    pub(super) fn resolve(&mut self, checked: &[&str]) {
+        let (Expectation::Held(name)
+        | Expectation::Violated(name)
+        | Expectation::Stalled(name)
+        | Expectation::Deviation(name)) = self;
+        let named = || NAMES.iter().filter(|names| same_name(names.violation, name));
+        let found = named().find(|names| checked.contains(&names.id));
+        if let Some(names) = found.filter(|_| named().count() > 1) {
+            names.id.clone_into(name);
+        }
+    }
+
+    /// Writes the expectation for people: an internal error is `Seen` or `NotSeen`.
+    pub(crate) fn standard_form(&self) -> String {
+        let grade = oracles::find(self.property()).map(|kind| kind.grade);
+        match (self, grade) {
+            (Expectation::Held(name), Some(Grade::Deviation)) => format!("NotSeen({name:?})"),
+            (Expectation::Deviation(name), Some(Grade::Deviation)) => format!("Seen({name:?})"),
+            _ => self.to_string(),
+        }
+    }
+
     /// Returns whether the verdicts at the end of a run bear this out. A property that no oracle
     /// judges is not borne out.
     pub fn is_met(&self, verdicts: &[Verdict]) -> bool {

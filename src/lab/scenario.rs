@@ -3,7 +3,7 @@
 use serde::{Deserialize, Deserializer, Serialize, de};
 
 use crate::faults::FaultSpec;
-use crate::oracles::{Grade, ORACLES};
+use crate::oracles::Grade;
 use crate::protocols::ProtocolSpec;
 use crate::protocols::bounds::{self, Bound};
 use crate::sim::{Address, Mood, Rate, Span, SpanRange};
@@ -12,7 +12,6 @@ use crate::workloads::{MonitorSpec, WorkloadSpec};
 use super::check::NODES_MAX;
 use super::reading::{self, Problem, Report};
 use super::what_if;
-use super::wording::same_name;
 
 /// A run as data. Same scenario, seed and inputs: same run, to the last byte.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -351,31 +350,22 @@ pub struct PlannedFault {
     pub fault: FaultSpec,
 }
 
-/// What must come true by the end of the run; properties by the names that the oracles have.
+/// What must be true at the end of the run. Properties are stored by their ids.
 ///
-/// `Held` suits every property. Where one does not hold, its grade asks for one of the other words,
-/// and `faultlab protocols NAME` says which: `Violated` for what is wrong or what clients suffer,
-/// `Stalled` for what only stands still, `Deviation` for what correct nodes live through.
+/// `Held` suits every property. If a property does not hold, its grade determines the variant, and
+/// `faultlab protocols NAME` lists it. Files may also use `Seen`, `NotSeen` and standard names.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(from = "super::expect::Written")]
 pub enum Expectation {
     /// The property was never violated, nor did anything stand still but while faults lasted.
-    Held(#[serde(deserialize_with = "property")] String),
+    Held(String),
     /// The property was violated.
-    Violated(#[serde(deserialize_with = "property")] String),
+    Violated(String),
     /// It stood still for longer than its bound, whether or not it went on.
-    Stalled(#[serde(deserialize_with = "property")] String),
+    Stalled(String),
     /// This deviation was seen; of what only stands still: it did so for longer than its bound
     /// while faults lasted, and went on, which files call `Interrupted`.
-    #[serde(alias = "Interrupted")]
-    Deviation(#[serde(deserialize_with = "property")] String),
-}
-
-/// Reads the name of a property, however its words are joined; one that nothing has stays as it is,
-/// to be told so where it stands.
-fn property<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
-    let found = String::deserialize(deserializer)?;
-    let known = ORACLES.iter().find(|kind| same_name(kind.property, &found));
-    Ok(known.map_or(found, |kind| kind.property.to_owned()))
+    Deviation(String),
 }
 
 impl Expectation {

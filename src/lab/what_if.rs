@@ -83,6 +83,7 @@ pub fn read_described(name: &str, text: &str) -> Result<Described, Report> {
 fn read(name: &str, text: &str, part: &str) -> Result<Scenario, Report> {
     let mut scenario: Scenario = reading::read_part(name, text, part)?;
     system::count(&mut scenario, name, text)?;
+    scenario.expect.iter_mut().for_each(|one| one.resolve(scenario.protocol.entry().judged));
     scenario.check().map_err(|problem| problem.report(name, text))?;
     Ok(scenario)
 }
@@ -124,6 +125,7 @@ fn changed(
         problem
     })?;
     changed.expect.push(expect.clone());
+    changed.expect[0].resolve(changed.protocol.entry().judged);
     changed.check().map_err(|problem| Problem { path: path.to_vec(), ..problem })?;
     Ok(WhatIf { change: change.to_owned(), scenario: changed })
 }
