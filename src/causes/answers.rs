@@ -40,25 +40,27 @@ impl Failed<'_> {
             || newer.is_some_and(|(call, _)| self.decided_last(node, call).is_some());
         if self.lies_to(node, record) && (!(forks && writer.is_some()) || knows_better()) {
             let held = value.map_or_else(|| "nothing".to_owned(), |value| value.to_string());
-            let text = format!("{node} lies and answers that k{key} holds {held}");
+            let text = format!("{node} is Byzantine and returned {held} for k{key}");
             return vec![wrong(FALSE_ANSWER, text)];
         }
-        let blind = if self.is_gray(node, record.id) { "; no health check reads it" } else { "" };
+        let blind =
+            if self.is_gray(node, record.id) { "; no health check reads that key" } else { "" };
         if Outcome::Read(value) == Outcome::IN_PART {
-            let text = format!("{node} answers without a part of what was asked");
+            let text = format!("{node} returned a partial response");
             return vec![wrong(IN_PART, text)];
         }
         if Outcome::Read(value) == Outcome::OLD {
-            let text = format!("{node} passes on an answer that is too old");
+            let text = format!("{node} forwarded a stale response");
             return vec![wrong(OLD_COPY, text)];
         }
         if let (Some(value), None) = (value, writer) {
-            let text = format!("{node} answers that k{key} holds {value}: nobody wrote it{blind}");
+            let text = format!("{node} returned {value} for k{key}, which no client wrote{blind}");
             return self.made_up(value).into_iter().chain([wrong(FALSE_ANSWER, text)]).collect();
         }
         if let Some((call, ..)) = writer.filter(|(call, ..)| self.is_refused(*call, node)) {
-            let text =
-                format!("{node} committed {call}, which others aborted, and answers with it");
+            let text = format!(
+                "{node} committed {call}, which other nodes aborted, and returned its value"
+            );
             return vec![wrong(FALSE_ANSWER, text)];
         }
         let older = writer.map(|(older, ..)| older);
@@ -88,7 +90,7 @@ impl Failed<'_> {
                 if field(detail, "value") == Some(value) && self.lies(*from, record.id) =>
             {
                 let who = record.who.filter(|who| who.is_node())?;
-                let text = format!("{from} told {who} a value that nobody wrote");
+                let text = format!("{from} sent {who} a fabricated value");
                 Some(lasting(FALSE_WORD, *from, (record.id, record.at), None, text))
             }
             _ => None,
@@ -114,21 +116,21 @@ impl Failed<'_> {
         newer: Option<CallId>,
         older: Option<CallId>,
     ) -> String {
-        let Some(newer) = newer else { return format!("{node} answers k{key} from an old copy") };
+        let Some(newer) = newer else { return format!("{node} returned a stale value of k{key}") };
         let overtook = |older: &CallId| {
             let (first, last) = (self.decided_last(node, newer), self.decided_last(node, *older));
             first.zip(last).is_some_and(|(first, last)| first < last)
         };
         if let Some(older) = older.filter(overtook) {
             return format!(
-                "{node} decided {older} only after {newer}, and answers k{key} with it"
+                "{node} applied {older} after {newer}, and returned the older value of k{key}"
             );
         }
         let lacks = match self.aborted(node, newer) {
-            Some(_) => format!("it aborted {newer}, which others committed"),
-            None => format!("it lacks {newer}"),
+            Some(_) => format!("it aborted {newer}, which other nodes committed"),
+            None => format!("it lacks write {newer}"),
         };
-        format!("{node} answers k{key} from an old copy: {lacks}")
+        format!("{node} returned a stale value of k{key}: {lacks}")
     }
 
     /// Returns the record with which a node last decided a call, if it did.

@@ -73,8 +73,8 @@ impl Failed<'_> {
             None => side.len() < others.len(),
         };
         let (fewer, more) = if is_first { (side, others) } else { (others, side) };
-        let hear = if fewer.len() == 1 { "hears" } else { "hear" };
-        let text = format!("{} {hear} nothing from {}", names(&fewer), names(&more));
+        let are = if fewer.len() == 1 { "is" } else { "are" };
+        let text = format!("{} {are} partitioned from {}", names(&fewer), names(&more));
         let until = healed.map(|healed| healed.at);
         Some(lasting(CUT_APART, fewer[0], (event, self.since), until, text))
     }

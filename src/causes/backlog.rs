@@ -41,7 +41,7 @@ impl Failed<'_> {
         });
         let first = first.count();
         (is_recent && first >= MANY)
-            .then(|| format!("it {began} at {at}, and had {first} others to serve first"))
+            .then(|| format!("it {began} at {at}, and had a backlog of {first} requests"))
     }
 
     /// Says which message never came to so many nodes that they could not go on, while a node had a
@@ -83,7 +83,7 @@ impl Failed<'_> {
         let most = || many.max_by_key(|((step, ..), to)| (to.len(), Reverse(*step)));
         let ((_, name, from, _), to) = named.or_else(most)?;
         let to: Vec<Address> = to.iter().copied().collect();
-        Some(format!("{name} of {from} never came to {}", names(&to)))
+        Some(format!("{name} from {from} never reached {}", names(&to)))
     }
 
     /// Returns how and when a node last began to serve, before it was asked.
@@ -96,8 +96,8 @@ impl Failed<'_> {
         let leads = |record: &Record| role_of(record).is_some_and(Role::is_alone);
         let booted = self.index.boots.get(&node).and_then(|boots| last(boots, &|_| true));
         let led = self.index.states.get(&node).and_then(|states| last(states, &leads));
-        let booted = booted.map(|at| (at, "started again"));
-        let led = led.map(|at| (at, "took the lead"));
+        let booted = booted.map(|at| (at, "restarted"));
+        let led = led.map(|at| (at, "became leader"));
         led.into_iter().chain(booted).max_by_key(|(at, _)| *at).map(|(at, began)| (began, at))
     }
 }

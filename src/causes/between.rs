@@ -18,6 +18,7 @@ use super::tries::Meanwhile;
 use super::waiting::WAITS;
 use crate::lab::Scenario;
 use crate::oracles::{Finding, Grade, Signal, Subject};
+use crate::sim::names::note_text;
 use crate::sim::{
     Address, CallId, ClientNote, EventId, Instant, Lever, Lie, Note, Op, Outcome, Record, Role,
     Span, What,
@@ -122,7 +123,7 @@ fn join_alike(memory: &dyn Memory, errors: &mut Vec<Wrong>) {
         if let Subject::Node(who) = wrong.finding.subject
             && others > 0
         {
-            wrong.finding.text = format!("{who} and {others} more: {said}");
+            wrong.finding.text = format!("{who} and {others} more: {}", note_text(said));
         }
         !all[..place - 1].iter().flatten().any(|earlier| earlier == said)
     });

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use super::chain::{Chain, Named};
 use crate::lab::Session;
+use crate::oracles::finding::counted;
 use crate::oracles::{Finding, Grade};
 use crate::sim::{EventId, FaultId, Instant, Lever, Record, What};
 
@@ -20,7 +21,7 @@ pub(super) fn share_lines(faults: &[String], lines: usize) -> Vec<String> {
     let pairs = pairs.chunks(2).map(|pair| pair.join("; "));
     let mut written: Vec<String> = alone.iter().cloned().chain(pairs).collect();
     if let Some(last) = written.last_mut().filter(|_| shown < faults.len()) {
-        *last = format!("{last}; and {} more faults", faults.len() - shown);
+        *last = format!("{last}; and {}", counted(faults.len() - shown, "more fault"));
     }
     written.into_iter().map(|fault| format!("← {fault}")).collect()
 }

@@ -12,7 +12,7 @@ use super::between::Wrong;
 use super::but_for::{GRACE, Question};
 use super::chain::Containment;
 use super::memory::{Index, Memory, called, lever_of};
-use crate::mechanisms::observers;
+use crate::mechanisms::{observers, title};
 use crate::oracles::Subject;
 use crate::sim::circuit::Circuit;
 use crate::sim::client::REPORT;
@@ -293,15 +293,21 @@ impl Search<'_> {
         if descent != 0 || about(&who) || about(&from) {
             let text = match by {
                 "staged rollout" => {
-                    format!("the rollout stopped at {who}, which was unhealthy, and was undone")
+                    format!(
+                        "the rollout stopped at {who}, which was unhealthy, and was rolled back"
+                    )
                 }
-                "suspicion" => format!("{who} suspected {from}, and heard in time that it lives"),
-                "disk watchdog" => format!("{who} stopped itself, since its disk doesn't answer"),
+                "suspicion" => {
+                    format!("{who} suspected {from}, which refuted the suspicion in time")
+                }
+                "disk watchdog" => {
+                    format!("{who} shut itself down because its disk was not responding")
+                }
                 "catch-up" | "reconciliation" => {
-                    format!("{who} caught up on what it had missed from {from}")
+                    format!("{who} fetched the updates that it had missed from {from}")
                 }
                 _ if self.is_silent(record, from) => {
-                    format!("{who}: {by} made up for {from}, which was down")
+                    format!("{who}: {} masked the crash of {from}", title(by))
                 }
                 _ => crate::lab::words::contained(who, by, from, "stopped"),
             };
@@ -415,7 +421,7 @@ impl Search<'_> {
             peers.sort_unstable();
             let names: Vec<String> = peers.iter().map(Address::to_string).collect();
             let names = names.join(", ");
-            let text = format!("{who} decided slot {slot} by a quorum, without {names}");
+            let text = format!("{who} committed entry {slot} with a quorum that excluded {names}");
             self.stopped(QUORUM, first, descent, text);
         }
     }
@@ -430,7 +436,7 @@ impl Search<'_> {
         }
         *self.judged.entry(node).or_default() |= descent;
         if let Some(by) = observers::of_probe(probe) {
-            let text = format!("{monitor} reported {node} unhealthy ({by})");
+            let text = format!("{monitor} reported {node} as unhealthy ({})", title(by));
             self.stopped(by, record.id, descent, text);
         }
     }
@@ -448,7 +454,7 @@ impl Search<'_> {
                     _ => self.tripped.get(&call.client),
                 };
                 if let Some(descent) = known.copied() {
-                    let text = format!("the {by} kept {call} away from {node}");
+                    let text = format!("{} routed request {call} away from {node}", title(by));
                     self.stopped(by, record.id, descent, text);
                 }
             }
@@ -459,16 +465,16 @@ impl Search<'_> {
                 let tripped = self.tripped.get(&call.client).copied().unwrap_or(0);
                 let descent = if *by == "circuit breaker" { descent | tripped } else { descent };
                 if descent != 0 {
-                    let text = format!("the {by} held {call} back");
+                    let text = format!("the {} blocked an attempt at request {call}", title(by));
                     self.stopped(by, record.id, descent, text);
                 }
             }
             ClientNote::Retried { call, .. } if descent != 0 => {
                 *self.lost.entry(key).or_default() |= descent;
                 if self.overloaded {
-                    let text = format!("{call} waited before it was tried again");
+                    let text = format!("the client backed off before retrying request {call}");
                     self.stopped("backoff", record.id, descent, text);
-                    let text = format!("{call} was tried again at another moment than the others");
+                    let text = format!("request {call} was retried after a random delay");
                     self.stopped("jitter", record.id, descent, text);
                 }
             }
@@ -477,12 +483,12 @@ impl Search<'_> {
                 let lost = self.lost.remove(&key).filter(|_| call.attempt > 1);
                 if let Some(descent) = lost {
                     let attempt = call.attempt;
-                    let text = format!("{call} was tried again and answered at attempt {attempt}");
+                    let text =
+                        format!("request {call} was retried and succeeded on attempt {attempt}");
                     self.stopped("retry", record.id, descent, text);
                     let waited = self.waited.get(&call.client).map_or(0, |of| of & descent);
                     if waited != 0 {
-                        let text =
-                            format!("{} stopped waiting for a node that didn't answer", key.0);
+                        let text = format!("{} timed out on an unresponsive node", key.0);
                         self.stopped("timeout", record.id, waited, text);
                     }
                 }

@@ -27,7 +27,7 @@ impl Failed<'_> {
     pub(super) fn stepped_down(&self, made: &Try) -> Option<String> {
         let record = self.step_down(made)?;
         let word = self.scenario.protocol.entry().words.epoch;
-        let told_by = || self.told_by(record).map(|from| format!("{from} knew of a newer {word}"));
+        let told_by = || self.told_by(record).map(|from| format!("{from} reported a newer {word}"));
         Some(match self.rival(record).or_else(told_by) {
             Some(why) => format!(": {why}"),
             None => String::new(),
@@ -38,7 +38,7 @@ impl Failed<'_> {
     fn rival(&self, down: &Record) -> Option<String> {
         let who = self.stand(down)?.who?;
         let word = self.scenario.protocol.entry().words.epoch;
-        Some(format!("{who} stood for a newer {word}"))
+        Some(format!("{who} started an election for a newer {word}"))
     }
 
     /// Returns the record with which somebody else stood for the epoch that a node went on to.
@@ -103,10 +103,10 @@ impl Failed<'_> {
         let elects = stood.iter().any(|(_, role, _)| *role == Role::Candidate);
         let taken = stood.windows(2).filter(|pair| pair[0].0 != pair[1].0).count();
         let does = match (&who[..], elects) {
-            ([_], true) => "stands for election",
-            (_, true) => "stand for election",
-            ([_], false) => "starts over",
-            (_, false) if taken + 1 >= STANDS_MIN => "overtake each other",
+            ([_], true) => "keeps starting elections",
+            (_, true) => "keep starting elections",
+            ([_], false) => "keeps retrying its proposal",
+            (_, false) if taken + 1 >= STANDS_MIN => "keep preempting each other",
             (_, false) => return None,
         };
         Some(format!("{} {does} without success, from {word} {first} to {last}", names(&who)))
@@ -123,11 +123,11 @@ impl Failed<'_> {
         let (from, to) = gap;
         let who = from.who?;
         let (went, why) = match from.what {
-            What::Life(Life::Paused) => ("froze", None),
-            What::Life(_) => ("went down", None),
-            _ => ("gave up the lead", self.rival(from)),
+            What::Life(Life::Paused) => ("paused", None),
+            What::Life(_) => ("crashed", None),
+            _ => ("stepped down", self.rival(from)),
         };
-        let why = why.map_or_else(String::new, |why| format!(", since {why}"));
+        let why = why.map_or_else(String::new, |why| format!(" because {why}"));
         let text = format!("{who} {went} at {}{why}, and {}", from.at, successor(to));
         let until = to.map(|record| record.at);
         let mut wrong = lasting(LEADERLESS, who, (from.id, from.at), until, text);
@@ -156,9 +156,10 @@ impl Failed<'_> {
         let gap = gaps.max_by_key(within)?;
         let (_, to) = gap;
         let next = to.and_then(|record| Some((record.who?, record.at)));
-        let until = next.map_or_else(String::new, |(who, at)| format!(" until {who} did at {at}"));
+        let until =
+            next.map_or_else(String::new, |(who, at)| format!(" until {who} made one at {at}"));
         let is_most = within(&gap).0 * 2 >= end.since(self.since).0;
-        is_most.then(|| format!("nobody proposed anything{until}"))
+        is_most.then(|| format!("there was no proposal{until}"))
     }
 
     /// Returns for how much of a gap the call waited.
@@ -220,8 +221,8 @@ impl Failed<'_> {
 /// Says who led next, after a while in which nobody did.
 fn successor(to: Option<&Record>) -> String {
     match to.and_then(|record| Some((record.who?, record.at))) {
-        Some((next, at)) => format!("nobody led until {next} did at {at}"),
-        None => "nobody has led since".to_owned(),
+        Some((next, at)) => format!("there was no leader until {next} took over at {at}"),
+        None => "there has been no leader since".to_owned(),
     }
 }
 

@@ -10,8 +10,8 @@ use crate::sim::{Instant, Span};
 use super::but_for::{GRACE, Question, Requests, Retrial, Shows, Sought};
 use super::chain::Chain;
 use super::inquiry::Progress;
+use super::link::link;
 use super::path::weight;
-use super::tell::link;
 
 /// How many futures are played from each moment.
 pub const FUTURES: u32 = 12;
@@ -186,16 +186,16 @@ impl Decided {
             let event = event.and_then(|record| link(record, words));
             let event = event.map_or_else(String::new, |event| format!(", when {event}"));
             return format!(
-                "It was decided at {}{event}: {} of {FUTURES} other futures end like this before, \
-                 {} after.",
+                "The turning point was at {}{event}. With other random timing, {} of {FUTURES} \
+                 reruns fail from just before it, and {} from just after.",
                 after.at, before.failed, after.failed
             );
         }
         let fewest = odds.iter().map(|odds| odds.failed).min().unwrap_or(0);
         if fewest * 10 >= FUTURES * 9 {
             return format!(
-                "Luck had no part in it: {fewest} of {FUTURES} other futures from {} on end like \
-                 this.",
+                "The failure does not depend on timing: it occurs in {fewest} of {FUTURES} \
+                 reruns with other random timing from {} on.",
                 first.at
             );
         }
@@ -204,9 +204,12 @@ impl Decided {
         let most = odds[..=open].iter().map(|odds| odds.failed).max().unwrap_or(0);
         let some = if fewest == most { fewest.to_string() } else { format!("{fewest} to {most}") };
         let until = match odds.get(open + 1) {
-            Some(sure) => format!("until {}: before, {some}", sure.at),
-            None => format!("to the end: {some}"),
+            Some(sure) => format!(" until {}", sure.at),
+            None => String::new(),
         };
-        format!("Luck had a part in it {until} of {FUTURES} other futures end like this.")
+        format!(
+            "The failure depends on timing{until}: it occurs in {some} of {FUTURES} reruns with \
+             other random timing."
+        )
     }
 }

@@ -11,10 +11,9 @@ use super::episodes::is_fate;
 use super::marks::{clocks, wrong_clock};
 use super::memory::{Index, Memory, lever_of};
 use super::slice::{Proposal, Slice};
+use crate::oracles::finding::in_millis;
 use crate::oracles::{self, Finding, Grade, Subject};
-use crate::sim::{
-    Address, EventId, Lever, Lie, Life, Note, Record, Span, Spot, Untruth, What, Withheld,
-};
+use crate::sim::{Address, EventId, Lever, Lie, Life, Note, Record, Spot, Untruth, What, Withheld};
 
 /// How many records are read back for a message that is overdue.
 const REACH_MAX: u32 = 50_000;
@@ -72,8 +71,8 @@ fn overdue(memory: &dyn Memory, finding: &Finding) -> Option<Wrong> {
         }
     }
     let (next, name) = under_way.into_values().next()?;
-    let after = Span::millis(finding.at.since(next.at).0 / 1000);
-    let text = format!("{name} {whom}→{who} was still on its way after {after}");
+    let after = in_millis(finding.at.since(next.at));
+    let text = format!("{name} {whom}→{who} was still in flight after {after}");
     Some(lasting(OVERDUE, whom, (next.id, next.at), None, text))
 }
 
@@ -96,9 +95,9 @@ fn false_word(lever: &Lever, via: &Record) -> Option<Wrong> {
             format!("a bit flipped {} {from}", spot.words())
         }
         Lever::Corrupt { spot: Spot::Core, .. } => {
-            format!("{from} computed wrongly what it sent to {to}")
+            format!("{from} sent {to} a miscomputed result")
         }
-        Lever::Corrupt { .. } => format!("a bit flipped in what {from} sent to {to}"),
+        Lever::Corrupt { .. } => format!("a bit flipped in a message from {from} to {to}"),
         _ => return None,
     };
     Some(lasting(FALSE_WORD, from, (via.id, via.at), None, text))
@@ -107,17 +106,19 @@ fn false_word(lever: &Lever, via: &Record) -> Option<Wrong> {
 fn lied(lie: &Lie, from: Address, to: Address) -> String {
     match lie {
         Lie::Tell { says: Untruth::Contrary, .. } => {
-            format!("{from} told {to} the contrary of what is so")
+            format!("{from} sent {to} an inverted reply")
         }
         Lie::Tell { says: Untruth::Value, .. } => {
-            format!("{from} told {to} a value that nobody wrote")
+            format!("{from} sent {to} a fabricated value")
         }
         Lie::Tell { says: Untruth::Denial, .. } => {
-            format!("{from} lied to {to} about what it had done")
+            format!("{from} misreported its earlier votes to {to}")
         }
-        Lie::Equivocate { .. } => format!("{from} told {to} one story, and others another"),
-        Lie::Withhold { .. } => format!("{from} said nothing to {to}"),
-        Lie::Replay { .. } => format!("{from} said again to {to} what was long over"),
+        Lie::Equivocate { .. } => {
+            format!("{from} equivocated: it sent conflicting messages to {to} and to other nodes")
+        }
+        Lie::Withhold { .. } => format!("{from} withheld its messages from {to}"),
+        Lie::Replay { .. } => format!("{from} replayed an old message to {to}"),
     }
 }
 
@@ -139,7 +140,7 @@ fn absence(memory: &dyn Memory, index: &Index, via: &Record) -> Option<Wrong> {
             absence(memory, index, stop)
         }
         What::Withheld { from, detail, .. } => {
-            let text = format!("{who} never heard {} from {from}", detail.kind.name);
+            let text = format!("{who} never received {} from {from}", detail.kind.name);
             Some(lasting(MISSED, who, begun, None, text))
         }
         // It is back, and lacks what was said meanwhile.
@@ -152,9 +153,9 @@ fn absence(memory: &dyn Memory, index: &Index, via: &Record) -> Option<Wrong> {
             let until = next.and_then(|id| memory.record(*id)).map(|record| record.at);
             // What is said to a node that stands still waits for it.
             let text = if *life == Life::Paused {
-                format!("{who} froze at {}, and answered nobody meanwhile", via.at)
+                format!("{who} paused at {} and stopped responding", via.at)
             } else {
-                format!("{who} went down at {}, and missed what the others said", via.at)
+                format!("{who} crashed at {} and missed the messages sent to it", via.at)
             };
             Some(lasting(AWAY, who, begun, until, text))
         }

@@ -133,7 +133,7 @@ fn held(session: &Session, index: &Index, fault: FaultId, stopped: &[Stopped]) -
         at: record.at,
         event: record.id,
         evidence: vec![record.id],
-        text: format!("what {fault} broke went no further than {who}"),
+        text: format!("the error caused by {fault} was contained at {who}"),
     };
     Some(Episode { finding, also: Vec::new(), faults: BTreeSet::from([fault]) })
 }

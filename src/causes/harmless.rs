@@ -30,16 +30,22 @@ pub fn harmless(session: &Session, named: &BTreeSet<FaultId>) -> Vec<(FaultId, S
         match touched.get(&fault.id) {
             None if is_gray(&fault.spec) && is_idle(session, fault) => {
                 let names = session.struck(fault.id).unwrap_or_default();
-                format!("{label}: no client calls {}", list(names, "or"))
+                format!(
+                    "{label}: not activated, because no client sent a request to {}",
+                    list(names, "or")
+                )
             }
-            _ if session.touched(fault.id).is_none() => format!("{label}: it never took hold"),
-            None => format!("{label}: nothing came of it"),
+            _ if session.touched(fault.id).is_none() => format!("{label}: not activated"),
+            None => format!("{label}: masked"),
             Some(whom) => {
-                let harm = match spared(session, &pinned, fault.id) {
-                    0 => "and harmed nobody".to_owned(),
-                    fewer => format!("and without it, {fewer} fewer failures would have come"),
-                };
-                format!("{label}: it touched {}, {harm}", named_by(whom))
+                let affected = named_by(whom);
+                match spared(session, &pinned, fault.id) {
+                    0 => format!("{label}: masked, after affecting {affected}"),
+                    fewer => format!(
+                        "{label}: affected {affected}; a rerun without it has {fewer} fewer \
+                         failures"
+                    ),
+                }
             }
         }
     };
@@ -120,13 +126,13 @@ fn whose(session: &Session, index: &Index, cause: EventId) -> Option<FaultId> {
     })
 }
 
-/// Names whom a fault touched: `12 messages to n4, which was down`.
+/// Names whom a fault touched: `12 messages to n4 (crashed)`.
 fn named_by(touched: &Touched) -> String {
     let all: u32 = touched.values().map(|(count, _)| count).sum();
     let mut names: Vec<String> = touched
         .iter()
         .take(NAMED_MAX)
-        .map(|(who, (_, down))| format!("{who}{}", if *down { ", which was down" } else { "" }))
+        .map(|(who, (_, down))| format!("{who}{}", if *down { " (crashed)" } else { "" }))
         .collect();
     if touched.len() > NAMED_MAX {
         names.push(format!("{} more", touched.len() - NAMED_MAX));

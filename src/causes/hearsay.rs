@@ -9,16 +9,17 @@ use super::between::{
     lasting, names,
 };
 use super::deeds::lacked;
+use super::link::{link, stopped};
 use super::memory::Index;
 use super::slice::hearsay;
-use super::tell::link;
 use crate::oracles::failures::served::WINDOW;
 use crate::oracles::{Grade, Subject};
 use crate::sim::client::CALL;
+use crate::sim::names::note_text;
 use crate::sim::{Address, ClientNote, Detail, EventId, Life, Nature, Note, Record, What};
 
 /// Stands where a node is told of that missed a delete.
-const NEVER_HEARD: &str = " never heard of the delete,";
+const NEVER_HEARD: &str = ", which missed the delete,";
 
 impl Failed<'_> {
     /// What a node was told, or was not, that made it break a promise.
@@ -57,7 +58,7 @@ impl Failed<'_> {
                     if [(Some(who), whom), (Some(whom), who)].contains(&(record.who, *from)) =>
                 {
                     let lost = link(record, &self.scenario.protocol.entry().words)?;
-                    let text = format!("{who} hears nothing from {whom}: {lost}");
+                    let text = format!("{who} received nothing from {whom}: {lost}");
                     return Some(lasting(CUT_APART, who, (record.id, record.at), None, text));
                 }
                 _ => {}
@@ -74,7 +75,7 @@ impl Failed<'_> {
         let What::Noted(Note::Holds(held)) = &record.what else { return None };
         let heard_of_it = if self.has_heard_of(from, held.key) { "" } else { NEVER_HEARD };
         let (key, value) = (held.key, held.value);
-        let text = format!("{from}{heard_of_it} still held k{key} = {value} and told {who}");
+        let text = format!("{from}{heard_of_it} still had k{key} = {value} and sent it to {who}");
         Some(lasting(OLD_COPY, from, (heard.id, heard.at), None, text))
     }
 
@@ -100,7 +101,7 @@ impl Failed<'_> {
         let (who, deleted) = (record.who?, self.memory.record(*self.finding.evidence.first()?)?);
         let What::Noted(Note::Holds(held)) = &record.what else { return None };
         let (key, at) = (held.key, deleted.at);
-        let text = format!("{who} had no note left that it deleted k{key} at {at}");
+        let text = format!("{who} had no tombstone for k{key}, which it deleted at {at}");
         Some(lasting(LET_GO, who, (record.id, record.at), None, text))
     }
 
@@ -111,7 +112,7 @@ impl Failed<'_> {
             let who = record.who?;
             let others = (1..=self.scenario.nodes).map(Address::Node).filter(|other| *other != who);
             let liars: Vec<Address> = others.filter(|other| self.lies_to(*other, record)).collect();
-            let text = format!("{} told {who} something else", names(&liars));
+            let text = format!("{} sent {who} a conflicting order", names(&liars));
             let wrong = lasting(DISAGREEMENT, who, (record.id, record.at), None, text);
             (!liars.is_empty()).then_some(wrong)
         })
@@ -124,7 +125,7 @@ impl Failed<'_> {
         let others = (1..=self.scenario.nodes).map(Address::Node).filter(|other| *other != who);
         let heard = |other: &Address| self.meanwhile.heard.contains_key(&(who, *other));
         let silent: Vec<Address> = others.filter(|other| !heard(other)).collect();
-        let text = format!("{who} heard nothing from {}", names(&silent));
+        let text = format!("{who} received nothing from {}", names(&silent));
         let wrong = lasting(DISAGREEMENT, who, (record.id, record.at), None, text);
         (!silent.is_empty()).then_some(wrong)
     }
@@ -157,8 +158,9 @@ impl Failed<'_> {
             "non-blocking" => {
                 let gone =
                     |who| Some((who, self.index.stopped(self.memory, who, self.finding.at)?));
-                let (who, (_, at)) = all().filter_map(gone).min_by_key(|(_, (_, at))| *at)?;
-                let text = format!("{who} went down at {at}, and nobody else knows the outcome");
+                let (who, (life, at)) = all().filter_map(gone).min_by_key(|(_, (_, at))| *at)?;
+                let went = stopped(life);
+                let text = format!("{who} {went} at {at}, and no other node knows the outcome");
                 let event = Index::last_before(&self.index.lives, who, self.finding.event)?;
                 Some(lasting(AWAY, who, (event, at), None, text))
             }
@@ -167,7 +169,7 @@ impl Failed<'_> {
                     |who: &Address| self.meanwhile.heard.keys().any(|(_, from)| from == who);
                 let heard: Vec<Address> = all().filter(heard).collect();
                 let (who, event) = (*heard.first()?, *self.finding.evidence.first()?);
-                let text = format!("heartbeats of {} still come on time", names(&heard));
+                let text = format!("heartbeats from {} still arrive on time", names(&heard));
                 Some(lasting(STILL_HEARD, who, (event, self.since), None, text))
             }
             _ => None,
@@ -185,7 +187,7 @@ impl Failed<'_> {
             let said = self.memory.record(EventId(saved.id.0.checked_sub(1)?))?;
             let What::Noted(Note::Other(did, _)) = &said.what else { return None };
             let who = ended.who.filter(|who| said.who == Some(*who))?;
-            let text = format!("{who} {did}, since nobody told it the outcome");
+            let text = format!("{who} did not learn the outcome, so it {}", note_text(did));
             Some(lasting(ALONE, who, (said.id, said.at), None, text))
         })
     }
@@ -225,7 +227,8 @@ impl Failed<'_> {
         let message = under_way.into_iter().find(|message| message.who != Some(call.0))?;
         let What::Sent { detail, .. } = &message.what else { return None };
         let (from, name) = (message.who?, detail.kind.name);
-        let text = format!("{name} {from}→{node} for {}#{} was still on its way", call.0, call.1);
+        let text =
+            format!("{name} {from}→{node} for request {}#{} was still in flight", call.0, call.1);
         Some(lasting(MISSED, node, (message.id, message.at), None, text))
     }
 
@@ -248,7 +251,7 @@ impl Failed<'_> {
         });
         let lost = lost.last()?;
         let link = link(lost, &self.scenario.protocol.entry().words)?;
-        let text = format!("{link}, and with it {}#{}", call.0, call.1);
+        let text = format!("{link}; it carried request {}#{}", call.0, call.1);
         Some(lasting(MISSED, node, (lost.id, lost.at), None, text))
     }
 
@@ -308,10 +311,10 @@ impl Failed<'_> {
         let stops = stops.filter_map(|id| self.memory.record(id));
         let stop = stops.filter(|stop| stop.what != What::Life(Life::Up)).min_by_key(|s| s.id)?;
         let who = stop.who?;
-        let went = if stop.what == What::Life(Life::Paused) { "froze" } else { "went down" };
+        let went = if stop.what == What::Life(Life::Paused) { "paused" } else { "crashed" };
         let next = self.index.lives.get(&who)?.iter().find(|id| **id > stop.id);
         let until = next.and_then(|id| self.memory.record(*id)).map(|record| record.at);
-        let text = format!("{who} {went} at {}, and its callers wait", stop.at);
+        let text = format!("{who} {went} at {}, and requests to it are blocked", stop.at);
         Some(lasting(AWAY, who, (stop.id, stop.at), until, text))
     }
 }

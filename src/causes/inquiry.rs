@@ -413,7 +413,7 @@ impl Inquiry {
             let more = times - 1;
             let text = match more {
                 0 => what.text,
-                more => format!("{} (and {more} more like it by {until})", what.text),
+                more => format!("{} (and {more} more by {until})", what.text),
             };
             Some(Containment { text, confirmed, ..what })
         });

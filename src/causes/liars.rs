@@ -30,11 +30,11 @@ impl Failed<'_> {
             return None;
         }
         if liars.iter().all(|who| self.is_mute(*who)) {
-            let say = if liars.len() == 1 { "says" } else { "say" };
-            let text = format!("{} {say} nothing, and the others wait", names(&liars));
+            let are = if liars.len() == 1 { "is" } else { "are" };
+            let text = format!("{} {are} silent, so the other nodes must wait", names(&liars));
             return Some((MUTE, text));
         }
-        let lie = if liars.len() == 1 { "lies" } else { "lie" };
+        let are = if liars.len() == 1 { "is" } else { "are" };
         // Where they propose by turns, a lie delays the next turn, and seldom splits them.
         let by_turns = self
             .index
@@ -43,13 +43,13 @@ impl Failed<'_> {
             .flatten()
             .any(|id| self.memory.record(*id).and_then(role_of) == Some(Role::Proposer));
         let so = if self.is_decided_soon() {
-            format!("too few answer {call} alike")
+            format!("request {call} gets too few matching replies")
         } else if by_turns {
-            format!("the others wait with {call}")
+            format!("request {call} waits for the next proposer")
         } else {
-            format!("the others can't agree on {call}")
+            format!("the other nodes cannot agree on request {call}")
         };
-        let text = format!("{} {lie}, and {so}", names(&liars));
+        let text = format!("{} {are} Byzantine, so {so}", names(&liars));
         Some((DISAGREEMENT, text))
     }
 
@@ -85,7 +85,7 @@ impl Failed<'_> {
                 && self.lies(*who, begun.id)
         };
         let (who, begun, over) = turns.into_iter().find(is_long)?;
-        Some(format!("{who} lies, and it was its turn to propose from {} to {over}", begun.at))
+        Some(format!("the Byzantine node {who} was the proposer from {} to {over}", begun.at))
     }
 
     /// Returns whether a liar's only lie is silence.

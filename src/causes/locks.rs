@@ -33,8 +33,8 @@ impl Failed<'_> {
         let (node, (client, serial)) = (made.node, self.call?);
         holder.map(|CallId { client: by, serial: number, .. }| {
             format!(
-                "{node} took {client}#{serial}, but k{key} is locked by {by}#{number}, whose \
-                 outcome it doesn't know"
+                "{node} received request {client}#{serial}, but k{key} is locked by transaction \
+                 {by}#{number}, which is in doubt"
             )
         })
     }

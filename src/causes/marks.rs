@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use super::between::{FORGOTTEN, Failed, WRONG_CLOCK, Wrong, lasting, names};
 use super::episodes::is_fate;
 use super::memory::{Index, Memory, lever_of};
+use crate::oracles::finding::{counted, exact};
 use crate::oracles::{Finding, Subject};
 use crate::sim::{Address, ClientNote, EventId, Lever, Note, Op, Outcome, Record, Span, What};
 
@@ -44,7 +45,8 @@ impl Failed<'_> {
         boots.filter_map(|(node, id)| {
             let boot = self.memory.record(id)?;
             let writes = lost_by(self.memory, boot)?;
-            let text = format!("{node} came back, but its disk had lost {writes} writes");
+            let text =
+                format!("{node} restarted, but its disk had lost {}", counted(writes, "write"));
             Some(lasting(FORGOTTEN, node, (id, boot.at), None, text))
         })
     }
@@ -60,8 +62,8 @@ fn name_others(finding: &mut Finding, all: &[Wrong]) {
     let others: BTreeSet<Address> = others.collect();
     let others: Vec<Address> = others.into_iter().collect();
     if !others.is_empty() {
-        let disks = if others.len() == 1 { "that" } else { "those" };
-        finding.text = format!("{}, as had {disks} of {}", finding.text, names(&others));
+        let disks = if others.len() == 1 { "the disk" } else { "the disks" };
+        finding.text = format!("{}; {disks} of {} also lost writes", finding.text, names(&others));
     }
 }
 
@@ -106,14 +108,17 @@ pub(super) fn clocks<'a>(
 /// Says which clock a lever made wrong.
 pub(super) fn wrong_clock(pulled: &Record) -> Option<Wrong> {
     let Lever::Clock { node, step_us, drift_ppm } = lever_of(pulled)? else { return None };
-    let off = Span(step_us.unsigned_abs());
+    let off = exact(Span(step_us.unsigned_abs()));
     let text = match (*step_us, *drift_ppm) {
-        (0, drift) => format!("its clock gains {drift} parts in a million"),
-        (1.., _) => format!("its clock is {off} ahead"),
-        (_, _) => format!("its clock is {off} behind"),
+        (0, drift) => {
+            let pace = if drift < 0 { "slow" } else { "fast" };
+            format!("runs {}% {pace}", drift.unsigned_abs() as f64 / 10_000.0)
+        }
+        (1.., _) => format!("is {off} ahead"),
+        (_, _) => format!("is {off} behind"),
     };
     let node = *node.members().first()?;
-    let text = format!("{node} goes by a wrong clock: {text}");
+    let text = format!("{node}'s clock {text}");
     Some(lasting(WRONG_CLOCK, node, (pulled.id, pulled.at), None, text))
 }
 

@@ -149,7 +149,8 @@ impl Failed<'_> {
         let (all, some) = (lists.of(more).len(), lists.of(fewer));
         let named: Vec<Address> = some.iter().copied().collect();
         let text = format!(
-            "{more} goes by {all} members, and {fewer} by {} ({}): both have a majority",
+            "{more} uses a configuration of {all} members and {fewer} one of {} ({}), so their \
+             majorities need not overlap",
             some.len(),
             names(&named)
         );
@@ -168,8 +169,8 @@ impl Failed<'_> {
         let (id, who) = *stood.iter().find(|(_, who)| is_out(*who))?;
         let at = self.memory.record(id)?.at;
         let text = format!(
-            "{who} is no member any more, but stands for election by an old list and unseats \
-             leaders"
+            "{who} was removed from the cluster, but still uses the old configuration and \
+             disrupts the leader with elections"
         );
         (at <= since).then(|| lasting(OLD_LIST, who, (id, at), None, text))
     }

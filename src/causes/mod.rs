@@ -9,7 +9,8 @@
 //! right (`oracles`), any knowledge of one protocol or one class of faults, and drawing.
 //!
 //! To teach the slice a new kind of cause: an arm in `slice::steps_back`. To name a container that
-//! can be switched off: a line in `containment::switch_of`. To measure either: `tests/simulation/causes`.
+//! can be switched off: a line in `containment::switch_of`. To measure either:
+//! `tests/simulation/causes`.
 
 mod answers;
 mod apart;
@@ -28,6 +29,7 @@ mod harmless;
 mod hearsay;
 pub mod inquiry;
 mod liars;
+mod link;
 mod locks;
 mod marks;
 mod members;
@@ -43,6 +45,7 @@ pub mod remedies;
 mod sake;
 mod share;
 pub mod slice;
+mod steps;
 mod tell;
 mod told;
 mod tries;
@@ -54,7 +57,9 @@ pub use decided::Decided;
 pub use episodes::{Episode, contained, episodes};
 pub use harmless::{harmless, spared};
 pub use inquiry::{Inquiry, Progress};
+pub(crate) use link::link;
 pub use otherwise::Otherwise;
 pub use pin::pinned;
 pub use remedies::{Remedies, Remedy};
+pub(crate) use steps::Step;
 pub use tell::LINES_MAX;

@@ -6,7 +6,7 @@ use super::chain::{Chain, Confirmed, Named};
 use super::memory::Index;
 use super::slice::{Slice, Strength};
 use crate::lab::Session;
-use crate::oracles::finding::in_millis;
+use crate::oracles::finding::against_slo;
 use crate::oracles::{Finding, Grade, Subject};
 use crate::sim::{EventId, Span};
 
@@ -18,11 +18,8 @@ pub fn waiting(session: &Session) -> Option<Chain> {
     let call = open.max_by_key(|call| now.since(call.called_at))?;
     let (client, serial) = call.call;
     let (waited, promised) = (now.since(call.called_at), session.scenario().bounds.on_time);
-    let text = format!(
-        "{client}#{serial} has waited for {}, promised within {}",
-        in_millis(waited),
-        in_millis(promised)
-    );
+    let text =
+        format!("request {client}#{serial} has been pending for {}", against_slo(waited, promised));
     let event = EventId(session.next_record().0.checked_sub(1)?);
     let asked = |subject| Finding {
         property: "on time",
@@ -86,7 +83,7 @@ mod tests {
         session.make(Act::Inject { fault, heal_after: None });
         session.advance_to(Instant(1_120_000), u64::MAX);
         let chain = waiting(&session).expect("somebody waits");
-        assert!(chain.finding.text.contains("has waited for"), "{}", chain.finding.text);
+        assert!(chain.finding.text.contains("has been pending for"), "{}", chain.finding.text);
         assert_eq!(chain.faults.len(), 1, "{chain:?}");
         assert!(!chain.errors.is_empty(), "{chain:?}");
     }
@@ -100,6 +97,6 @@ mod tests {
             waiting(&session)
         });
         let told = chain.expect("somebody calls").tell(&session).join(" ");
-        assert!(told.contains("no run has checked it yet"), "{told}");
+        assert!(told.contains("no rerun has checked this yet"), "{told}");
     }
 }

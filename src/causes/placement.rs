@@ -3,9 +3,10 @@
 //! Placement leaves no record of its own: that others went on shows in what clients were answered,
 //! and that it was for the placement shows a run in which the same fault strikes a majority.
 
+use super::between::names;
 use super::containment::Stopped;
 use super::memory::{Index, Memory};
-use crate::sim::{Address, ClientNote, Domain, FaultId, Input, Placed, What, Whom};
+use crate::sim::{ClientNote, Domain, FaultId, Input, Placed, What, Whom};
 
 /// Says which of the suspects struck a failure domain that held no majority while others went on.
 pub(super) fn spared(
@@ -46,13 +47,13 @@ fn spares(
         (first > pulled && returned).then_some(last)
     });
     let at = answers.min()?;
-    let names: Vec<String> = struck.iter().map(Address::to_string).collect();
+
     let (by, did) = match domain {
         Domain::Version => ("staggered versions", "ran"),
-        Domain::Rack | Domain::Zone | Domain::Region => ("anti-affinity", "stood in"),
+        Domain::Rack | Domain::Zone | Domain::Region => ("anti-affinity", "ran in"),
     };
-    let (names, what) = (names.join(" "), domain.word());
-    let text = format!("only {names} {did} that {what}, and the others went on");
+    let (names, what) = (names(struck), domain.word());
+    let text = format!("only {names} {did} that {what}, so the other nodes kept serving");
     Some(Stopped::once(by, at, text, vec![fault]))
 }
 

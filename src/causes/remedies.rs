@@ -12,7 +12,7 @@ use crate::lab::{Change, Scenario, Session, Trial};
 use crate::mechanisms::{self, MECHANISMS, Mechanism, clients, elections, load, observers};
 use crate::oracles::failures::{handed_over, served};
 use crate::oracles::toll::{GIVEN_UP, Toll};
-use crate::oracles::{Finding, Grade};
+use crate::oracles::{Finding, Grade, names};
 use crate::sim::service::INBOX_FIRST;
 use crate::sim::writes::WATCHDOG;
 use crate::sim::{Instant, Keep, Span};
@@ -365,19 +365,13 @@ pub fn tell(remedies: &[Remedy]) -> Vec<String> {
         let rest = match best.left {
             (0, _) => String::new(),
             (left, of) => {
-                format!(", but for {} % of the failures", (left * 100).div_ceil(of.max(1)))
+                format!(", apart from {}% of the failures", (left * 100).div_ceil(of.max(1)))
             }
         };
         said.push(format!("With {}, this would not have happened{rest}.", list(&names, "or")));
     }
     if let Some(less) = with(Outcome::Less, false).first() {
-        let (left, of) = less.left;
-        // Other chains may have a part in what failed in that time.
-        let change = &less.change;
-        said.push(match of.saturating_sub(left) * 100 / of.max(1) {
-            0 => format!("With {change}, calls would have been late rather than lost."),
-            fewer => format!("With {change}, {fewer} % fewer would have failed."),
-        });
+        said.push(sentence(less));
     }
     let same = with(Outcome::Same, true);
     if !same.is_empty() {
@@ -389,14 +383,30 @@ pub fn tell(remedies: &[Remedy]) -> Vec<String> {
     if said.len() < SENTENCES_MAX
         && let Some(worse) = with(Outcome::Worse, true).first()
     {
-        said.push(match worse.breaks.first() {
-            Some(promise) => {
-                format!("With {}, another promise would have been broken: {promise}.", worse.change)
-            }
-            None => format!("With {}, it would have been worse.", worse.change),
-        });
+        said.push(sentence(worse));
     }
     said
+}
+
+/// Describes the effect of one change.
+pub(crate) fn sentence(remedy: &Remedy) -> String {
+    let (change, (left, of)) = (&remedy.change, remedy.left);
+    let effect = match (remedy.outcome, remedy.breaks.first()) {
+        (Outcome::Prevented, _) if left == 0 => "this would not have happened".to_owned(),
+        // Other chains may have a part in what failed in that time.
+        (Outcome::Prevented | Outcome::Less, _) => {
+            match of.saturating_sub(left) * 100 / of.max(1) {
+                0 => "requests would have been slow instead of failing".to_owned(),
+                fewer => format!("there would have been {fewer}% fewer failures"),
+            }
+        }
+        (Outcome::Same, _) => "the result would have been about the same".to_owned(),
+        (Outcome::Worse, Some(property)) => {
+            format!("another guarantee would have been violated: {}", names::of(property).guarantee)
+        }
+        (Outcome::Worse, None) => "there would have been more failures".to_owned(),
+    };
+    format!("With {change}, {effect}.")
 }
 
 fn capital(text: &str) -> String {

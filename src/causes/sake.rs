@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::between::{Failed, MISSED, Wrong, lasting};
-use super::tell::link;
+use super::link::link;
 use crate::sim::client::CALL;
 use crate::sim::{Address, EventId, Record, What};
 
@@ -46,7 +46,7 @@ impl Failed<'_> {
         }
         let words = &self.scenario.protocol.entry().words;
         let told = taken.into_iter().filter_map(|(cause, lost)| {
-            let text = format!("{}, and with it {client}#{serial}", link(lost, words)?);
+            let text = format!("{}; it carried request {client}#{serial}", link(lost, words)?);
             let mut wrong = lasting(MISSED, lost.who?, (lost.id, lost.at), None, text);
             wrong.finding.evidence.push(cause);
             Some(wrong)

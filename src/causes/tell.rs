@@ -10,19 +10,19 @@ use super::blame::share_lines;
 use super::chain::{Chain, Confirmed, Containment, Named};
 use super::deeds::FALSE_WORD;
 use super::episodes::is_fate;
+use super::link::link;
 use super::memory::lever_of;
 use super::open_call;
 use super::path::weight;
 use super::told::ERRORS_MAX;
 use crate::faults::{FaultSpec, Target};
 use crate::lab::Session;
-use crate::lab::words::remark;
+
 use crate::mechanisms;
 use crate::oracles::errors::impaired;
 use crate::oracles::{self, Finding, Grade};
 use crate::sim::{
-    Address, Choice, ClientNote, Lever, Life, Note, Occasion, Outcome, Rate, Record, Role, What,
-    Withheld, Words,
+    Address, Choice, Lever, Life, Note, Occasion, Rate, Record, Role, What, Withheld,
 };
 
 /// How many lines a chain takes at most.
@@ -30,18 +30,27 @@ pub const LINES_MAX: usize = 6;
 /// Of which errors it is said how many more nodes have them.
 const COUNTED: [&str; 2] = ["overloaded", "false alarm"];
 
+/// The parts of a chain that are shown, each from the failure backwards.
+pub(super) struct Outline<'a> {
+    pub errors: Vec<&'a Finding>,
+    /// Records between the errors and the faults, with their descriptions.
+    pub links: Vec<(&'a Record, String)>,
+    faults: Vec<String>,
+    close: Vec<String>,
+}
+
 impl Chain {
     /// Tells the chain: the finding first, then what led to it, and at the end how that is known.
     pub fn tell(&self, session: &Session) -> Vec<String> {
-        self.tell_with(session, |named| fault(session, named))
+        let Outline { errors, links, faults, close } = self.outline(session);
+        let errors = errors.iter().map(|error| self.error_sentence(error));
+        let between = errors.chain(links.into_iter().map(|(_, text)| text));
+        let between = between.map(|text| format!("← {text}"));
+        std::iter::once(self.opening()).chain(between).chain(faults).chain(close).collect()
     }
 
-    /// Tells the chain, with the faults described by `fault`.
-    pub(crate) fn tell_with(
-        &self,
-        session: &Session,
-        fault: impl Fn(&Named) -> String,
-    ) -> Vec<String> {
+    /// Selects what fits into `LINES_MAX` lines.
+    pub(super) fn outline<'a>(&'a self, session: &'a Session) -> Outline<'a> {
         let mut close: Vec<String> = self.contained().into_iter().collect();
         close.push(self.confirmation(session));
         let room = LINES_MAX - 1 - close.len();
@@ -63,7 +72,7 @@ impl Chain {
         let lines = if told.len() > room - lines { lines.min(most) } else { lines };
         let errors = self.errors_told(session, room - lines);
         let faults = self.faults_after(session, errors.last().copied());
-        let faults: Vec<String> = faults.into_iter().map(fault).collect();
+        let faults: Vec<String> = faults.into_iter().map(|named| fault(session, named)).collect();
         let faults = share_lines(&faults, lines);
         let room = room - errors.len();
         let links = self.path.iter().skip(1).filter(|id| **id != self.finding.event);
@@ -93,19 +102,16 @@ impl Chain {
         };
         let known = links.filter_map(|id| session.record(*id)).filter(matters);
         let words = &session.scenario().protocol.entry().words;
-        let mut steps: Vec<(u8, String)> = known
-            .filter_map(|record| Some((weight(record), format!("← {}", link(record, words)?))))
-            .collect();
-        steps.dedup();
-        while steps.len() > room - faults.len() {
-            let lightest = steps.iter().enumerate().min_by_key(|(place, (w, _))| (*w, *place));
-            let Some((place, _)) = lightest else { break };
-            steps.remove(place);
+        let mut links: Vec<_> =
+            known.filter_map(|record| Some((record, link(record, words)?))).collect();
+        links.dedup_by(|one, other| one.1 == other.1);
+        while links.len() > room - faults.len() {
+            let Some(lightest) = (0..links.len()).min_by_key(|k| weight(links[*k].0)) else {
+                break;
+            };
+            links.remove(lightest);
         }
-        let steps = steps.into_iter().map(|(_, text)| text);
-        let errors = errors.iter().map(|error| format!("← {}{}", error.text, self.more(error)));
-        let opening = std::iter::once(self.opening());
-        opening.chain(errors).chain(steps).chain(faults).chain(close).collect()
+        Outline { errors, links, faults, close }
     }
 
     /// Returns whether the errors say already what a record would add: which message mattered, who
@@ -133,19 +139,19 @@ impl Chain {
         }
     }
 
-    /// Counts the other nodes of which the same is so: one of them may have done no harm.
-    fn more(&self, error: &Finding) -> String {
+    /// Describes an error, with the number of other nodes that have it too.
+    pub(crate) fn error_sentence(&self, error: &Finding) -> String {
         let is_alike =
             |other: &&Finding| other.property == error.property && other.subject != error.subject;
         match self.errors.iter().filter(is_alike).count() {
             more if more > 0 && COUNTED.contains(&error.property) => {
-                format!(" (and {more} more like it)")
+                format!("{} (and {more} more like it)", error.text)
             }
-            _ => String::new(),
+            _ => error.text.clone(),
         }
     }
 
-    fn opening(&self) -> String {
+    pub(crate) fn opening(&self) -> String {
         let more = self.failures.iter().filter(|failure| !failure.same(&self.finding)).count();
         match more {
             0 => self.finding.text.clone(),
@@ -156,11 +162,11 @@ impl Chain {
 
     /// Tells what held, by name where it is known to have kept failures away. What went on was
     /// stopped in part only; a broken promise was not stopped by what helps callers.
-    fn contained(&self) -> Option<String> {
+    pub(crate) fn contained(&self) -> Option<String> {
         let sure = self.containment.iter().filter(|held| held.confirmed == Some(true));
-        let sure: BTreeSet<&str> = sure.map(|held| held.by).collect();
+        let sure: BTreeSet<&str> = sure.map(|held| mechanisms::title(held.by)).collect();
         let sure: Vec<&str> = sure.into_iter().collect();
-        let without = format!("with {} off, it would be worse", list(&sure, "or"));
+        let without = format!("without {}, there would be more failures", list(&sure, "or"));
         match self.finding.grade {
             Grade::Deviation => {
                 // The rule that the chain is about, or else what is known best.
@@ -171,7 +177,10 @@ impl Chain {
                 let Containment { by, text, confirmed, .. } = held;
                 Some(match confirmed {
                     Some(true) => format!("Contained: {text}; {without}."),
-                    Some(false) => format!("Contained: {text}; without {by} too."),
+                    Some(false) => {
+                        let by = mechanisms::title(by);
+                        format!("Contained: {text}; a rerun without {by} has no more failures.")
+                    }
                     None => format!("Contained: {text}."),
                 })
             }
@@ -180,29 +189,35 @@ impl Chain {
                 let is_rule = |held: &&Containment| {
                     mechanisms::find(held.by).is_some_and(|rule| rule.switch.is_none())
                 };
-                let rules: BTreeSet<&str> =
-                    self.containment.iter().filter(is_rule).map(|held| held.by).collect();
+                let rules: BTreeSet<&str> = self
+                    .containment
+                    .iter()
+                    .filter(is_rule)
+                    .map(|held| mechanisms::title(held.by))
+                    .collect();
                 let rules: Vec<&str> = rules.into_iter().collect();
                 let by = (!rules.is_empty()).then(|| format!("by {}", list(&rules, "and")));
                 let parts: Vec<String> =
                     by.into_iter().chain((!sure.is_empty()).then_some(without)).collect();
-                (!parts.is_empty()).then(|| format!("Partly contained: {}.", parts.join("; ")))
+                let colon = if rules.is_empty() { ":" } else { "" };
+                (!parts.is_empty())
+                    .then(|| format!("Partly contained{colon} {}.", parts.join("; ")))
             }
             Grade::Failure | Grade::Stall | Grade::Breach => None,
         }
     }
 
-    fn confirmation(&self, session: &Session) -> String {
+    pub(crate) fn confirmation(&self, session: &Session) -> String {
         let how = |wanted: Confirmed| {
             let ours = self.faults.iter().filter(move |named| named.confirmed == wanted);
             ours.map(|named| named.fault).collect::<Vec<_>>()
         };
         let (alone, together) = (how(Confirmed::ButFor), how(Confirmed::Minimal));
-        let again = "same seed, run again";
+        let again = "rerun with the same seed";
         match (&alone[..], &together[..]) {
             // No run was made that could tell.
             ([], []) if self.faults.is_empty() && open_call::is_of_one(self) => {
-                "The records name no fault for this, and no run has checked it yet.".to_owned()
+                "The trace points to no fault, and no rerun has checked this yet.".to_owned()
             }
             ([], []) if self.faults.is_empty() => {
                 let lost = match session.scenario().network.loss {
@@ -211,39 +226,39 @@ impl Chain {
                     _ if !is_fate(&self.finding) || self.errors.is_empty() => String::new(),
                     loss => format!(": the network itself loses {loss} of all messages"),
                 };
-                format!("No fault is needed for this{lost} ({again}).")
+                format!("This happens without any injected fault{lost} ({again}).")
             }
             ([], []) if !how(Confirmed::Proposed).is_empty() => {
-                "Proposed by the records; not confirmed yet.".to_owned()
+                "The trace points to this cause; no rerun has confirmed it yet.".to_owned()
             }
-            ([], []) => format!("The records name it; runs could not confirm it ({again})."),
+            ([], []) => {
+                "The trace points to this cause, but reruns could not confirm it.".to_owned()
+            }
             ([one], []) => format!("Without {one} this does not happen ({again})."),
             ([one, two], []) => {
                 format!(
-                    "It took both {one} and {two}: without either, this does not happen ({again})."
+                    "This needs both {one} and {two}: without either, it does not happen ({again})."
                 )
             }
             (all, []) => {
                 let all = list(all, "and");
-                format!("It took {all}: without any one of them, this does not happen ({again}).")
+                format!("This needs {all}: without any one of them, it does not happen ({again}).")
             }
             ([], [one]) => {
                 format!(
-                    "{one} did this; without it, another fault would have done the same ({again})."
+                    "{one} caused this; without it, another fault has the same effect ({again})."
                 )
             }
             ([], all) => {
                 let faults = list(all, "and");
                 format!(
-                    "{faults} did this; without one of them, another fault would have done the \
-                     same ({again})."
+                    "{faults} caused this; without one of them, another fault has the same \
+                     effect ({again})."
                 )
             }
             (all, [one]) => {
                 let all = list(all, "and");
-                format!(
-                    "This takes {all}; without {one}, another fault would do its part ({again})."
-                )
+                format!("This needs {all}, together with {one} or another fault ({again}).")
             }
             (all, others) => {
                 let all = list(all, "and");
@@ -251,7 +266,7 @@ impl Chain {
                     ..=2 => list(others, "or"),
                     _ => format!("some of {}", list(others, "and")),
                 };
-                format!("This takes {all}, and with it {others} ({again}).")
+                format!("This needs {all}, together with {others} ({again}).")
             }
         }
     }
@@ -309,102 +324,4 @@ fn names(lever: &Lever) -> String {
     let Some(whom) = lever.held() else { return String::new() };
     let names: Vec<String> = whom.iter().map(ToString::to_string).collect();
     names.join(" ")
-}
-
-/// Says one link of the path in words; a lever is told as its fault.
-pub(super) fn link(record: &Record, words: &Words) -> Option<String> {
-    let who = record.who.map_or_else(String::new, |who| who.to_string());
-    Some(match &record.what {
-        What::Withheld { from, detail, why } => {
-            let name = detail.kind.name;
-            match why {
-                Withheld::Down => format!("{name} {from}→{who} found {who} down"),
-                Withheld::Congested => format!("{name} {from}→{who} found the network full"),
-                Withheld::Overflow => format!("{name} {from}→{who} found the inbox full"),
-                Withheld::Shed => format!("{who} was full and refused {name} from {from}"),
-                Withheld::Expired => {
-                    format!("{who} dropped {name} from {from}, which had waited too long")
-                }
-                Withheld::Unsent => format!("{name} {from}→{who} never left {from}"),
-                Withheld::Checksum => format!("{name} {from}→{who} was broken on its way"),
-                Withheld::Network | Withheld::Fault(_) => format!("{name} {from}→{who} was lost"),
-            }
-        }
-        What::Delivered { from, detail } => {
-            format!("{} {from}→{who} arrived at {}", detail.kind.name, record.at)
-        }
-        What::Fired { timer } => format!("{who}: {timer} expired"),
-        What::Life(Life::Up) => format!("{who} came back"),
-        What::Life(life) => format!("{who} was {}", life.word()),
-        What::Forgot { writes } => format!("{who}'s disk lost {writes} writes"),
-        What::Booted => format!("{who} started again"),
-        What::Corrupted { spot } => format!("a bit flipped {} {who}", spot.words()),
-        What::Noted(note) => noted(&who, note, words)?,
-        What::Client(note) => client(note),
-        _ => return None,
-    })
-}
-
-fn noted(who: &str, note: &Note, words: &Words) -> Option<String> {
-    Some(match note {
-        Note::Role { role: Role::Leader, epoch } => {
-            format!("{who} took the lead of {}", words.epoch(*epoch))
-        }
-        Note::Role { role, epoch } => {
-            format!("{who} became {}{}", role.word(), words.within(*epoch))
-        }
-        Note::Voted { epoch, candidate } => {
-            format!("{who} {} {candidate}{}", words.votes[1], words.within(*epoch))
-        }
-        Note::Suspects(whom) => format!("{who} heard nothing from {whom} and suspected it"),
-        Note::Prepared { slot, .. } => format!("{who} learned that a quorum agrees on slot {slot}"),
-        Note::Decided { slot, .. } => format!("{who} learned that slot {slot} is decided"),
-        Note::Stored { epoch } => format!("{who} copied the state of epoch {epoch}"),
-        Note::TransactionVoted { transaction, yes: true } => {
-            format!("{who} voted YES on {transaction} and was in doubt")
-        }
-        Note::TransactionVoted { transaction, yes: false } => {
-            format!("{who} voted NO on {transaction}")
-        }
-        Note::TransactionEnded { transaction, commit: true } => {
-            format!("{who} committed {transaction}")
-        }
-        Note::TransactionEnded { transaction, commit: false } => {
-            format!("{who} aborted {transaction}")
-        }
-        Note::Contained { by, from } => crate::lab::words::contained(who, by, *from, "stopped"),
-        Note::Accuses { culprit, proof, .. } => {
-            format!("{who} proved that {culprit} lied: {proof}")
-        }
-        Note::Other(what, numbers) => {
-            remark(who, what, *numbers).unwrap_or_else(|| format!("{who}: {what}"))
-        }
-        _ => return None,
-    })
-}
-
-fn client(note: &ClientNote) -> String {
-    match note {
-        ClientNote::Called { call, op } => format!("{call} asked to {op}"),
-        ClientNote::Retried { call, to } => format!("{call} was tried again at {to}"),
-        ClientNote::Returned { call, outcome: Outcome::Redirect(_), .. } => {
-            format!("{call} was sent elsewhere")
-        }
-        ClientNote::Returned { call, .. } => format!("{call} was answered"),
-        ClientNote::Spared { call, by } => format!("the {by} held {call} back"),
-        ClientNote::Circuit { call, state, .. } => {
-            format!("the circuit breaker of {} went {}", call.client, state.word())
-        }
-        ClientNote::GaveUp { call, .. } => format!("{call} got no answer"),
-        ClientNote::Saw(saw) if saw.answered => format!("a client got an answer from {}", saw.node),
-        ClientNote::Saw(saw) => format!("a client got no answer from {}", saw.node),
-        ClientNote::Avoided { call, node, .. } => format!("{call} avoided {node}"),
-        ClientNote::Watches { probe, .. } => format!("a monitor began to watch by {probe}"),
-        ClientNote::Judged { node, healthy: true, by } => {
-            format!("{node} was reported healthy ({by})")
-        }
-        ClientNote::Judged { node, healthy: false, by } => {
-            format!("{node} was reported unhealthy ({by})")
-        }
-    }
 }

@@ -21,7 +21,7 @@ pub(super) const ERRORS_MAX: usize = 2;
 impl Chain {
     /// Lists what is told of what was wrong inside, the nearest to the failure first, of each kind
     /// one.
-    pub(super) fn errors_told(&self, session: &Session, room: usize) -> Vec<&Finding> {
+    pub(crate) fn errors_told(&self, session: &Session, room: usize) -> Vec<&Finding> {
         let mut told: Vec<&Finding> = Vec::new();
         let ours = session.evidence(&self.finding);
         let impairment = |error: &Finding| session.evidence(error).impairment();

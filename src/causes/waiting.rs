@@ -6,6 +6,7 @@ use super::between::{
     ASKED_IN_VAIN, DISAGREEMENT, DUEL, Failed, LEADERLESS, LOCKED, MUTE, NO_QUORUM, ROUNDS,
     SLOW_ANSWER, STEPPED_DOWN, WAITS_FOR_DISK, Wrong, lasting, names, role_of,
 };
+use super::link::stopped;
 use super::memory::{Index, lever_of};
 use super::tries::{Fate, Try};
 use crate::oracles::finding::in_millis;
@@ -61,11 +62,11 @@ impl Failed<'_> {
             self.memory.record(*next).map(|record| record.at)
         });
         let left = match &up[..] {
-            [] => "no node is up".to_owned(),
-            [one] => format!("only {one} is up"),
-            more => format!("only {} are up", names(more)),
+            [] => "no node is running".to_owned(),
+            [one] => format!("only {one} is running"),
+            more => format!("only {} are running", names(more)),
         };
-        let text = format!("{left}, and {needed} of {all} nodes are needed");
+        let text = format!("{left}, but a quorum is {needed} of {all} nodes");
         let who = up.first().copied().or(self.memory.record(event)?.who)?;
         Some(lasting(NO_QUORUM, who, (event, at), returns.min(), text))
     }
@@ -76,24 +77,26 @@ impl Failed<'_> {
         let stop = self.stop_met(made);
         let vacancy = stop.and_then(|(_, since, _)| self.vacancy(node, since));
         let (property, text) = if let Some((life, since, received)) = stop {
-            let went = if life == Life::Paused { "froze" } else { "went down" };
+            let went = stopped(life);
             let vacant = vacancy.as_ref().map_or("", |(_, clause)| clause);
             let text = if received {
-                format!("{node} took {call} and {went} at {since}{vacant}")
+                format!("{node} received request {call} but {went} at {since}{vacant}")
             } else {
-                format!("{call} waits for {node}, which {went} at {since}{vacant}")
+                format!("request {call} was sent to {node}, which {went} at {since}{vacant}")
             };
             (ASKED_IN_VAIN, text)
         } else {
             match made.fate {
                 Fate::Open if self.is_slow(node) => {
-                    (ASKED_IN_VAIN, format!("{call} waits in line at {node}, which is slow"))
+                    (ASKED_IN_VAIN, format!("request {call} is queued at {node}, which is slow"))
                 }
                 Fate::Open if self.has_come(made) => (
                     ASKED_IN_VAIN,
-                    format!("{call} waits in line at {node}, which has too much to do"),
+                    format!("request {call} is queued at {node}, which is overloaded"),
                 ),
-                Fate::Open => (ASKED_IN_VAIN, format!("{call} is still on its way to {node}")),
+                Fate::Open => {
+                    (ASKED_IN_VAIN, format!("request {call} is still in flight to {node}"))
+                }
                 Fate::Lost(why) => (ASKED_IN_VAIN, lost(why, &call, node)),
                 Fate::Unheard(why) => (ANSWER_LOST, self.unheard_answers(why, &call, node)),
                 Fate::Taken(_) | Fate::Answered => self.undecided(made, &call),
@@ -125,7 +128,7 @@ impl Failed<'_> {
         Some(wrong)
     }
 
-    /// Returns how and when the node of an attempt stopped, and whether it had received the request.
+    /// Returns how and when the node of an attempt stopped, and whether it had the request.
     fn stop_met(&self, made: &Try) -> Option<(Life, Instant, bool)> {
         // Of several times down, the one that the call met.
         let met = made.withheld.filter(|_| made.fate == Fate::Lost(Withheld::Down));
@@ -170,10 +173,12 @@ impl Failed<'_> {
         let is_lost = |why| !matches!(why, Withheld::Expired | Withheld::Checksum);
         match why {
             Withheld::Expired => {
-                return format!("{node} answered {call}, which nobody waited for any more");
+                return format!("{node} responded to request {call} after its deadline");
             }
             Withheld::Checksum => {
-                return format!("{node} answered {call}, and the answer was broken on its way");
+                return format!(
+                    "{node} responded to request {call}, but the response was corrupted in transit"
+                );
             }
             _ => {}
         }
@@ -189,8 +194,8 @@ impl Failed<'_> {
         let mut nodes = if led.is_empty() { nodes } else { led };
         let mut known = BTreeSet::new();
         nodes.retain(|node| known.insert(*node));
-        let lost = if nodes.len() == 1 { "the answer was" } else { "the answers were" };
-        format!("{} answered {call}, but {lost} lost", names(&nodes))
+        let lost = if nodes.len() == 1 { "the response was" } else { "the responses were" };
+        format!("{} responded to request {call}, but {lost} lost", names(&nodes))
     }
 
     /// Why a node that took a call was so long about it.
@@ -200,33 +205,42 @@ impl Failed<'_> {
         // Who gave up the lead when nobody waited for it any more kept the call for another reason.
         let whole = self.kept(made);
         let was_left = self.step_down(&whole).is_some_and(|down| down.at > made.until);
-        if was_left && let Some(text) = self.hears_too_few(node, &unheard, "hears") {
-            return (NO_QUORUM, format!("{node} took {call}, but {text}"));
+        if was_left && let Some(text) = self.hears_too_few(node, &unheard, "could") {
+            return (NO_QUORUM, format!("{node} received request {call}, but {text}"));
         }
         if let Some(why) = self.stepped_down(&whole) {
-            return (STEPPED_DOWN, format!("{node} took {call} and gave up the lead{why}"));
+            return (STEPPED_DOWN, format!("{node} received request {call} but stepped down{why}"));
         }
         if self.is_leaderless(node, made.until) {
-            return (LEADERLESS, format!("nobody leads yet, so {node} can't serve {call}"));
+            return (
+                LEADERLESS,
+                format!("there is no leader yet, so {node} cannot serve request {call}"),
+            );
         }
         if let Some(text) = self.locked(made) {
             return (LOCKED, text);
         }
         if let Some(why) = self.waits_for_disk(made) {
-            return (WAITS_FOR_DISK, format!("{node} took {call} and waits for {why}"));
+            return (
+                WAITS_FOR_DISK,
+                format!("{node} received request {call}, but is blocked on {why}"),
+            );
         }
-        if let Some(text) = self.hears_too_few(node, &unheard, "hears") {
-            return (NO_QUORUM, format!("{node} took {call}, but {text}"));
+        if let Some(text) = self.hears_too_few(node, &unheard, "could") {
+            return (NO_QUORUM, format!("{node} received request {call}, but {text}"));
         }
         if let Some(text) = self.duel() {
             return (DUEL, text);
         }
-        if let Some(text) = self.hears_too_few(node, &self.unheard_at_first(made), "at first heard")
+        if let Some(text) = self.hears_too_few(node, &self.unheard_at_first(made), "at first could")
         {
-            return (NO_QUORUM, format!("{node} took {call}, but {text}"));
+            return (NO_QUORUM, format!("{node} received request {call}, but {text}"));
         }
         if let Some(by) = self.overtaken(made) {
-            return (STEPPED_DOWN, format!("{node} took {call} and was overtaken by {by}"));
+            return (
+                STEPPED_DOWN,
+                format!("{node} received request {call}, but its proposal was preempted by {by}"),
+            );
         }
         if let Some(why) = self.kept_by_lies(call) {
             return why;
@@ -236,17 +250,18 @@ impl Failed<'_> {
         let silent = self.silence(&unheard, until);
         if made.fate == Fate::Answered || made.replied.is_some() {
             if let Some(why) = self.backlog(made) {
-                return (BEHIND, format!("{node} took {took} for {call}: {why}"));
+                return (BEHIND, format!("{node} took {took} to serve request {call}: {why}"));
             }
             let lost = || self.lost_to_many(made).map(|lost| format!(": {lost}"));
             let why = if silent.is_empty() { lost().unwrap_or_default() } else { silent };
-            return (SLOW_ANSWER, format!("{node} took {took} for {call}{why}"));
+            return (SLOW_ANSWER, format!("{node} took {took} to serve request {call}{why}"));
         }
         if self.is_slow(node) {
-            let text = format!("{node} is slow and didn't answer {call} in time{silent}");
+            let text =
+                format!("{node} is slow and did not respond to request {call} in time{silent}");
             return (SLOW_ANSWER, text);
         }
-        (ASKED_IN_VAIN, format!("{node} took {call} and didn't answer it{silent}"))
+        (ASKED_IN_VAIN, format!("{node} received request {call} but did not respond{silent}"))
     }
 
     /// Says from whom a node heard nothing.
@@ -255,29 +270,31 @@ impl Failed<'_> {
             [] => String::new(),
             [one] => match self.index.stopped(self.memory, *one, until) {
                 Some((Life::Paused, at)) => {
-                    format!(", and heard nothing from {one}, which froze at {at}")
+                    format!("; it had no message from {one}, which paused at {at}")
                 }
                 Some((_, at)) => {
-                    format!(", and heard nothing from {one}, which was down since {at}")
+                    format!("; it had no message from {one}, which crashed at {at}")
                 }
-                None => format!(", and heard nothing from {one}"),
+                None => format!("; it had no message from {one}"),
             },
-            these => format!(", and heard nothing from {}", names(these)),
+            these => format!("; it had no message from {}", names(these)),
         }
     }
 
     /// Says how many nodes one hears that doesn't hear some, where they are too few to decide. Who
     /// isn't heard has nobody to answer it.
-    fn hears_too_few(&self, node: Address, unheard: &[Address], hears: &str) -> Option<String> {
+    fn hears_too_few(&self, node: Address, unheard: &[Address], could: &str) -> Option<String> {
         let (members, needed) = self.deciders(node);
         let all = members.len();
         match members.iter().filter(|who| !unheard.contains(who)).count() {
             heard if heard >= needed => None,
             1 if self.is_unheard(node, unheard) => {
-                Some(format!("nobody hears it, and it needs {needed} of {all} nodes"))
+                Some(format!("its messages reach no other node (a quorum is {needed} of {all})"))
             }
-            1 => Some(format!("{hears} nobody else and needs {needed} of {all} nodes")),
-            heard => Some(format!("{hears} only {heard} of {all} nodes and needs {needed}")),
+            1 => Some(format!("{could} not reach any other node (a quorum is {needed} of {all})")),
+            heard => {
+                Some(format!("{could} not reach a quorum ({heard} of {all} nodes, needs {needed})"))
+            }
         }
     }
 
@@ -290,12 +307,12 @@ impl Failed<'_> {
             Some(longest).filter(|(took, ..)| *took > half)
         };
         match late(made.node) {
-            Some((took, write, true)) => {
+            Some((took, _, true)) => {
                 let took = in_millis(took);
-                return Some(format!("its disk, which hasn't ended write {write} in {took}"));
+                return Some(format!("its disk, where a write has been pending for {took}"));
             }
-            Some((took, write, false)) => {
-                return Some(format!("its disk, which took {} for write {write}", in_millis(took)));
+            Some((took, _, false)) => {
+                return Some(format!("its disk, which took {} for one write", in_millis(took)));
             }
             None => {}
         }
@@ -334,7 +351,7 @@ impl Failed<'_> {
 
     /// Returns whether a node heard too few others to decide anything.
     fn lacks_others(&self, made: &Try) -> bool {
-        self.hears_too_few(made.node, &self.unheard(made), "hears").is_some()
+        self.hears_too_few(made.node, &self.unheard(made), "could").is_some()
     }
 
     /// Returns whether a fault had made a node slow by then.
@@ -438,13 +455,13 @@ fn is_crowded(record: &Record) -> bool {
 fn lost(why: Withheld, call: &str, node: Address) -> String {
     match why {
         Withheld::Overflow | Withheld::Shed | Withheld::Congested => {
-            format!("{node} had no room for {call}")
+            format!("{node} was overloaded and dropped request {call}")
         }
-        Withheld::Expired => format!("{call} waited at {node} for too long"),
-        Withheld::Checksum => format!("{call} was broken on its way to {node}"),
-        Withheld::Down => format!("{call} waits for {node}, which was down"),
+        Withheld::Expired => format!("request {call} expired in the queue of {node}"),
+        Withheld::Checksum => format!("request {call} was corrupted in transit to {node}"),
+        Withheld::Down => format!("request {call} was sent to {node}, which was down"),
         Withheld::Network | Withheld::Fault(_) | Withheld::Unsent => {
-            format!("{call} waits for {node}, which never got it")
+            format!("request {call} was lost on its way to {node}")
         }
     }
 }

@@ -172,12 +172,13 @@ impl Failed<'_> {
             && sent_on.iter().all(|made| made.fate == Fate::Answered && is_brief(made));
         let text = if paused > took {
             let paused = in_millis(paused);
-            format!("nobody served {client}#{serial}, and its client waited {paused} to try again")
+            format!(
+                "no node could serve request {client}#{serial}, and the client backed off for \
+                 {paused}"
+            )
         } else {
             let took = in_millis(took);
-            format!(
-                "{client}#{serial} was sent from node to node for {took}, since nobody served it"
-            )
+            format!("request {client}#{serial} was redirected from node to node for {took}")
         };
         (all && is_most).then(|| {
             let begun = (first.sent, first.since);
@@ -215,7 +216,9 @@ impl Failed<'_> {
         let (first, last) = (tries.first()?, tries.last()?);
         let all = tries.iter().all(|made| self.is_leaderless(made.node, made.until));
         let times = tries.len();
-        let text = format!("nobody led any of the {times} times that {client}#{serial} was tried");
+        let text = format!(
+            "there was no leader during any of the {times} attempts at request {client}#{serial}"
+        );
         let event: EventId = first.sent;
         (all && tries.len() > 1)
             .then(|| lasting(LEADERLESS, first.node, (event, first.since), Some(last.until), text))

@@ -149,7 +149,7 @@ pub(super) fn misnamed(scenario: &Scenario, fault: &FaultSpec, path: &[Step]) ->
     let mut known: Vec<&str> = names.iter().map(|(_, name)| name).collect();
     let expected = one_of(&known);
     known.extend(names.parts());
-    let message = format!("there is no part called `{name}`");
+    let message = format!("there is no service called `{name}`");
     let mut problem = Problem::at(path, message, expected);
     problem.help = did_you_mean(&name, &known);
     Some(problem)

@@ -5,7 +5,10 @@ use std::fmt;
 use crate::lab::Session;
 use crate::lab::whiteboard;
 use crate::lab::words::{asked_for, headline, names, remark};
+use crate::mechanisms::{switch_title, title};
+use crate::oracles::finding::counted;
 use crate::oracles::{Finding, Subject};
+use crate::sim::names::{note_text, timer_title};
 use crate::sim::{
     Address, ClientNote, Detail, EventId, Life, Note, Op, Outcome, Record, Role, What, Words,
 };
@@ -14,13 +17,13 @@ use super::predicate::{Calls, Predicate, Who};
 
 /// Says in one short sentence what happened, without the time.
 pub(super) fn record(record: &Record, words: &Words) -> String {
-    let who = record.who.map_or_else(|| "somebody".to_owned(), |who| who.to_string());
+    let who = record.who.map_or_else(|| "a node".to_owned(), |who| who.to_string());
     match &record.what {
-        What::Booted => format!("{who} started again"),
-        What::Forgot { writes } => format!("the disk of {who} lost {writes} writes"),
-        What::Life(Life::Up) => format!("{who} came up"),
-        What::Life(Life::Paused) => format!("{who} froze"),
-        What::Life(life) => format!("{who} went {}", life.word()),
+        What::Booted => format!("{who} restarted"),
+        What::Forgot { writes } => format!("{who}'s disk lost {}", counted(*writes, "write")),
+        What::Life(Life::Up) => format!("{who} was running again"),
+        What::Life(Life::Paused) => format!("{who} paused"),
+        What::Life(Life::Down) => format!("{who} crashed"),
         What::Injected(fault) => format!("{fault} was injected"),
         What::Healed(fault) => format!("{fault} was healed"),
         What::Corrupted { spot } => format!("a bit flipped {} {who}", spot.words()),
@@ -31,13 +34,15 @@ pub(super) fn record(record: &Record, words: &Words) -> String {
             format!("{} {from}→{who} was lost", detail.kind.name)
         }
         What::Sent { to, detail } => format!("{who} sent {} to {to}", detail.kind.name),
-        What::Fired { timer } => format!("{timer} of {who} expired"),
+        What::Fired { timer } => format!("{who}'s {} expired", timer_title(timer)),
         What::Saved { .. } => format!("{who} wrote to its disk"),
-        What::Synced { .. } => format!("the disk of {who} confirmed its writes"),
-        What::Pulled { fault, .. } => format!("{fault} took hold"),
+        What::Synced { .. } => format!("{who}'s writes were synced to disk"),
+        What::Pulled { fault, .. } => format!("{fault} took effect"),
         What::Switched { switch, on } => match asked_for(switch, *on) {
             Some(wish) => wish.to_owned(),
-            None => format!("{switch} was switched {}", if *on { "on" } else { "off" }),
+            None => {
+                format!("{} was switched {}", switch_title(switch), if *on { "on" } else { "off" })
+            }
         },
     }
 }
@@ -49,19 +54,19 @@ pub(super) fn found(session: &Session, finding: &Finding) -> String {
         // Only a node that restarted has a second record as evidence.
         ("lacks acknowledged data", Subject::Node(who), [told, _]) => {
             let entry = slot_of(session, told.id);
-            entry.map(|entry| format!("{who} came back without entry {entry}, which it had saved"))
+            entry.map(|entry| format!("{who} restarted without log entry {entry}"))
         }
         ("IC2", _, [ordered, obeyed]) => match (ordered.who, obeyed.who, &obeyed.what) {
             (Some(who), Some(other), What::Noted(Note::Decided { entry, .. }))
                 if entry.value == 0 =>
             {
-                Some(format!("{who} said \"attack\", but {other} retreats"))
+                Some(format!("{who} ordered \"attack\", but {other} retreats"))
             }
             _ => None,
         },
         // The lesson has already named the fault.
         ("progress", _, [since]) => {
-            Some(format!("calls are waiting, but nothing has been decided since {}", since.at))
+            Some(format!("requests are pending, but nothing has been committed since {}", since.at))
         }
         _ => None,
     };
@@ -76,16 +81,16 @@ fn slot_of(session: &Session, event: EventId) -> Option<u64> {
     })
 }
 
-/// Says what a node heard another one say: `n2 heard n1 say "I lead"`.
+/// Describes a delivered message: `n2 received "heartbeat" from n1`.
 pub(super) fn heard(from: Address, detail: &Detail, record: &Record) -> String {
     let who = record.who.map_or_else(|| "a node".to_owned(), |who| who.to_string());
-    format!("{who} heard {from} say \"{}\"", whiteboard::word(detail, None))
+    format!("{who} received \"{}\" from {from}", whiteboard::word(detail, None))
 }
 
 fn noted(who: &str, note: &Note, words: &Words) -> String {
     match note {
         Note::Role { role: Role::Leader, epoch } => {
-            format!("{who} leads {}", words.epoch(*epoch))
+            format!("{who} became leader{}", words.within(*epoch))
         }
         Note::Role { role, epoch } => {
             format!("{who} became {}{}", role.word(), words.within(*epoch))
@@ -94,18 +99,20 @@ fn noted(who: &str, note: &Note, words: &Words) -> String {
             format!("{who} {} {candidate}{}", words.votes[1], words.within(*epoch))
         }
         Note::Appended { slot, .. } => format!("{who} stored entry {slot}"),
-        Note::Truncated { from } => format!("{who} dropped its entries from {from} on"),
-        Note::Restored(log) => format!("{who} read {} entries from its disk", log.len()),
+        Note::Truncated { from } => format!("{who} truncated its log from entry {from}"),
+        Note::Restored(log) => {
+            format!("{who} recovered a log of length {} from its disk", log.len())
+        }
         Note::Prepared { slot, .. } => {
-            format!("{who} learned that a quorum agrees on entry {slot}")
+            format!("{who} had a prepared certificate for entry {slot}")
         }
         Note::Decided { slot, .. } => format!("{who} learned that entry {slot} is committed"),
-        Note::Holds(held) => format!("{who} took k{} = {}", held.key, held.value),
-        Note::Found(copies) => format!("{who} began with {} keys", copies.len()),
+        Note::Holds(held) => format!("{who} stored k{} = {}", held.key, held.value),
+        Note::Found(copies) => format!("{who} started with {}", counted(copies.len(), "key")),
         Note::Suspects(whom) => format!("{who} suspected {whom}"),
-        Note::Trusts(whom) => format!("{who} trusted {whom} again"),
+        Note::Trusts(whom) => format!("{who} stopped suspecting {whom}"),
         Note::Buries(whom) => format!("{who} declared {whom} dead"),
-        Note::Stored { epoch } => format!("{who} copied the state of epoch {epoch}"),
+        Note::Stored { epoch } => format!("{who} replicated the state of epoch {epoch}"),
         Note::TransactionBegan { transaction, .. } => {
             format!("{who} asked for votes on {transaction}")
         }
@@ -117,16 +124,16 @@ fn noted(who: &str, note: &Note, words: &Words) -> String {
         }
         Note::Contained { by, from } => crate::lab::words::contained(who, by, *from, "stopped"),
         Note::Accuses { culprit, proof, .. } => {
-            format!("{who} proved that {culprit} lied: {proof}")
+            format!("{who} found evidence against {culprit}: {}", note_text(proof))
         }
         Note::Overloaded { .. } => format!("{who}'s queue was full"),
-        Note::Taken { .. } => format!("{who} had no connection left"),
-        Note::Impaired { by } => format!("{who}: {by}"),
+        Note::Taken { .. } => format!("{who}'s connection pool was exhausted"),
+        Note::Impaired { by } => format!("{who}: {}", note_text(by)),
         Note::Mended { .. } => format!("{who} recovered"),
-        Note::Relieved => format!("{who} had room again"),
-        Note::Repairs => format!("{who}: everything was undone"),
+        Note::Relieved => format!("{who} was no longer overloaded"),
+        Note::Repairs => format!("{who} rolled back all changes"),
         Note::Other(name, numbers) => {
-            remark(who, name, *numbers).unwrap_or_else(|| format!("{who}: {name}"))
+            remark(who, name, *numbers).unwrap_or_else(|| format!("{who}: {}", note_text(name)))
         }
     }
 }
@@ -141,8 +148,8 @@ fn of(op: Op) -> String {
 
 fn client(note: &ClientNote) -> String {
     match note {
-        ClientNote::Called { call, op } => format!("{} calls: {}", call.client, of(*op)),
-        ClientNote::Retried { call, to } => format!("{call} was tried again at {to}"),
+        ClientNote::Called { call, op } => format!("{} requests a {}", call.client, of(*op)),
+        ClientNote::Retried { call, to } => format!("request {call} was retried at {to}"),
         ClientNote::Returned { call, op, outcome } => {
             let got = match outcome {
                 Outcome::Read(Some(value)) => whiteboard::value(*value),
@@ -151,19 +158,28 @@ fn client(note: &ClientNote) -> String {
             };
             format!("{}'s {}: {got}", call.client, of(*op))
         }
-        ClientNote::Spared { call, by } => format!("the {by} held {call} back"),
+        ClientNote::Spared { call, by } => {
+            format!("the {} blocked an attempt at request {call}", title(by))
+        }
         ClientNote::Circuit { call, state, .. } => {
             format!("the circuit breaker of {} is {}", call.client, state.word())
         }
-        ClientNote::GaveUp { call, op } => format!("{}'s {}: no answer", call.client, of(*op)),
+        ClientNote::GaveUp { call, op } => format!("{}'s {} failed", call.client, of(*op)),
         ClientNote::Saw(saw) => {
-            let word = if saw.answered { "an answer" } else { "no answer" };
+            let word = if saw.answered { "a response" } else { "no response" };
             format!("a client got {word} from {}", saw.node)
         }
-        ClientNote::Avoided { call, node, .. } => format!("{call} avoided {node}"),
-        ClientNote::Watches { probe, .. } => format!("a monitor watches by {probe}"),
+        ClientNote::Avoided { call, node, .. } => {
+            format!("request {call} was routed away from {node}")
+        }
+        ClientNote::Watches { probe, .. } => {
+            format!("a monitor started its health checks ({probe})")
+        }
         ClientNote::Judged { node, healthy, .. } => {
-            format!("a monitor reported {node} {}", if *healthy { "healthy" } else { "unhealthy" })
+            format!(
+                "a monitor reported {node} as {}",
+                if *healthy { "healthy" } else { "unhealthy" }
+            )
         }
     }
 }
@@ -194,39 +210,39 @@ impl fmt::Display for Predicate {
                 stage.map_or(Ok(()), |stage| write!(f, ", {}", stage.stage().word()))
             }
             Predicate::Life { who, is } => write!(f, "{who} is {}", is.life().word()),
-            Predicate::Leads(who) => write!(f, "{who} leads"),
-            Predicate::Returned(who) => write!(f, "{who} started again"),
+            Predicate::Leads(who) => write!(f, "{who} is the leader"),
+            Predicate::Returned(who) => write!(f, "{who} restarted"),
             Predicate::Forgot(who) => write!(f, "the disk of {who} lost writes"),
-            Predicate::Appended(who) => write!(f, "{who} put an entry into its log"),
-            Predicate::Contained { by, at } => write!(f, "`{by}` stopped something at {at}"),
-            Predicate::Decided(slots) => write!(f, "{slots} slots are committed"),
+            Predicate::Appended(who) => write!(f, "{who} appended an entry to its log"),
+            Predicate::Contained { by, at } => write!(f, "`{by}` contained an error at {at}"),
+            Predicate::Decided(slots) => write!(f, "log entry {slots} is committed"),
             Predicate::Answered { what, times, slower } => {
                 let what = match what {
-                    Calls::Any => "calls",
-                    Calls::Read => "reads",
-                    Calls::Write => "writes",
+                    Calls::Any => "request",
+                    Calls::Read => "read",
+                    Calls::Write => "write",
                 };
-                write!(f, "{times} {what} were answered")?;
+                write!(f, "{} completed", counted(*times, what))?;
                 slower.map_or(Ok(()), |span| write!(f, " after more than {span}"))
             }
-            Predicate::Slowest => f.write_str("a call was answered"),
-            Predicate::Heard { from, by } => write!(f, "{by} heard {from}"),
-            Predicate::GaveUp => f.write_str("a client gave up"),
+            Predicate::Slowest => f.write_str("a request completed"),
+            Predicate::Heard { from, by } => write!(f, "{by} received a message from {from}"),
+            Predicate::GaveUp => f.write_str("a request failed"),
             Predicate::Judged { node, healthy } => {
                 write!(
                     f,
-                    "a monitor reports {node} {}",
+                    "a monitor reports {node} as {}",
                     if *healthy { "healthy" } else { "unhealthy" }
                 )
             }
-            Predicate::Passed(span) => write!(f, "{span} went by"),
+            Predicate::Passed(span) => write!(f, "{span} passed"),
             Predicate::All(parts) => joined(f, parts, " and "),
             Predicate::Any(parts) => joined(f, parts, " or "),
             Predicate::Not(part) => write!(f, "not: {part}"),
             Predicate::Event(name) => write!(f, "the event `{name}`"),
             Predicate::After(name, part) => write!(f, "after `{name}`, {part}"),
             Predicate::In(name, part) => write!(f, "in the run `{name}`, {part}"),
-            Predicate::Parts => f.write_str("the runs part"),
+            Predicate::Parts => f.write_str("the runs diverge"),
         }
     }
 }

@@ -214,19 +214,46 @@ impl Verdict {
     }
 }
 
-/// Writes a span in milliseconds, exactly: `312ms`, `312.345ms`.
+/// Formats a measured span, rounded down to a few digits: `312 ms`, `2.1 s`.
 pub(crate) fn in_millis(span: Span) -> String {
-    match (span.0 / 1_000, span.0 % 1_000) {
-        (whole, 0) => format!("{whole}ms"),
-        (whole, rest) => format!("{whole}.{rest:03}ms"),
+    over(span, Span::ZERO)
+}
+
+/// Formats a span without rounding it, as a bound must be shown: `250 ms`, `1.25 s`.
+pub(crate) fn exact(span: Span) -> String {
+    match span.0 {
+        us @ ..1_000_000 => format!("{} ms", us as f64 / 1e3),
+        us => format!("{} s", us as f64 / 1e6),
     }
+}
+
+/// Formats a span that exceeds a bound, with enough digits to show that it does: `250.4 ms`.
+pub(crate) fn over(value: Span, bound: Span) -> String {
+    let steps: &[u64] = match value.0 {
+        ..1_000_000 => &[1_000, 100, 10],
+        1_000_000..10_000_000 => &[100_000, 10_000, 1_000, 100, 10],
+        _ => &[1_000_000, 100_000, 10_000, 1_000, 100, 10],
+    };
+    let mut rounded = steps.iter().map(|step| Span(value.0 / step * step));
+    exact(rounded.find(|rounded| *rounded > bound || value <= bound).unwrap_or(value))
+}
+
+/// Formats a latency together with the SLO: `261 ms (SLO 250 ms)`.
+pub(crate) fn against_slo(latency: Span, slo: Span) -> String {
+    format!("{} (SLO {})", over(latency, slo), exact(slo))
+}
+
+/// Formats a count with a noun whose plural ends in s: `1 write`, `2 writes`.
+pub(crate) fn counted(count: impl fmt::Display + TryInto<u8> + Copy, noun: &str) -> String {
+    let is_one = count.try_into().is_ok_and(|count| count == 1);
+    format!("{count} {noun}{}", if is_one { "" } else { "s" })
 }
 
 /// Writes what a slot of a log holds: `c1#7`, `a no-op`, or what is neither but agreed on too.
 pub(super) fn in_words(slot: Slot) -> String {
     match call_of(slot.value) {
         Some((client, serial)) => format!("{client}#{serial}"),
-        None if slot.content != 0 => "a list of members".to_owned(),
+        None if slot.content != 0 => "a membership change".to_owned(),
         None => "a no-op".to_owned(),
     }
 }
@@ -236,7 +263,7 @@ pub(super) fn in_words(slot: Slot) -> String {
 pub(super) fn told_apart(a: Slot, b: Slot, name: fn(Slot) -> String) -> [String; 2] {
     let same = a.value == b.value && a.content != b.content;
     [a, b].map(|slot| match name(slot) {
-        named if same => format!("{named} with contents #{}", short(slot.content)),
+        named if same => format!("{named} with digest #{}", short(slot.content)),
         named => named,
     })
 }
@@ -256,7 +283,7 @@ mod tests {
         assert_eq!(call_of(call.key()), Some((call.client, call.serial)));
         assert_eq!(in_words(Slot { epoch: 1, value: call.key(), content: 7 }), call.to_string());
         assert_eq!(in_words(Slot::no_op(1)), "a no-op");
-        assert_eq!(in_words(Slot { content: 7, ..Slot::no_op(1) }), "a list of members");
+        assert_eq!(in_words(Slot { content: 7, ..Slot::no_op(1) }), "a membership change");
         let probe = CallId { client: Address::Monitor(3), ..call };
         assert_eq!(call_of(probe.key()), Some((probe.client, call.serial)));
     }
@@ -269,8 +296,11 @@ mod tests {
     }
 
     #[test]
-    fn spans_are_written_to_the_microsecond() {
-        assert_eq!(in_millis(Span(312_045)), "312.045ms");
-        assert_eq!(in_millis(Span(250_000)), "250ms");
+    fn a_latency_is_never_rounded_down_to_the_bound_that_it_exceeds() {
+        let slo = Span::millis(250);
+        assert_eq!(in_millis(Span(312_045)), "312 ms");
+        assert_eq!(against_slo(Span(250_400), slo), "250.4 ms (SLO 250 ms)");
+        assert_eq!(against_slo(Span(250_001), slo), "250.001 ms (SLO 250 ms)");
+        assert_eq!(over(Span(2_030_000), Span::secs(2)), "2.03 s");
     }
 }

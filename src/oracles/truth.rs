@@ -52,7 +52,7 @@ impl Member {
 
     /// Says of one that lives in what way, to end `which is`.
     pub const fn way_of_life(&self) -> &'static str {
-        if matches!(self.life, Life::Paused) { "only paused" } else { "up" }
+        if matches!(self.life, Life::Paused) { "only paused" } else { "running" }
     }
 }
 

@@ -24,6 +24,7 @@ mod kernel;
 pub mod lever;
 mod lies;
 mod look;
+pub(crate) mod names;
 pub mod network;
 pub mod node;
 pub mod note;

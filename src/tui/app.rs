@@ -435,6 +435,9 @@ pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bo
         return boards::tick(state, out_of_time);
     }
     let asks = matches!(state.over, Some(Over::Why));
+    if asks {
+        why::follow(state);
+    }
     if let Some(lab) = state.shown_lab() {
         if !asks && lab.seeks_help() {
             // Nobody waits for the answer any more; what is known of it stays.

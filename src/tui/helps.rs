@@ -97,8 +97,7 @@ impl Helps {
         if !decided.work(events_max).is_complete() {
             return false;
         }
-        let told = format!("{}  {}", decided.bars(), decided.tell(session, chain));
-        self.odds = Some((told, decided.moment()));
+        self.odds = Some((decided.tell(session, chain), decided.moment()));
         true
     }
 

@@ -1,4 +1,6 @@
-//! Why: the chain of one finding in plain words, while it is being found out and after.
+//! The `w` panel: explains one finding as fault, error and failure, and lists possible fixes.
+
+mod chain;
 
 use std::collections::BTreeSet;
 
@@ -6,9 +8,10 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::causes::{Chain, Inquiry, Progress, contained, episodes, open_call};
-use crate::lab::{self, Incident, Seek};
-use crate::oracles::{Finding, Grade};
+use crate::lab::{Incident, Seek};
+use crate::oracles::{Finding, Grade, Subject};
 
+use self::chain::{Section, sections};
 use super::action::Action;
 use super::frame::{boxed, put, wrapped};
 use super::helps::Helps;
@@ -16,10 +19,11 @@ use super::lab::Lab;
 use super::moment::Pane;
 use super::state::{Over, State};
 use super::theme::Ink;
-use super::words::{plain, waits};
 
 /// How wide the box is at most, in columns.
 const WIDTH_MAX: u16 = 100;
+/// The width of the column with the labels and the times.
+const GUTTER: usize = 10;
 
 /// Asks why the finding in question came about, and opens the box that says so.
 pub(super) fn ask(state: &mut State) {
@@ -36,7 +40,12 @@ pub(super) fn ask(state: &mut State) {
         return;
     }
     let Some(finding) = finding.or_else(held) else {
-        return state.say("nothing has gone wrong yet");
+        if lab.faults.is_empty() {
+            return state.say("nothing has gone wrong yet");
+        }
+        (lab.chains, lab.inquiry, lab.helps) = (Vec::new(), None, None);
+        state.over = Some(Over::Why);
+        return;
     };
     if lab.details {
         lab.focus = Pane::Chain;
@@ -72,6 +81,26 @@ pub(super) fn ask(state: &mut State) {
     state.over = Some(Over::Why);
 }
 
+/// Keeps the open panel up to date while the run continues: an error replaces "no error", and a
+/// failure replaces an error.
+pub(super) fn follow(state: &mut State) {
+    let Some(lab) = state.shown_lab().filter(|lab| lab.inquiry.is_none()) else { return };
+    let is_outdated = match lab.chains.first() {
+        None => lab.finding_in_question().is_some(),
+        Some(chain) if open_call::is_of_one(chain) => {
+            let mut open = lab.session.panel().truth().history().open();
+            !open.any(|it| Subject::Call(it.call.0, it.call.1) == chain.finding.subject)
+        }
+        Some(chain) => {
+            let is_error = |finding: &Finding| finding.grade == Grade::Deviation;
+            is_error(&chain.finding) && lab.finding_in_question().is_some_and(|it| !is_error(&it))
+        }
+    };
+    if is_outdated {
+        ask(state);
+    }
+}
+
 /// Explains the call that has waited longest, where nothing worse has happened: it waits for longer
 /// than promised, or for a fault while nothing else went wrong.
 fn why_waits(lab: &Lab, finding: Option<&Finding>) -> Option<Chain> {
@@ -101,12 +130,12 @@ pub(super) fn jump(state: &mut State, action: Action) -> bool {
             let there = lab.session.position().moves;
             lab.helps.iter_mut().for_each(|helps| helps.jumped = Some((there, here)));
             let back = state.keymap.key(Action::PreviousMilestone);
-            format!("This is when it was decided. {back} goes back to where you were.")
+            format!("This is the turning point. Press {back} to go back.")
         }
         (Action::PreviousMilestone, _, Some((there, before))) if !is_asked && there == here => {
             helps.jumped = None;
             lab.seek(Seek::Moves(before));
-            "back where you were".to_owned()
+            "back at the previous position".to_owned()
         }
         _ => return false,
     };
@@ -122,29 +151,28 @@ pub(super) fn jump(state: &mut State, action: Action) -> bool {
 pub(super) fn open_remedy(state: &mut State) {
     let Some(lab) = state.shown_lab() else { return };
     let Some((session, change)) = lab.helps.as_ref().and_then(Helps::open) else {
-        return state.say("nothing is known that would have helped");
+        return state.say("no fix is known for this failure");
     };
     let (name, change) = (lab.name.clone(), change.to_string());
     state.enter(Lab::new(session, name));
-    state.say(format!("the same run from its beginning, with {change}"));
+    state.say(format!("rerunning from the start with {change}"));
 }
 
 /// Says how far the inquiry has come, if one is under way.
 fn progress(lab: &Lab) -> String {
     match lab.inquiry.as_ref().map(Inquiry::progress) {
-        Some(progress) if progress.of > 0 => format!(
-            " Why? Playing the same seed again without a fault: {} of {} runs ",
-            progress.done, progress.of
-        ),
-        Some(_) => " Why? Reading back through the records ".to_owned(),
+        Some(progress) if progress.of > 0 => {
+            format!(" Why? Confirming the cause: rerun {} of {} ", progress.done, progress.of)
+        }
+        Some(_) => " Why? Searching the trace ".to_owned(),
         None => match lab.helps.as_ref().filter(|helps| !helps.is_done()) {
             Some(helps) if !helps.is_known() => {
                 let Progress { done, of } = helps.progress();
-                format!(" Why? Trying what would have helped: {done} of {of} runs ")
+                format!(" Why? Testing fixes: rerun {done} of {of} ")
             }
             Some(helps) => match helps.futures() {
                 Some(Progress { done, of }) => {
-                    format!(" Why? Playing other futures: {done} of {of} ")
+                    format!(" Why? Varying the timing: rerun {done} of {of} ")
                 }
                 None => " Why? ".to_owned(),
             },
@@ -153,130 +181,131 @@ fn progress(lab: &Lab) -> String {
     }
 }
 
-/// Tells a chain as the stage speaks: the fault by what it did, and calls by whose they are.
-fn tell(lab: &Lab, chain: &Chain) -> Vec<String> {
-    let lines = chain.tell_with(&lab.session, |named| {
-        let known = lab.faults.iter().find(|(fault, _)| fault.id == named.fault);
-        let did = known.map(|(fault, _)| lab::words::broke(&lab.session, fault));
-        format!("{}: {}", named.fault, did.unwrap_or_default())
-    });
-    lines.iter().map(|line| plain(line)).collect()
+/// A paragraph of the panel. When space is short, those with the highest rank are left out first.
+struct Paragraph {
+    rank: u8,
+    /// The label or time in the left column; `None` if the text takes the full width.
+    gutter: Option<String>,
+    ink: Ink,
+    text: String,
 }
 
-/// Says what would have helped against what the newest chain tells of, as far as that is known.
-fn helped(state: &State, lab: &Lab) -> Vec<(Ink, String)> {
-    if lab.inquiry.is_none() && lab.chains.first().is_some_and(open_call::is_of_one) {
-        let text = "This call still waits. Once it has ended, the same question also tells what \
-                    would have helped.";
-        return vec![(Ink::Text, String::new()), (Ink::Muted, text.to_owned())];
+impl Paragraph {
+    fn new(rank: u8, ink: Ink, text: impl Into<String>) -> Paragraph {
+        Paragraph { rank, gutter: None, ink, text: text.into() }
     }
-    let asked = lab.chains.first().map(|chain| &chain.finding);
-    let of_this = |helps: &&Helps| asked.is_some_and(|asked| asked.same(&helps.finding));
-    let Some(helps) = lab.helps.as_ref().filter(of_this).filter(|_| lab.inquiry.is_none()) else {
+
+    fn rows(&self, state: &State, width: usize) -> Vec<String> {
+        let text = state.theme.tell(&self.text);
+        let Some(gutter) = &self.gutter else { return wrapped(&text, width) };
+        let indent = GUTTER.max(gutter.len() + 1);
+        let gutters = std::iter::once(gutter.as_str()).chain(std::iter::repeat(""));
+        let rows = gutters.zip(wrapped(&text, width.saturating_sub(indent)));
+        rows.map(|(gutter, row)| format!("{gutter:<indent$}{row}")).collect()
+    }
+}
+
+/// Lays out a section. Its heading is shown longest, then its last event.
+fn paragraphs(Section { label, ink, name, events }: Section) -> Vec<Paragraph> {
+    let heading = Paragraph { gutter: Some(label.to_owned()), ..Paragraph::new(0, ink, name) };
+    let count = events.len();
+    let events = (1..).zip(events).map(|(number, (at, text))| Paragraph {
+        gutter: Some(at.map_or_else(String::new, |at| format!("  {at}"))),
+        ..Paragraph::new(if number == count { 1 } else { 2 }, Ink::Text, text)
+    });
+    std::iter::once(heading).chain(events).collect()
+}
+
+/// Says how the chain was confirmed and what contained it, and explains the request id in it.
+fn conclusion(lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
+    let mut lines = Vec::new();
+    let request = lab.session.evidence(&chain.finding).requests().pop_first();
+    if let Some((client, serial)) = request.filter(|_| !open_call::is_of_one(chain)) {
+        let text = format!("({client}#{serial} is request number {serial} from client {client}.)");
+        lines
+            .push(Paragraph { gutter: Some(String::new()), ..Paragraph::new(7, Ink::Muted, text) });
+    }
+    lines.push(Paragraph::new(5, Ink::Text, ""));
+    if lab.inquiry.is_none() || !chain.faults.is_empty() {
+        lines.push(Paragraph::new(3, Ink::Title, chain.confirmation(&lab.session)));
+    }
+    lines.extend(chain.contained().map(|text| Paragraph::new(6, Ink::Contained, text)));
+    lines
+}
+
+/// Lists the changes that would have helped, as far as they are known.
+fn fixes(state: &State, lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
+    if lab.inquiry.is_some() {
+        return Vec::new();
+    }
+    if open_call::is_of_one(chain) {
+        let text = "Fixes can be tested once the pending request has finished.";
+        return vec![Paragraph::new(4, Ink::Muted, text)];
+    }
+    let Some(helps) = lab.helps.as_ref().filter(|helps| helps.finding.same(&chain.finding)) else {
         return Vec::new();
     };
-    let mut lines = vec![(Ink::Text, String::new())];
     if !helps.is_known() {
-        let text =
-            "What would have helped? The same run is tried with one thing changed at a time.";
-        lines.push((Ink::Muted, text.to_owned()));
-        return lines;
+        let text = "Looking for a fix: each rerun changes one setting.";
+        return vec![Paragraph::new(4, Ink::Muted, text)];
     }
-    let dormant = helps.dormant.join(", ");
-    if !dormant.is_empty() {
-        lines.push((Ink::Active, format!("Dormant before the fault: {dormant}.")));
+    let mut lines = Vec::new();
+    if !helps.dormant.is_empty() {
+        let text = format!("Latent condition: {}.", helps.dormant.join("; "));
+        lines.push(Paragraph::new(6, Ink::Active, text));
     }
     if helps.said.is_empty() {
-        let text = "Nothing that can be turned on or off here would have helped.";
-        lines.push((Ink::Muted, text.to_owned()));
+        lines.push(Paragraph::new(4, Ink::Muted, "None of the settings tried would have helped."));
     }
-    lines.extend(helps.said.iter().map(|text| (Ink::Leader, text.clone())));
+    let ranks = std::iter::once(4).chain(std::iter::repeat(8));
+    lines
+        .extend(ranks.zip(&helps.said).map(|(rank, text)| Paragraph::new(rank, Ink::Leader, text)));
     if let Some(best) = helps.best.as_ref().filter(|_| lab.guide.is_none()) {
         let key = state.keymap.key(Action::Remedy);
-        lines.push((Ink::Title, format!("{key} plays the run again with {best}.")));
+        lines.push(Paragraph::new(4, Ink::Title, format!("Press {key} to rerun with {best}.")));
     }
-    lines.extend(decided(state, helps));
-    lines
-}
-
-/// Says how likely the failure was at moments before it, and which key goes to the one that decided
-/// it.
-fn decided(state: &State, helps: &Helps) -> Vec<(Ink, String)> {
-    let Some((told, moment)) = &helps.odds else {
-        let text = "When was it decided? Other futures of this run are played.";
-        return vec![(Ink::Muted, text.to_owned())];
-    };
-    let mut lines = vec![(Ink::Text, told.clone())];
-    if moment.is_some() {
+    // The odds are worth showing only if they rose at some point.
+    if let Some((text, Some(_))) = &helps.odds {
         let key = state.keymap.key(Action::NextMilestone);
-        lines.push((Ink::Title, format!("{key} goes to the moment that decided it.")));
+        lines.push(Paragraph::new(6, Ink::Text, format!("{text} Press {key} to go there.")));
     }
     lines
 }
 
-/// Says where it was documented, where the run plays an outage that happened.
-fn documented(lab: &Lab) -> Option<(Ink, String)> {
+/// Cites the source, if the run reproduces a real outage.
+fn documented(lab: &Lab) -> Option<Paragraph> {
     let incident = Incident::of(lab.session.scenario())?;
-    Some((Ink::Accent, incident.known(lab.session.clock())?.source(incident)))
+    Some(Paragraph::new(5, Ink::Accent, incident.known(lab.session.clock())?.source(incident)))
 }
 
-/// Draws the chain that was asked for last, above the rows at the bottom.
+/// Draws the chain that was asked for last.
 pub(super) fn draw(state: &State, area: Rect, buf: &mut Buffer) {
     let Some(lab) = &state.lab else { return };
-    let told = lab.chains.first().map_or_else(Vec::new, |chain| tell(lab, chain));
-    let width = WIDTH_MAX.min(area.width);
-    let last = told.len().saturating_sub(1);
-    let ink = |link: usize| match link {
-        0 => Ink::Failure,
-        link if link == last => Ink::Title,
-        _ => Ink::Text,
+    let chain = lab.chains.first();
+    let mut all: Vec<Paragraph> = if chain.is_none() && lab.inquiry.is_some() {
+        vec![Paragraph::new(0, Ink::Muted, "Searching the trace for the cause.")]
+    } else {
+        sections(lab, chain).into_iter().flat_map(paragraphs).collect()
     };
-    let chain = told.iter().enumerate().map(|(link, text)| (ink(link), text.clone()));
-    let lines: Vec<(Ink, String)> = chain
-        .chain(helped(state, lab))
-        .chain(documented(lab))
-        .flat_map(|(ink, text)| {
-            let rows = wrapped(&state.theme.tell(text), usize::from(width.saturating_sub(2)));
-            rows.into_iter().map(move |row| (ink, row))
-        })
-        .collect();
-    let without = state.theme.tell(without_chain(lab));
-    let rows = wrapped(&without, usize::from(width.saturating_sub(2))).len();
-    let height = (if told.is_empty() { rows } else { lines.len() } + 2) as u16;
-    let inner = boxed(state, area, width, height, &progress(lab), buf);
-    for (row, (ink, text)) in (0..).zip(lines) {
-        put(buf, inner, row, &text, state.theme.ink(ink));
+    if let Some(chain) = chain {
+        all.extend(conclusion(lab, chain).into_iter().chain(fixes(state, lab, chain)));
     }
-    if told.is_empty() {
-        for (row, text) in (0..).zip(wrapped(&without, usize::from(inner.width))) {
-            put(buf, inner, row, &text, state.theme.ink(Ink::Text));
-        }
+    all.extend(documented(lab));
+    let width = WIDTH_MAX.min(area.width);
+    let wrap = |paragraph: &Paragraph| paragraph.rows(state, usize::from(width.saturating_sub(2)));
+    let mut shown: Vec<(&Paragraph, Vec<String>)> = all.iter().map(|it| (it, wrap(it))).collect();
+    let height = |shown: &[(&Paragraph, Vec<String>)]| {
+        shown.iter().map(|(_, rows)| rows.len()).sum::<usize>() + 2
+    };
+    while height(&shown) > usize::from(area.height)
+        && let Some(least) = (0..shown.len()).max_by_key(|k| shown[*k].0.rank)
+    {
+        shown.remove(least);
     }
-}
-
-/// Says who has waited for longer than promised, where nothing else went wrong: the records tell
-/// why only once that call has ended.
-fn still_waits(lab: &Lab) -> Option<String> {
-    let (history, now) = (lab.session.panel().truth().history(), lab.scene.now);
-    let promised = lab.session.scenario().bounds.on_time;
-    let longest = history.open().max_by_key(|call| now.since(call.called_at))?;
-    let waited = now.since(longest.called_at);
-    (waited > promised).then(|| {
-        let (client, waited) = (longest.call.0, waits(waited, promised));
-        format!("{client} still waits: {waited}. Let time run: once its call ends, w can say why.")
-    })
-}
-
-/// Says why there is no chain: it is still being found out, or nothing came of any fault.
-fn without_chain(lab: &Lab) -> String {
-    if let Some(waits) = still_waits(lab).filter(|_| lab.inquiry.is_none()) {
-        return waits;
-    }
-    match lab.faults.last() {
-        Some((fault, _)) if lab.inquiry.is_none() => {
-            format!("{} has harmed nobody so far.", fault.id)
-        }
-        _ => "one moment".to_owned(),
+    let inner = boxed(state, area, width, height(&shown) as u16, &progress(lab), buf);
+    let rows = shown.iter().flat_map(|(it, rows)| rows.iter().map(|text| (it.ink, text)));
+    for (row, (ink, text)) in (0..).zip(rows) {
+        put(buf, inner, row, text, state.theme.ink(ink));
     }
 }
 
@@ -327,7 +356,7 @@ mod tests {
         let mut buf = Buffer::empty(area);
         frame::draw(&state, area, &mut buf);
         let drawn: String = buf.content.iter().map(ratatui::buffer::Cell::symbol).collect();
-        assert!(drawn.contains("F1 has harmed nobody so far."), "{drawn}");
+        assert!(drawn.contains("FAILURE   none so far: the fault is masked"), "{drawn}");
     }
 
     #[test]

@@ -9,6 +9,8 @@ use crate::sim::{
     Role, Span, What, Withheld, Words,
 };
 
+pub(crate) use crate::oracles::finding::{exact, over};
+
 use super::levers::pulled;
 use super::theme::Ink;
 
@@ -304,25 +306,6 @@ pub fn span(span: Span) -> String {
         us @ ..10_000_000 => format!("{}.{} s", us / 1_000_000, us / 100_000 % 10),
         us => format!("{} s", us / 1_000_000),
     }
-}
-
-/// Formats a span without rounding it, as a bound must be shown: `250 ms`, `1.25 s`.
-pub(crate) fn exact(span: Span) -> String {
-    match span.0 {
-        us @ ..1_000_000 => format!("{} ms", us as f64 / 1e3),
-        us => format!("{} s", us as f64 / 1e6),
-    }
-}
-
-/// Formats a span that exceeds a bound, with enough digits to show that it does: `250.4 ms`.
-pub(crate) fn over(value: Span, bound: Span) -> String {
-    let steps: &[u64] = match value.0 {
-        ..1_000_000 => &[1_000, 100, 10],
-        1_000_000..10_000_000 => &[100_000, 10_000, 1_000, 100, 10],
-        _ => &[1_000_000, 100_000, 10_000, 1_000, 100, 10],
-    };
-    let mut rounded = steps.iter().map(|step| Span(value.0 / step * step));
-    exact(rounded.find(|rounded| *rounded > bound || value <= bound).unwrap_or(value))
 }
 
 /// Writes how long something took, out of how long it may: `42 of 250 ms`.

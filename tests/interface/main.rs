@@ -32,4 +32,5 @@ mod tui {
     mod panes;
     mod screens;
     mod space_time;
+    mod why;
 }

@@ -6,6 +6,7 @@ mod causes {
     mod containment;
     mod facebook;
     mod remedies;
+    mod rewording;
     mod safety_violations;
     mod slow_requests;
 }

@@ -14,8 +14,9 @@ use crate::sim::{Address, EventId, FaultId, Instant, Lever, Life, Note, Record, 
 pub static KIND: Kind = Kind {
     property: "accountability",
     grade: Grade::Breach,
-    says: "If agreement breaks, the evidence names more than f culprits within the bound once all \
-           nodes can speak, and never an honest node (CometBFT, fork accountability).",
+    says: "If agreement is violated, evidence identifies more than f Byzantine nodes within the \
+           bound once all nodes can communicate, and never accuses a correct node (CometBFT, \
+           fork accountability).",
     hears: Hears::EVIDENCE
         .and(Hears::DECISIONS)
         .and(Hears::LIVES)
@@ -92,7 +93,7 @@ impl Accountability {
 
     fn accused(&mut self, record: &Record, culprit: Address, out: &mut Vec<Signal>) {
         if self.named.insert(culprit) && !self.guilty.contains(&culprit) {
-            let text = format!("{culprit} is accused, but kept every promise");
+            let text = format!("{culprit} is accused, but followed the protocol");
             out.push(KIND.raised(record, Subject::Node(culprit), &[record.id], text));
         }
     }
@@ -124,8 +125,8 @@ impl Oracle for Accountability {
             self.said = true;
             let (named, needed) = (self.named.len(), self.needed);
             let text = format!(
-                "only {named} of at least {needed} culprits have been named since \
-                                the fork at {since}"
+                "only {named} of at least {needed} Byzantine nodes have been identified since \
+                 the fork at {since}"
             );
             let evidence: Vec<EventId> = self.fork.into_iter().collect();
             out.push(KIND.raised(record, Subject::World, &evidence, text));
@@ -158,8 +159,8 @@ mod tests {
         let late = format!("{one}; 2000 n1 decides 2 1 c1#2; 2001 n1 decides 3 1 c1#3");
         assert_eq!(
             signals("accountability", 4, &late),
-            ["2.001s + the cluster: only 1 of at least 2 culprits have been named since the fork \
-              at 0.001s"]
+            ["2.001s + the cluster: only 1 of at least 2 Byzantine nodes have been identified \
+                 since the fork at 0.001s"]
         );
         let two = format!("{one}; 6 n3 boots; 6 n3 follows 1; 7 n1 accuses n3 1");
         let named = format!("{two}; 2001 n1 decides 2 1 c1#2; 9000 n1 decides 3 1 c1#3");
@@ -179,7 +180,7 @@ mod tests {
         let kept = "0 n2 boots; 1 n2 boots; 1 n2 restores 1:c1#1; 2 n4 accuses n2 1";
         assert_eq!(
             signals("accountability", 4, kept),
-            ["0.002s + n2: n2 is accused, but kept every promise"]
+            ["0.002s + n2: n2 is accused, but followed the protocol"]
         );
         let wiped = "0 n2 boots; 1 n2 boots; 1 n2 follows 1; 2 n4 accuses n2 1";
         assert_eq!(signals("accountability", 4, wiped), Vec::<String>::new());

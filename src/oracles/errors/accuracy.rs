@@ -16,7 +16,7 @@ use crate::sim::{Address, Instant, Life, Note, Record, Span, What};
 pub static KIND: Kind = Kind {
     property: "accuracy",
     grade: Grade::Breach,
-    says: "No living node is declared dead (accuracy, Chandra and Toueg 1996).",
+    says: "No live node is declared dead (accuracy, Chandra and Toueg 1996).",
     hears: Hears::SUSPICIONS.and(Hears::LIVES).and(Hears::REST),
     make: |bounds, _| Box::new(Accuracy::new(bounds)),
 };
@@ -88,7 +88,7 @@ mod tests {
         assert_eq!(
             signals("accuracy", 3, story),
             [
-                "0.000s + n2: n1 declares n2 dead, but it is up",
+                "0.000s + n2: n1 declares n2 dead, but it is running",
                 "0.003s + n3: n1 declares n3 dead, but it is only paused",
             ]
         );
@@ -104,7 +104,7 @@ mod tests {
         let story = "0 n2 down; 4000 n2 up; 4100 n1 buries n2; 9000 n3 buries n2";
         assert_eq!(
             signals("accuracy", 3, story),
-            ["9.000s + n2: n3 declares n2 dead, but it is up"]
+            ["9.000s + n2: n3 declares n2 dead, but it is running"]
         );
     }
 
@@ -113,7 +113,7 @@ mod tests {
         let story = "0 F1 turns n2; 5 n1 buries n2; 6 n1 buries n3";
         assert_eq!(
             signals("accuracy", 3, story),
-            ["0.006s + n3: n1 declares n3 dead, but it is up"]
+            ["0.006s + n3: n1 declares n3 dead, but it is running"]
         );
     }
 }

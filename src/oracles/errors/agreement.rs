@@ -44,7 +44,11 @@ impl Oracle for OneValueASlot {
         let (Some(who), Some(first)) = (record.who, truth.decision()) else { return };
         if !first.entry.holds_same(&entry) && self.broken.insert(slot) {
             let (by, [old, new]) = (first.by, told_apart(first.entry, entry, in_words));
-            let text = format!("{by} decided {old} in slot {slot}, but {who} decided {new}");
+            let text = if self.kind.property == KIND.property {
+                format!("{by} decided {old} in slot {slot}, but {who} decided {new}")
+            } else {
+                format!("{by} committed {old} at log index {slot}, but {who} committed {new}")
+            };
             let evidence = [first.event, record.id];
             out.push(self.kind.raised(record, Subject::Slot(slot), &evidence, text));
         }
@@ -77,8 +81,8 @@ mod tests {
         let story = "0 n1 decides 1 1 c1#1~4; 1 n2 decides 1 2 c1#1~4; 2 n3 decides 1 1 c1#1~5";
         assert_eq!(
             signals("agreement", 3, story),
-            ["0.002s + slot 1: n1 decided c1#1 with contents #5 in slot 1, but n3 decided c1#1 \
-              with contents #6"]
+            ["0.002s + slot 1: n1 decided c1#1 with digest #5 in slot 1, but n3 decided c1#1 \
+                 with digest #6"]
         );
     }
 

@@ -14,7 +14,7 @@ use crate::sim::{Address, EventId, Life, Note, Record, Role, What};
 pub static KIND: Kind = Kind {
     property: "diverged log",
     grade: Grade::Deviation,
-    says: "A log holds only what was decided or what the leader has (Raft §5.3, Fig. 7).",
+    says: "Every log entry is either committed or present in the leader's log (Raft §5.3, Fig. 7).",
     hears: Hears::LOGS.and(Hears::DECISIONS).and(Hears::ROLES).and(Hears::LIVES),
     make: |_, _| Box::new(DivergedLog::default()),
 };
@@ -77,17 +77,17 @@ impl DivergedLog {
             (_, Some(decision)) if against_decided => {
                 let [what, decided] = told_apart(entry.slot, decision.entry, in_words);
                 let term = decision.entry.epoch;
-                let but = format!("but {decided} of term {term} was decided");
+                let but = format!("but {decided} from term {term} was committed there");
                 (
-                    format!("slot {slot} of {who} holds {what} of term {epoch}, {but}"),
+                    format!("{who} has {what} from term {epoch} at log index {slot}, {but}"),
                     decision.event,
                 )
             }
             (Some(tail), _) => {
                 let (leader, term) = (tail.leader, tail.epoch);
-                let which = format!("which {leader}, elected in term {term}, does not have");
+                let which = format!("which {leader}, the leader of term {term}, does not have");
                 (
-                    format!("slot {slot} of {who} holds {what} of term {epoch}, {which}"),
+                    format!("{who} has {what} from term {epoch} at log index {slot}, {which}"),
                     tail.elected,
                 )
             }
@@ -159,8 +159,8 @@ mod tests {
         assert_eq!(
             signals("diverged log", 3, story),
             [
-                "0.003s + n1: slot 2 of n1 holds c1#1 of term 1, which n2, \
-                 elected in term 2, does not have",
+                "0.003s + n1: n1 has c1#1 from term 1 at log index 2, which n2, the leader of \
+                 term 2, does not have",
                 "0.006s - n1",
             ]
         );
@@ -173,7 +173,8 @@ mod tests {
         assert_eq!(
             signals("diverged log", 3, story),
             [
-                "0.002s + n3: slot 1 of n3 holds c1#1 of term 1, but c2#1 of term 2 was decided",
+                "0.002s + n3: n3 has c1#1 from term 1 at log index 1, but c2#1 from term 2 was \
+                 committed there",
                 "0.004s - n3",
             ]
         );
@@ -186,8 +187,8 @@ mod tests {
         assert_eq!(
             signals("diverged log", 3, story),
             [
-                "0.005s + n1: slot 1 of n1 holds c1#1 of term 1, which n2, \
-                 elected in term 2, does not have",
+                "0.005s + n1: n1 has c1#1 from term 1 at log index 1, which n2, the leader of \
+                 term 2, does not have",
                 "0.006s - n1",
             ]
         );

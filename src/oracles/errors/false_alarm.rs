@@ -14,8 +14,8 @@ use crate::sim::{Address, ClientNote, Instant, Life, Record, What};
 pub static KIND: Kind = Kind {
     property: "false alarm",
     grade: Grade::Deviation,
-    says: "No monitor reports a node unhealthy that gives no wrong answer, serves its clients well \
-           and had no fault while it was asked (accuracy, Chandra and Toueg 1996).",
+    says: "No monitor reports a node as unhealthy if the node has no fault and serves its \
+           clients correctly (accuracy, Chandra and Toueg 1996).",
     hears: Hears::VIEWS.and(Hears::PROBES),
     make: |_, _| Box::new(FalseAlarm::default()),
 };
@@ -56,8 +56,8 @@ impl Oracle for FalseAlarm {
         if standing.cell == Cell::Alarm && free && self.standing.insert((node, eye.monitor)) {
             let (monitor, probe) = (eye.monitor, eye.probe);
             let text = format!(
-                "{monitor} reports {node} unhealthy by {probe}, but {node} serves its clients well \
-                 and has no fault"
+                "{monitor} reports {node} as unhealthy ({probe}), but {node} has no fault and \
+                 serves its clients"
             );
             out.push(KIND.raised(record, Subject::Pair(node, monitor), &[record.id], text));
         }
@@ -79,8 +79,8 @@ mod tests {
         assert_eq!(
             signals("false alarm", 3, story),
             [
-                "0.200s + n1 and m1: m1 reports n1 unhealthy by ping, but n1 serves its clients \
-                 well and has no fault",
+                "0.200s + n1 and m1: m1 reports n1 as unhealthy (ping), but n1 has no fault and \
+                 serves its clients",
                 "0.900s - n1 and m1",
             ]
         );

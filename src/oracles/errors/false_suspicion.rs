@@ -13,7 +13,7 @@ use crate::sim::{Address, Life, Note, Record, Role, What};
 pub static KIND: Kind = Kind {
     property: "false suspicion",
     grade: Grade::Deviation,
-    says: "Nobody suspects a living node (accuracy, Chandra and Toueg 1996).",
+    says: "No live node is suspected of having crashed (accuracy, Chandra and Toueg 1996).",
     hears: Hears::SUSPICIONS.and(Hears::ROLES).and(Hears::LIVES),
     make: |_, _| Box::new(FalseSuspicion::default()),
 };
@@ -124,7 +124,7 @@ mod tests {
         let story = "0 n1 leads 1; 100 n2 suspects n1; 120 n2 suspects n1; 130 n2 trusts n1";
         assert_eq!(
             signals("false suspicion", 3, story),
-            ["0.100s + n2 and n1: n2 suspects n1, which is up", "0.130s - n2 and n1"]
+            ["0.100s + n2 and n1: n2 suspects n1, which is running", "0.130s - n2 and n1"]
         );
     }
 
@@ -143,7 +143,7 @@ mod tests {
             [
                 "0.100s + n2 and n1: n2 suspects n1, which is only paused",
                 "0.210s - n2 and n1",
-                "0.300s + n2 and n1: n2 suspects n1, which is up",
+                "0.300s + n2 and n1: n2 suspects n1, which is running",
                 "0.320s - n2 and n1",
             ]
         );
@@ -156,11 +156,11 @@ mod tests {
         assert_eq!(
             signals("false suspicion", 3, story),
             [
-                "0.100s + n2 and n1: n2 suspects n1, which is up",
-                "0.110s + n3 and n1: n3 suspects n1, which is up",
+                "0.100s + n2 and n1: n2 suspects n1, which is running",
+                "0.110s + n3 and n1: n3 suspects n1, which is running",
                 "0.130s - n2 and n1",
                 "0.140s - n3 and n1",
-                "0.150s + n2 and n3: n2 suspects n3, which is up",
+                "0.150s + n2 and n3: n2 suspects n3, which is running",
                 "0.160s - n2 and n3",
             ]
         );

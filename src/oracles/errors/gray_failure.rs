@@ -15,8 +15,8 @@ use crate::sim::{Address, ClientNote, Record, What};
 pub static KIND: Kind = Kind {
     property: "gray failure",
     grade: Grade::Deviation,
-    says: "No node fails its clients while a monitor reports it healthy, for longer than that \
-           monitor takes to notice a dead node (differential observability, Huang et al. 2017).",
+    says: "No node fails requests while a monitor reports it as healthy, for longer than the \
+           monitor takes to detect a crash (differential observability, Huang et al. 2017).",
     hears: Hears::VIEWS,
     make: |_, _| Box::new(GrayFailure::default()),
 };
@@ -52,8 +52,8 @@ impl Oracle for GrayFailure {
             let users = views.users(node);
             let (monitor, probe, lasts) = (eye.monitor, eye.probe, in_millis(lasts));
             let text = format!(
-                "{node} fails its clients ({} of {} attempts), but {monitor} has reported it \
-                 healthy by {probe} for {lasts}",
+                "{} of {} requests to {node} failed or were slow, but {monitor} ({probe}) has \
+                 reported it as healthy for {lasts}",
                 users.bad, users.all
             );
             let evidence = [standing.began, record.id];
@@ -80,8 +80,8 @@ mod tests {
         assert_eq!(
             signals("gray failure", 3, &format!("{WATCH}{story}")),
             [
-                "0.901s + n1 and m1: n1 fails its clients (4 of 5 attempts), but m1 has reported \
-                 it healthy by ping for 701ms",
+                "0.901s + n1 and m1: 4 of 5 requests to n1 failed or were slow, but m1 (ping) \
+                 has reported it as healthy for 701 ms",
                 "1.300s - n1 and m1",
             ]
         );

@@ -4,6 +4,7 @@
 //! told to be down. Nothing of it has crashed, so no other oracle has a word for it.
 
 use crate::oracles::{Grade, Hears, Kind, Oracle, Signal, Subject, Truth};
+use crate::sim::names::note_text;
 use crate::sim::note::LOCKED_OUT;
 use crate::sim::{Address, Life, Note, Record, What};
 
@@ -11,7 +12,7 @@ use crate::sim::{Address, Life, Note, Record, What};
 pub static KIND: Kind = Kind {
     property: "impaired",
     grade: Grade::Deviation,
-    says: "Every part that runs does what it is there for.",
+    says: "Every running instance provides its service in full.",
     hears: Hears::REST.and(Hears::LIVES),
     make: |_, _| Box::new(Impaired::default()),
 };
@@ -35,7 +36,8 @@ impl Oracle for Impaired {
             What::Noted(Note::Impaired { by }) if by != LOCKED_OUT => {
                 self.by.push((who, by));
                 if !before {
-                    out.push(KIND.raised(record, subject, &[record.id], format!("{who}: {by}")));
+                    let text = format!("{who}: {}", note_text(by));
+                    out.push(KIND.raised(record, subject, &[record.id], text));
                 }
                 return;
             }

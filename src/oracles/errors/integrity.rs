@@ -16,7 +16,7 @@ use crate::sim::{ClientNote, Held, Lever, Note, Op, Outcome, Record, What};
 pub static KIND: Kind = Kind {
     property: "integrity",
     grade: Grade::Breach,
-    says: "No node holds a value that no client wrote.",
+    says: "No node stores a value that no client wrote.",
     hears: Hears::COPIES.and(Hears::CALLS).and(Hears::PROBES).and(Hears::REST),
     make: |_, _| Box::new(Integrity::default()),
 };
@@ -56,7 +56,7 @@ impl Integrity {
             return;
         }
         let text = match value {
-            DELETED => format!("{who} has k{key} as deleted, but no client deleted it"),
+            DELETED => format!("{who} marks k{key} as deleted, but no client deleted it"),
             _ => format!("{who} has k{key} = {value}, which no client wrote"),
         };
         out.push(KIND.raised(record, Subject::Key(key), &[record.id], text));
@@ -109,7 +109,7 @@ mod tests {
             [
                 "0.002s + k2: n2 has k2 = 8, which no client wrote",
                 "0.004s + k3: n1 has k3 = 9, which no client wrote",
-                "0.005s + k4: n3 has k4 as deleted, but no client deleted it",
+                "0.005s + k4: n3 marks k4 as deleted, but no client deleted it",
             ]
         );
     }

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::oracles::finding::in_words;
+use crate::oracles::finding::{exact, in_words};
 use crate::oracles::{Bounds, Grade, Hears, Kind, Oracle, Signal, Subject, Truth};
 use crate::sim::{Address, Instant, Record, Span, What};
 
@@ -13,7 +13,7 @@ use crate::sim::{Address, Instant, Record, Span, What};
 pub static KIND: Kind = Kind {
     property: "lacks acknowledged data",
     grade: Grade::Deviation,
-    says: "Every running replica has each acknowledged write, at most the lag later.",
+    says: "Every running replica has each acknowledged write within the replication lag bound.",
     hears: Hears::LOGS.and(Hears::CALLS).and(Hears::LIVES).and(Hears::ROLES),
     make: |bounds, _| Box::new(LacksAcknowledgedData::new(bounds)),
 };
@@ -80,17 +80,17 @@ impl LacksAcknowledgedData {
         let reborn = truth.reborn() == Some(who);
         let text = match (reborn, member.held_before >= slot, truth.cut()) {
             (true, true, _) => {
-                format!("{who} restarted without slot {slot} ({what}), which it had before")
+                format!("{who} restarted without log entry {slot} ({what}), which it had stored")
             }
             (true, false, _) => {
-                format!("{who} restarted without slot {slot} ({what}), which was acknowledged")
+                format!("{who} restarted without log entry {slot} ({what}), which was acknowledged")
             }
             (_, _, Some(cut)) if cut.slot <= slot && record.who == Some(who) => {
-                format!("{who} deleted slot {slot} ({what}), which was acknowledged")
+                format!("{who} deleted log entry {slot} ({what}), which was acknowledged")
             }
             _ => {
-                let lag = self.lag;
-                format!("{who} lacks slot {slot} ({what}), acknowledged more than {lag} ago")
+                let lag = exact(self.lag);
+                format!("{who} lacks log entry {slot} ({what}), acknowledged more than {lag} ago")
             }
         };
         let evidence = if reborn { vec![told, record.id] } else { vec![told] };
@@ -158,7 +158,10 @@ mod tests {
                 "1004 n1 leads 1; 1005 n1 leads 1; 1006 n1 leads 1; \
                  2000 n3 appends 1 1 c1#1"
             ),
-            ["1.005s + n3: n3 lacks slot 1 (c1#1), acknowledged more than 1s ago", "2.000s - n3",]
+            [
+                "1.005s + n3: n3 lacks log entry 1 (c1#1), acknowledged more than 1 s ago",
+                "2.000s - n3",
+            ]
         );
     }
 
@@ -167,7 +170,10 @@ mod tests {
         assert_eq!(after("900 n3 down; 1005 n1 leads 1"), Vec::<String>::new());
         assert_eq!(
             after("1005 n1 leads 1; 1100 n3 down"),
-            ["1.005s + n3: n3 lacks slot 1 (c1#1), acknowledged more than 1s ago", "1.100s - n3"]
+            [
+                "1.005s + n3: n3 lacks log entry 1 (c1#1), acknowledged more than 1 s ago",
+                "1.100s - n3"
+            ]
         );
     }
 
@@ -178,8 +184,8 @@ mod tests {
         assert_eq!(
             after(story),
             [
-                "0.021s + n2: n2 restarted without slot 1 (c1#1), which it had before",
-                "0.031s + n3: n3 restarted without slot 1 (c1#1), which was acknowledged",
+                "0.021s + n2: n2 restarted without log entry 1 (c1#1), which it had stored",
+                "0.031s + n3: n3 restarted without log entry 1 (c1#1), which was acknowledged",
                 "0.040s - n2",
             ]
         );
@@ -195,7 +201,7 @@ mod tests {
     fn to_cut_what_was_acknowledged_is_to_lack_it_at_once() {
         assert_eq!(
             after("900 n3 appends 1 1 c1#1; 1500 n2 cuts 1"),
-            ["1.500s + n2: n2 deleted slot 1 (c1#1), which was acknowledged"]
+            ["1.500s + n2: n2 deleted log entry 1 (c1#1), which was acknowledged"]
         );
     }
 }

@@ -33,8 +33,7 @@ impl Oracle for LeaderAppendOnly {
         if member.role == Role::Leader && self.broken.insert(who) {
             let (slot, epoch, what) = (cut.slot, member.epoch, in_words(cut.entry.slot));
             let text = format!(
-                "{who} leads term {epoch}, but removed {what} from slot {slot} of \
-                                its log"
+                "{who}, the leader of term {epoch}, removed entry {slot} ({what}) from its log"
             );
             let evidence = [member.took_role, cut.entry.event, record.id];
             out.push(KIND.raised(record, Subject::Node(who), &evidence, text));
@@ -52,7 +51,7 @@ mod tests {
 
     #[test]
     fn a_leader_that_cuts_or_overwrites_breaks_it() {
-        let text = "n1: n1 leads term 1, but removed c1#1 from slot 2 of its log";
+        let text = "n1: n1, the leader of term 1, removed entry 2 (c1#1) from its log";
         for change in ["n1 cuts 2", "n1 appends 2 1 noop"] {
             let story = format!(
                 "0 n1 leads 1; 1 n1 appends 1 1 noop; 2 n1 appends 2 1 c1#1; 3 {change}; \

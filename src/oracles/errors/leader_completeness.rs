@@ -15,7 +15,7 @@ use crate::sim::{Address, Note, Record, Role, What};
 pub static KIND: Kind = Kind {
     property: "leader completeness",
     grade: Grade::Breach,
-    says: "Every leader of a later term has all decided entries in its log (Raft Fig. 3, §5.4).",
+    says: "Every leader of a later term has all committed entries in its log (Raft Fig. 3, §5.4).",
     hears: Hears::ROLES.and(Hears::DECISIONS),
     make: |_, _| Box::new(LeaderCompleteness::default()),
 };
@@ -44,7 +44,8 @@ impl LeaderCompleteness {
             let (epoch, earlier) = (member.epoch, decision.epoch);
             let what = in_words(decision.entry);
             let text = format!(
-                "{who} leads term {epoch} without slot {slot} ({what}), decided in term {earlier}"
+                "{who} is the leader of term {epoch}, but lacks log entry {slot} ({what}), \
+                 committed in term {earlier}"
             );
             let evidence = [decision.event, member.took_role];
             out.push(KIND.raised(record, Subject::Epoch(epoch), &evidence, text));
@@ -93,7 +94,8 @@ mod tests {
                      4 n3 leads 2";
         assert_eq!(
             signals("leader completeness", 3, story),
-            ["0.003s + term 2: n3 leads term 2 without slot 1 (c1#1), decided in term 1"]
+            ["0.003s + term 2: n3 is the leader of term 2, but lacks log entry 1 (c1#1), \
+                 committed in term 1"]
         );
     }
 
@@ -102,7 +104,8 @@ mod tests {
         let story = "0 n1 leads 1; 1 n1 appends 1 1 c1#1; 2 n3 leads 2; 3 n1 decides 1 1 c1#1";
         assert_eq!(
             signals("leader completeness", 3, story),
-            ["0.003s + term 2: n3 leads term 2 without slot 1 (c1#1), decided in term 1"]
+            ["0.003s + term 2: n3 is the leader of term 2, but lacks log entry 1 (c1#1), \
+                 committed in term 1"]
         );
     }
 

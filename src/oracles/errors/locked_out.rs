@@ -8,7 +8,7 @@ use crate::sim::{Note, Record, What};
 pub static KIND: Kind = Kind {
     property: "locked out",
     grade: Grade::Deviation,
-    says: "The people who mend what is broken can reach it.",
+    says: "Operators can reach the services that they need to repair.",
     hears: Hears::REST,
     make: |_, _| Box::new(LockedOut),
 };
@@ -27,7 +27,8 @@ impl Oracle for LockedOut {
         let subject = Subject::Node(who);
         match record.what {
             What::Noted(Note::Impaired { by: LOCKED_OUT }) => {
-                let text = format!("{who} can't mend it: the tools need what is broken");
+                let text =
+                    format!("{who} cannot start the repair: the tools depend on a failed service");
                 out.push(KIND.raised(record, subject, &[record.id], text));
             }
             What::Noted(Note::Mended { by: LOCKED_OUT }) => out.push(KIND.cleared(record, subject)),

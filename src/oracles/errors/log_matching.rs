@@ -18,7 +18,8 @@ use crate::sim::{Address, Note, Record, What};
 pub static KIND: Kind = Kind {
     property: "log matching",
     grade: Grade::Breach,
-    says: "Two logs with the same slot and term in an entry are equal up to it (Raft Fig. 3, \
+    says: "If two logs have an entry with the same index and term, they are identical up to that \
+           entry (Raft Fig. 3, \
            §5.3).",
     hears: Hears::LOGS,
     make: |_, _| Box::new(LogMatching::default()),
@@ -73,12 +74,13 @@ impl LogMatching {
                 let (epoch, evidence) = (entry.slot.epoch, [theirs.event, record.id]);
                 let text = if entry.slot == theirs.slot {
                     format!(
-                        "{who} and {other} agree on slot {slot}, but not on the entries before \
+                        "{who} and {other} agree on log entry {slot}, but not on the entries \
+                         before \
                              it"
                     )
                 } else {
-                    let both = format!("{ours} at {who} and {theirs_is} at {other}");
-                    format!("slot {slot} of term {epoch} holds {both}")
+                    let both = format!("{ours} on {who} but {theirs_is} on {other}");
+                    format!("log entry {slot} of term {epoch} is {both}")
                 };
                 out.push(KIND.raised(record, Subject::Pair(pair.0, pair.1), &evidence, text));
             }
@@ -133,7 +135,7 @@ mod tests {
                      3 n2 appends 2 1 c2#1; 4 n2 appends 3 1 noop; 5 n1 appends 3 1 noop";
         assert_eq!(
             signals("log matching", 3, story),
-            ["0.003s + n1 and n2: slot 2 of term 1 holds c2#1 at n2 and c1#2 at n1"]
+            ["0.003s + n1 and n2: log entry 2 of term 1 is c2#1 on n2 but c1#2 on n1"]
         );
     }
 
@@ -143,7 +145,8 @@ mod tests {
                      3 n2 appends 2 3 noop";
         assert_eq!(
             signals("log matching", 3, story),
-            ["0.003s + n1 and n2: n2 and n1 agree on slot 2, but not on the entries before it"]
+            ["0.003s + n1 and n2: n2 and n1 agree on log entry 2, but not on the entries \
+                 before it"]
         );
     }
 
@@ -160,7 +163,7 @@ mod tests {
                      3 n1 boots; 3 n1 restores 1:c1#1";
         assert_eq!(
             signals("log matching", 3, story),
-            ["0.003s + n1 and n2: slot 1 of term 1 holds c1#1 at n1 and c2#1 at n2"]
+            ["0.003s + n1 and n2: log entry 1 of term 1 is c1#1 on n1 but c2#1 on n2"]
         );
     }
 }

@@ -10,7 +10,7 @@ use crate::sim::{Life, Record};
 pub static KIND: Kind = Kind {
     property: "no leader",
     grade: Grade::Deviation,
-    says: "There is a leader: without one, no client is served (Raft §5.2).",
+    says: "The cluster has a leader; without one it cannot serve requests (Raft §5.2).",
     hears: Hears::ROLES.and(Hears::LIVES),
     make: |_, _| Box::new(NoLeader::default()),
 };
@@ -41,9 +41,9 @@ impl Oracle for NoLeader {
             }
             let by = led.by;
             let is_down = truth.member(by).is_some_and(|member| member.life == Life::Down);
-            let why = if is_down { "is down" } else { "has stepped down" };
+            let why = if is_down { "crashed" } else { "stepped down" };
             let term = truth.epoch_word();
-            let text = format!("nobody leads: {by}, the leader of {term} {epoch}, {why}");
+            let text = format!("there is no leader: {by}, the leader of {term} {epoch}, {why}");
             out.push(KIND.raised(record, Subject::World, &[led.event, record.id], text));
         }
     }
@@ -63,7 +63,7 @@ mod tests {
         assert_eq!(
             signals("no leader", 3, story),
             [
-                "0.100s + the cluster: nobody leads: n1, the leader of term 3, is down",
+                "0.100s + the cluster: there is no leader: n1, the leader of term 3, crashed",
                 "0.300s - the cluster"
             ]
         );
@@ -74,7 +74,7 @@ mod tests {
         let story = "0 n1 leads 3; 50 n1 paused; 90 n1 up; 200 n1 follows 4; 300 n3 leads 5";
         let said = signals("no leader", 3, story);
         assert_eq!(said.len(), 2, "{said:?}");
-        assert!(said[0].starts_with("0.200s +") && said[0].ends_with("has stepped down"));
+        assert!(said[0].starts_with("0.200s +") && said[0].ends_with("stepped down"));
     }
 
     #[test]

@@ -38,7 +38,7 @@ pub(super) fn decision(record: &Record, truth: &Truth, role: Role) -> Option<(Ad
 
 /// Names an order: what a client asked for, or none of it.
 pub(super) fn order(slot: Slot) -> String {
-    if slot.value == 0 { "retreat".to_owned() } else { in_words(slot) }
+    if slot.value == 0 { "the default (retreat)".to_owned() } else { in_words(slot) }
 }
 
 impl Oracle for ObeysAlike {
@@ -55,7 +55,9 @@ impl Oracle for ObeysAlike {
         let (by, first, event) = *self.first.entry(slot).or_insert((who, entry, record.id));
         if !first.holds_same(&entry) && self.broken.insert(slot) {
             let [first, other] = told_apart(first, entry, order);
-            let text = format!("{by} obeys {first} in order {slot}, but {who} obeys {other}");
+            let text = format!(
+                "lieutenant {by} decided {first} for order {slot}, but {who} decided {other}"
+            );
             out.push(KIND.raised(record, Subject::Slot(slot), &[event, record.id], text));
         }
     }
@@ -79,7 +81,8 @@ mod tests {
         );
         assert_eq!(
             signals("IC1", 3, &story),
-            ["0.003s + slot 1: n2 obeys c1#1 in order 1, but n3 obeys retreat"]
+            ["0.003s + slot 1: lieutenant n2 decided c1#1 for order 1, but n3 decided the \
+                 default (retreat)"]
         );
     }
 

@@ -51,7 +51,8 @@ impl ObeysCommander {
             return None;
         }
         let [ordered, obeyed] = told_apart(ordered, obeyed, order);
-        let text = format!("{by} orders {ordered} in order {slot}, but {who} obeys {obeyed}");
+        let text =
+            format!("commander {by} sent {ordered} as order {slot}, but {who} decided {obeyed}");
         Some(KIND.raised(record, Subject::Slot(slot), &[told, done], text))
     }
 }
@@ -101,7 +102,8 @@ mod tests {
                      5 n2 decides 2 0 c1#2";
         assert_eq!(
             signals("IC2", 3, story),
-            ["0.002s + slot 1: n1 orders c1#1 in order 1, but n2 obeys retreat"]
+            ["0.002s + slot 1: commander n1 sent c1#1 as order 1, but n2 decided the default \
+                 (retreat)"]
         );
     }
 
@@ -111,7 +113,7 @@ mod tests {
                      3 n1 decides 1 0 c1#2; 4 n1 decides 2 0 c1#3; 5 n2 decides 2 0 c1#3";
         assert_eq!(
             signals("IC2", 2, story),
-            ["0.003s + slot 1: n1 orders c1#2 in order 1, but n2 obeys c1#1"]
+            ["0.003s + slot 1: commander n1 sent c1#2 as order 1, but n2 decided c1#1"]
         );
     }
 

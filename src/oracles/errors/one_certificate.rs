@@ -13,8 +13,8 @@ use crate::sim::{Address, EventId, Note, Record, Slot, What};
 pub static KIND: Kind = Kind {
     property: "one certificate a number",
     grade: Grade::Breach,
-    says: "Within a view, a quorum agrees to only one request for each number (Castro and Liskov \
-           1999, §4.2).",
+    says: "Within a view, at most one request is prepared for each sequence number (Castro and \
+           Liskov 1999, §4.2).",
     hears: Hears::VOTES,
     make: |_, _| Box::new(OneCertificate::default()),
 };
@@ -52,8 +52,8 @@ impl Oracle for OneCertificate {
             let (by, view) = (known.by, entry.epoch);
             let [old, new] = told_apart(known.entry, entry, in_words);
             let text = format!(
-                "{by} has a certificate for {old} in slot {slot} of view {view}, but {who} has one \
-                 for {new}"
+                "{by} has a prepared certificate for {old} in slot {slot} of view {view}, but \
+                 {who} has one for {new}"
             );
             out.push(KIND.raised(record, Subject::Slot(slot), &[known.event, record.id], text));
         }
@@ -77,8 +77,8 @@ mod tests {
                      3 n3 prepares 2 0 c1#2; 4 n4 prepares 2 0 c1#2";
         assert_eq!(
             signals("one certificate a number", 4, story),
-            ["0.001s + slot 1: n3 has a certificate for c1#1 in slot 1 of view 0, but n4 has one \
-              for c2#1"]
+            ["0.001s + slot 1: n3 has a prepared certificate for c1#1 in slot 1 of view 0, \
+                 but n4 has one for c2#1"]
         );
     }
 

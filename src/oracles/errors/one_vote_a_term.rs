@@ -36,7 +36,7 @@ impl Oracle for OneVoteATerm {
         let Some(who) = record.who else { return };
         let first = *self.votes.entry((who, epoch)).or_insert((candidate, record.id));
         if first.0 != candidate && self.broken.insert(who) {
-            let text = format!("{who} voted for {} and for {candidate} in term {epoch}", first.0);
+            let text = format!("{who} voted for both {} and {candidate} in term {epoch}", first.0);
             out.push(KIND.raised(record, Subject::Node(who), &[first.1, record.id], text));
         }
     }
@@ -56,7 +56,7 @@ mod tests {
                      110 n2 votes 3 n3";
         assert_eq!(
             signals("one vote a term", 3, story),
-            ["0.110s + n2: n2 voted for n1 and for n3 in term 3"]
+            ["0.110s + n2: n2 voted for both n1 and n3 in term 3"]
         );
     }
 

@@ -10,7 +10,7 @@ use crate::sim::{Life, Note, Record, What};
 pub static KIND: Kind = Kind {
     property: "overloaded",
     grade: Grade::Deviation,
-    says: "No node's queue is full, and every node has a free connection to the nodes it needs.",
+    says: "No node's queue is full, and no connection pool is exhausted.",
     hears: Hears::LOAD.and(Hears::LIVES),
     make: |_, _| Box::new(Overloaded::default()),
 };
@@ -32,14 +32,15 @@ impl Oracle for Overloaded {
         match record.what {
             What::Noted(Note::Overloaded { waiting }) if !self.full.contains(&subject) => {
                 self.full.push(subject);
-                let text =
-                    format!("{who}'s queue is full: {waiting} wait in it, and it refuses more");
+                let text = format!(
+                    "{who}'s queue is full ({waiting} waiting), so it rejects new requests"
+                );
                 out.push(KIND.raised(record, subject, &[record.id], text));
             }
             What::Noted(Note::Taken { connections, waiting }) if !self.full.contains(&subject) => {
                 self.full.push(subject);
                 let text = format!(
-                    "{who} has no connection left: all {connections} are taken, and {waiting} wait"
+                    "{who}'s connection pool is exhausted ({connections} in use, {waiting} waiting)"
                 );
                 out.push(KIND.raised(record, subject, &[record.id], text));
             }
@@ -70,9 +71,9 @@ mod tests {
         assert_eq!(
             signals("overloaded", 3, story),
             [
-                "0.005s + n1: n1's queue is full: 8 wait in it, and it refuses more",
+                "0.005s + n1: n1's queue is full (8 waiting), so it rejects new requests",
                 "0.009s - n1",
-                "0.011s + n2: n2's queue is full: 8 wait in it, and it refuses more",
+                "0.011s + n2: n2's queue is full (8 waiting), so it rejects new requests",
                 "0.012s - n2",
             ]
         );

@@ -12,7 +12,7 @@ use crate::sim::{Address, Note, Record, What};
 pub static KIND: Kind = Kind {
     property: "proven culprit",
     grade: Grade::Deviation,
-    says: "No node has signed what an honest node cannot have signed (CometBFT, fork \
+    says: "No node has signed messages that violate the protocol (CometBFT, fork \
            accountability).",
     hears: Hears::EVIDENCE,
     make: |_, _| Box::new(ProvenCulprit::default()),
@@ -33,7 +33,8 @@ impl Oracle for ProvenCulprit {
         let What::Noted(Note::Accuses { culprit, slot, proof }) = record.what else { return };
         let Some(who) = record.who else { return };
         if self.accused.insert(culprit) {
-            let text = format!("{who} can prove that {culprit} lied: {proof}, at height {slot}");
+            let proof = crate::sim::names::note_text(proof);
+            let text = format!("{who} has evidence against {culprit}: {proof} at height {slot}");
             out.push(KIND.raised(record, Subject::Node(culprit), &[record.id], text));
         }
     }
@@ -53,8 +54,10 @@ mod tests {
         assert_eq!(
             signals("proven culprit", 4, story),
             [
-                "0.000s + n1: n3 can prove that n1 lied: two votes of one round, at height 7",
-                "0.002s + n2: n4 can prove that n2 lied: two votes of one round, at height 8",
+                "0.000s + n1: n3 has evidence against n1: two conflicting votes in one round at \
+                 height 7",
+                "0.002s + n2: n4 has evidence against n2: two conflicting votes in one round at \
+                 height 8",
             ]
         );
     }

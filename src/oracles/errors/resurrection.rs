@@ -16,8 +16,7 @@ use crate::sim::{Address, EventId, Held, Note, Record, What};
 pub static KIND: Kind = Kind {
     property: "resurrection",
     grade: Grade::Breach,
-    says: "A node that deleted an item never has an older value of it again (Demers and others \
-           1987).",
+    says: "A node that deleted an item never restores an older value of it (Demers et al. 1987).",
     hears: Hears::COPIES.and(Hears::LIVES),
     make: |_, _| Box::new(Resurrection::default()),
 };

@@ -10,7 +10,7 @@ use crate::sim::{Address, Record, Role};
 pub static KIND: Kind = Kind {
     property: "stale leader",
     grade: Grade::Deviation,
-    says: "No node believes that it leads after another took over in a later term (Raft §5.1).",
+    says: "No node acts as leader after another node was elected in a later term (Raft §5.1).",
     hears: Hears::ROLES.and(Hears::LIVES),
     make: |_, _| Box::new(StaleLeader::default()),
 };
@@ -45,7 +45,8 @@ impl Oracle for StaleLeader {
             if self.standing.insert(who) {
                 let (by, term, old) = (led.by, truth.epoch_word(), member.epoch);
                 let text = format!(
-                    "{who} still believes it leads {term} {old}, but {by} leads {term} {newest}"
+                    "{who} still acts as the leader of {term} {old}, but {by} was elected in \
+                     {term} {newest}"
                 );
                 let evidence = [member.took_role, led.event];
                 out.push(KIND.raised(record, Subject::Node(who), &evidence, text));
@@ -67,7 +68,10 @@ mod tests {
         let story = "0 n1 leads 3; 100 n3 leads 5; 150 n3 down; 200 n1 follows 5; 300 n1 leads 6";
         assert_eq!(
             signals("stale leader", 3, story),
-            ["0.100s + n1: n1 still believes it leads term 3, but n3 leads term 5", "0.200s - n1",]
+            [
+                "0.100s + n1: n1 still acts as the leader of term 3, but n3 was elected in term 5",
+                "0.200s - n1",
+            ]
         );
     }
 
@@ -76,7 +80,10 @@ mod tests {
         let story = "0 n1 leads 5; 10 n2 leads 4; 20 n2 down";
         assert_eq!(
             signals("stale leader", 3, story),
-            ["0.010s + n2: n2 still believes it leads term 4, but n1 leads term 5", "0.020s - n2",]
+            [
+                "0.010s + n2: n2 still acts as the leader of term 4, but n1 was elected in term 5",
+                "0.020s - n2",
+            ]
         );
     }
 }

@@ -12,7 +12,8 @@ use crate::sim::{Address, EventId, Note, Record, What};
 pub static KIND: Kind = Kind {
     property: "stale write",
     grade: Grade::Breach,
-    says: "No copy accepts a write of an older epoch after one of a newer epoch (Burrows 2006).",
+    says: "No replica accepts a write from an older epoch after one from a newer epoch (Burrows \
+           2006).",
     hears: Hears::LOGS,
     make: |_, _| Box::new(StaleWrite::default()),
 };
@@ -37,8 +38,10 @@ impl Oracle for StaleWrite {
         if *epoch > newest.0 {
             *newest = (*epoch, record.id);
         } else if *epoch < newest.0 && self.broken.insert(who, ()).is_none() {
-            let text =
-                format!("{who} accepted a write of epoch {epoch} after one of epoch {}", newest.0);
+            let text = format!(
+                "{who} accepted a write from epoch {epoch} after one from epoch {}",
+                newest.0
+            );
             out.push(KIND.raised(record, Subject::Node(who), &[newest.1, record.id], text));
         }
     }
@@ -58,7 +61,7 @@ mod tests {
                      5 n3 stores 2; 6 n3 stores 1";
         assert_eq!(
             signals("stale write", 4, story),
-            ["0.004s + n3: n3 accepted a write of epoch 1 after one of epoch 2"]
+            ["0.004s + n3: n3 accepted a write from epoch 1 after one from epoch 2"]
         );
     }
 }

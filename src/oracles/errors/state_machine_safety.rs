@@ -12,7 +12,7 @@ use crate::oracles::{Grade, Hears, Kind};
 pub static KIND: Kind = Kind {
     property: "state machine safety",
     grade: Grade::Breach,
-    says: "No two nodes decide different entries for one slot (Raft Fig. 3, §5.4.3).",
+    says: "No two nodes commit different entries at the same log index (Raft Fig. 3, §5.4.3).",
     hears: Hears::DECISIONS,
     make: |_, _| Box::new(OneValueASlot::judging(&KIND)),
 };
@@ -27,7 +27,7 @@ mod tests {
                      3 n2 decides 1 2 c2#1; 4 n3 decides 2 2 noop";
         assert_eq!(
             signals("state machine safety", 3, story),
-            ["0.002s + slot 1: n1 decided c1#1 in slot 1, but n3 decided c2#1"]
+            ["0.002s + slot 1: n1 committed c1#1 at log index 1, but n3 committed c2#1"]
         );
     }
 

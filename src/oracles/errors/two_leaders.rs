@@ -12,7 +12,7 @@ use crate::sim::{Address, Life, Note, Record, What};
 pub static KIND: Kind = Kind {
     property: "two leaders",
     grade: Grade::Deviation,
-    says: "At most one running node believes that it leads (Raft §8 says why two matter).",
+    says: "At most one running node acts as leader (Raft §8).",
     hears: Hears::ROLES.and(Hears::LIVES),
     make: |_, _| Box::new(TwoLeaders::default()),
 };
@@ -48,10 +48,12 @@ impl Oracle for TwoLeaders {
                 let term = truth.epoch_word();
                 let text = match (rival.epoch, member.epoch) {
                     (old, new) if old == new => {
-                        format!("{} and {} both lead {term} {new}", pair.0, pair.1)
+                        format!("{} and {} are both leaders of {term} {new}", pair.0, pair.1)
                     }
                     (old, new) => {
-                        format!("{other} leads {term} {old} and {who} leads {term} {new}")
+                        format!(
+                            "both {other} ({term} {old}) and {who} ({term} {new}) act as leader"
+                        )
                     }
                 };
                 let evidence = [rival.took_role, record.id];
@@ -79,7 +81,10 @@ mod tests {
         let story = "0 n1 leads 3; 100 n3 leads 4; 200 n1 follows 4; 300 n3 leads 5";
         assert_eq!(
             signals("two leaders", 3, story),
-            ["0.100s + n1 and n3: n1 leads term 3 and n3 leads term 4", "0.200s - n1 and n3",]
+            [
+                "0.100s + n1 and n3: both n1 (term 3) and n3 (term 4) act as leader",
+                "0.200s - n1 and n3",
+            ]
         );
     }
 
@@ -90,9 +95,9 @@ mod tests {
         assert_eq!(
             signals("two leaders", 3, story),
             [
-                "0.020s + n1 and n2: n1 leads term 1 and n2 leads term 2",
+                "0.020s + n1 and n2: both n1 (term 1) and n2 (term 2) act as leader",
                 "0.030s - n1 and n2",
-                "0.040s + n2 and n3: n2 leads term 2 and n3 leads term 3",
+                "0.040s + n2 and n3: both n2 (term 2) and n3 (term 3) act as leader",
                 "0.050s - n2 and n3",
             ]
         );
@@ -104,7 +109,7 @@ mod tests {
     fn two_in_one_term_are_named_as_such() {
         assert_eq!(
             signals("two leaders", 3, "0 n3 leads 4; 5 n1 leads 4"),
-            ["0.005s + n1 and n3: n1 and n3 both lead term 4"]
+            ["0.005s + n1 and n3: n1 and n3 are both leaders of term 4"]
         );
     }
 }

@@ -11,7 +11,7 @@ use crate::sim::{ClientNote, Note, Record, What};
 pub static KIND: Kind = Kind {
     property: "validity",
     grade: Grade::Breach,
-    says: "Only what a client asked for is decided (Lamport 2001, §2.1).",
+    says: "Every decided value was proposed by a client (Lamport 2001, §2.1).",
     hears: Hears::DECISIONS.and(Hears::CALLS).and(Hears::PROBES),
     make: |_, _| Box::new(Validity::default()),
 };
@@ -54,7 +54,8 @@ impl Oracle for Validity {
         let Some(who) = record.who else { return };
         if entry.value != 0 && !self.was_called(entry.value) && self.broken.insert(slot) {
             let what = in_words(entry);
-            let text = format!("{who} decided {what} in slot {slot}, which nobody had asked for");
+            let text =
+                format!("{who} decided {what} in slot {slot}, which no client had requested");
             out.push(KIND.raised(record, Subject::Slot(slot), &[record.id], text));
         }
     }
@@ -76,8 +77,8 @@ mod tests {
         assert_eq!(
             signals("validity", 3, story),
             [
-                "0.002s + slot 2: n1 decided c1#2 in slot 2, which nobody had asked for",
-                "0.004s + slot 3: n1 decided c2#1 in slot 3, which nobody had asked for",
+                "0.002s + slot 2: n1 decided c1#2 in slot 2, which no client had requested",
+                "0.004s + slot 3: n1 decided c2#1 in slot 3, which no client had requested",
             ]
         );
     }

@@ -8,7 +8,7 @@ use crate::sim::{ClientNote, Record, Span, What};
 pub static KIND: Kind = Kind {
     property: "available",
     grade: Grade::Failure,
-    says: "Every call gets an answer before its client gives up (readiness for correct service).",
+    says: "Every request gets a response before its client gives up.",
     hears: Hears::CALLS,
     make: |bounds, _| Box::new(Available::new(bounds)),
 };
@@ -35,8 +35,8 @@ impl Oracle for Available {
         let Some(closed) = truth.history().closed() else { return };
         let waited = record.at.since(closed.called_at);
         let (client, serial) = closed.call;
-        let bound = if waited >= self.deadline { ", its deadline" } else { "" };
-        let text = format!("{call} ({op}) got no answer within {}{bound}", in_millis(waited));
+        let how = if waited >= self.deadline { "timed out" } else { "failed" };
+        let text = format!("request {call} ({op}) {how} after {}", in_millis(waited));
         let evidence = [closed.called, record.id];
         out.push(KIND.raised(record, Subject::Call(client, serial), &evidence, text));
     }
@@ -57,8 +57,8 @@ mod tests {
         assert_eq!(
             signals("available", 3, story),
             [
-                "1.000s + c2#1: c2#1 (read k2) got no answer within 995ms",
-                "4.000s + c1#2: c1#2 (read k2) got no answer within 2000ms, its deadline",
+                "1.000s + c2#1: request c2#1 (read k2) failed after 995 ms",
+                "4.000s + c1#2: request c1#2 (read k2) timed out after 2 s",
             ]
         );
     }

@@ -38,7 +38,7 @@ impl Durable {
     ) {
         let Some((client, serial)) = call_of(decision.entry.value) else { return };
         if self.lost.insert(decision.entry.value) {
-            let text = format!("{client}#{serial} was acknowledged, but {how}");
+            let text = format!("write {client}#{serial} was acknowledged, but {how}");
             let subject = Subject::Call(client, serial);
             out.push(KIND.raised(record, subject, &[told, record.id], text));
         }
@@ -62,7 +62,7 @@ impl Durable {
             .filter(|(slot, decision)| missing(*slot, decision));
         for (slot, decision) in lost.take(NAMED_MAX) {
             let term = truth.epoch_word();
-            let how = format!("{who} leads {term} {epoch} without it in slot {slot}");
+            let how = format!("{who}, the leader of {term} {epoch}, lacks it (log entry {slot})");
             if let Some(told) = decision.acknowledged {
                 self.lose(record, (decision, told), &how, out);
             }
@@ -87,7 +87,7 @@ impl Oracle for Durable {
                     && first.entry.value != entry.value
                 {
                     let instead = in_words(*entry);
-                    let how = format!("{who} decided {instead} in its slot {slot}");
+                    let how = format!("{who} committed {instead} in its place (log entry {slot})");
                     self.lose(record, (first, told), &how, out);
                 }
             }
@@ -115,7 +115,8 @@ mod tests {
     fn a_leader_that_lacks_an_acknowledged_write_loses_it() {
         assert_eq!(
             after("10 n3 leads 2; 20 n3 leads 3"),
-            ["0.010s + c1#1: c1#1 was acknowledged, but n3 leads term 2 without it in slot 1"]
+            ["0.010s + c1#1: write c1#1 was acknowledged, but n3, the leader of term 2, lacks \
+                 it (log entry 1)"]
         );
     }
 
@@ -123,7 +124,8 @@ mod tests {
     fn a_slot_that_is_decided_otherwise_loses_its_write() {
         assert_eq!(
             after("10 n3 appends 1 2 c2#1; 11 n3 decides 1 2 c2#1"),
-            ["0.011s + c1#1: c1#1 was acknowledged, but n3 decided c2#1 in its slot 1"]
+            ["0.011s + c1#1: write c1#1 was acknowledged, but n3 committed c2#1 in its place \
+                 (log entry 1)"]
         );
     }
 

@@ -13,7 +13,7 @@ use crate::sim::{Address, ClientNote, EventId, Held, Note, Op, Outcome, Record, 
 pub static KIND: Kind = Kind {
     property: "no lost write",
     grade: Grade::Failure,
-    says: "Each primary begins with every write that was acknowledged before.",
+    says: "A new primary has every write that was acknowledged before the failover.",
     hears: Hears::CALLS.and(Hears::COPIES),
     make: |_, _| Box::new(HandedOver::default()),
 };

@@ -15,7 +15,7 @@ use crate::sim::{Address, ClientNote, EventId, Instant, Note, Op, Outcome, Recor
 pub static KIND: Kind = Kind {
     property: "no lost update",
     grade: Grade::Failure,
-    says: "Only later writes replace an acknowledged write, and some replica has it until then.",
+    says: "An acknowledged write stays on at least one replica until a later write replaces it.",
     hears: Hears::CALLS.and(Hears::COPIES).and(Hears::LIVES),
     make: |_, _| Box::new(KeepsUpdates::default()),
 };
@@ -72,7 +72,8 @@ impl KeepsUpdates {
         {
             let (by, number) = earlier.call;
             let text = format!(
-                "{client}#{serial} was acknowledged, but every replica prefers the older write \
+                "write {client}#{serial} was acknowledged, but every replica prefers the older \
+                 write \
                  {by}#{number}"
             );
             let evidence = [earlier.event, closed.called, record.id];
@@ -95,7 +96,8 @@ impl KeepsUpdates {
         }
         let ((client, serial), (by, number)) = (closed.call, earlier.call);
         let text = format!(
-            "{client}#{serial} was acknowledged, but no replica ever had it: all prefer the older \
+            "write {client}#{serial} was acknowledged, but no replica stored it: all prefer the \
+             older \
              write {by}#{number}"
         );
         let evidence = [earlier.event, closed.called, record.id];
@@ -119,7 +121,7 @@ impl KeepsUpdates {
             self.gone.insert(key, told.call);
             let (client, serial) = told.call;
             let text = format!(
-                "{client}#{serial} was acknowledged, but no replica has its value of \
+                "write {client}#{serial} was acknowledged, but no replica has its value of \
                          k{key}"
             );
             let subject = Subject::Call(client, serial);
@@ -178,7 +180,8 @@ mod tests {
     fn a_write_that_an_earlier_one_overrides_is_lost() {
         assert_eq!(
             after("20 c2 calls 1 write 2 20; 21 n2 holds 2 21.n1 20; 30 c2 returns 1 ok"),
-            ["0.030s + c2#1: c2#1 was acknowledged, but every replica prefers the older write \
+            ["0.030s + c2#1: write c2#1 was acknowledged, but every replica prefers the older \
+                 write \
                  c1#1"]
         );
     }
@@ -202,7 +205,7 @@ mod tests {
         let both = format!("{first} 40 n2 down; 50 n2 up; 50 n2 boots; 51 n2 joins");
         assert_eq!(
             after(&both),
-            ["0.051s + c1#1: c1#1 was acknowledged, but no replica has its value of k2"]
+            ["0.051s + c1#1: write c1#1 was acknowledged, but no replica has its value of k2"]
         );
         let kept = format!("{first} 40 n2 down; 50 n2 up; 50 n2 boots; 50 n2 finds 2:900.n1:10");
         assert_eq!(after(&kept), [""; 0]);

@@ -18,7 +18,8 @@ use crate::sim::{CallId, ClientNote, EventId, Instant, Op, Outcome, Record, What
 pub static KIND: Kind = Kind {
     property: "linearizable",
     grade: Grade::Failure,
-    says: "Each call takes effect at one moment between its start and its end (Herlihy and \
+    says: "Every operation appears to take effect atomically between its request and its \
+           response (Herlihy and \
            Wing 1990).",
     hears: Hears::CALLS,
     make: |_, _| Box::new(Linearizable::default()),
@@ -87,13 +88,13 @@ impl Linearizable {
         let (text, parties) = match wrong {
             Wrong::Unwritten => {
                 let (read, from) = (party(true), format!("{value} from k{register}"));
-                let text = format!("{} read {from}, which nobody had written", name(read));
+                let text = format!("{} read {from}, which no client had written", name(read));
                 (text, vec![read])
             }
             Wrong::Refused(write, read) => {
                 let (who, writer) = (name(read), name(write));
                 let text = format!(
-                    "{who} read {value} from k{register}, but the write {writer} was refused"
+                    "{who} read {value} from k{register}, but the write {writer} was rejected"
                 );
                 (text, vec![write, read])
             }
@@ -138,8 +139,8 @@ fn say(register: u64, clash: &Clash) -> String {
     }
     let (early, since) = (name(there.0), name(there.1));
     format!(
-        "k{register} held {one} before {other}, since {early} ended before {since} began, and \
-         {other} before {one}, since {between} ended before {late} began"
+        "k{register} has no valid order: {one} precedes {other} ({early} ended before {since} \
+         began), but {other} precedes {one} ({between} ended before {late} began)"
     )
 }
 
@@ -223,7 +224,7 @@ mod tests {
         let story = "0 c1 calls 1 write 3 7; 1 c2 calls 1 read 2; 2 c2 returns 1 7";
         assert_eq!(
             signals("linearizable", 3, story),
-            ["0.002s + k2: c2#1 read 7 from k2, which nobody had written"]
+            ["0.002s + k2: c2#1 read 7 from k2, which no client had written"]
         );
     }
 
@@ -235,7 +236,7 @@ mod tests {
             let begin = "0 c1 calls 1 write 2 7; 1 c2 calls 1 read 2";
             assert_eq!(
                 signals("linearizable", 3, &format!("{begin}; {first}; {then}")),
-                ["0.002s + k2: c2#1 read 7 from k2, but the write c1#1 was refused"]
+                ["0.002s + k2: c2#1 read 7 from k2, but the write c1#1 was rejected"]
             );
         }
     }
@@ -247,8 +248,8 @@ mod tests {
                      5 c3 calls 3 read 2; 6 c3 returns 3 7";
         assert_eq!(
             signals("linearizable", 3, story),
-            ["0.006s + k2: k2 held 7 before 9, since c3#1 ended before c3#2 began, and \
-                 9 before 7, since c3#2 ended before c3#3 began"]
+            ["0.006s + k2: k2 has no valid order: 7 precedes 9 (c3#1 ended before c3#2 \
+                 began), but 9 precedes 7 (c3#2 ended before c3#3 began)"]
         );
     }
 

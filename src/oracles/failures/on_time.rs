@@ -5,7 +5,7 @@
 
 use std::collections::VecDeque;
 
-use crate::oracles::finding::in_millis;
+use crate::oracles::finding::against_slo;
 use crate::oracles::{Bounds, Finding, Grade, Hears, Kind, Oracle, Signal, Subject, Truth};
 use crate::sim::{CallId, ClientNote, EventId, Instant, Op, Record, Span, What};
 
@@ -13,7 +13,7 @@ use crate::sim::{CallId, ClientNote, EventId, Instant, Op, Record, Span, What};
 pub static KIND: Kind = Kind {
     property: "on time",
     grade: Grade::Failure,
-    says: "Every answer comes within the promised time (performance failures, Cristian 1991).",
+    says: "Every response arrives within the latency SLO (timing failures, Cristian 1991).",
     hears: Hears::CALLS,
     make: |bounds, _| Box::new(OnTime::new(bounds)),
 };
@@ -49,8 +49,7 @@ impl Oracle for OnTime {
         let took = record.at.since(closed.called_at);
         if took > self.within {
             let (client, serial) = closed.call;
-            let (took, within) = (in_millis(took), in_millis(self.within));
-            let text = format!("{call} ({op}) was answered after {took}, promised within {within}");
+            let text = format!("request {call} ({op}) took {}", against_slo(took, self.within));
             let evidence = [closed.called, record.id];
             out.push(KIND.raised(record, Subject::Call(client, serial), &evidence, text));
         }
@@ -64,8 +63,8 @@ impl Oracle for OnTime {
         let (called, since, call, op) = self.open.front()?;
         let waited = now.since(*since);
         (waited > self.within).then(|| {
-            let (waited, within) = (in_millis(waited), in_millis(self.within));
-            let text = format!("{call} ({op}) has waited for {waited}, promised within {within}");
+            let waited = against_slo(waited, self.within);
+            let text = format!("request {call} ({op}) has been pending for {waited}");
             let subject = Subject::Call(call.client, call.serial);
             KIND.finding(*since + self.within, *called, subject, &[*called], text)
         })
@@ -83,8 +82,7 @@ mod tests {
                      551 c1 returns 2 ok";
         assert_eq!(
             signals("on time", 3, story),
-            ["0.551s + c1#2: c1#2 (write k2 := 10) was answered after 251ms, promised within \
-                 250ms"]
+            ["0.551s + c1#2: request c1#2 (write k2 := 10) took 251 ms (SLO 250 ms)"]
         );
     }
 

@@ -13,7 +13,7 @@ use crate::sim::{ClientNote, EventId, Instant, Op, Outcome, Record, What};
 pub static KIND: Kind = Kind {
     property: "regular",
     grade: Grade::Failure,
-    says: "A read returns nothing older than the newest write that finished before it began \
+    says: "A read returns the latest write that completed before it began, or a concurrent write \
            (Lamport 1986).",
     hears: Hears::CALLS,
     make: |_, _| Box::new(Regular::default()),
@@ -86,7 +86,7 @@ impl Oracle for Regular {
             (Op::Read { key }, Outcome::Read(read)) => {
                 let subject = Subject::Call(call.client, call.serial);
                 if let Some(value) = read.filter(|value| !self.asked.contains_key(value)) {
-                    let text = format!("{call} read k{key} = {value}, which nobody wrote");
+                    let text = format!("{call} read k{key} = {value}, which no client wrote");
                     out.push(KIND.raised(record, subject, &[record.id], text));
                     return;
                 }
@@ -96,9 +96,9 @@ impl Oracle for Regular {
                     None => true,
                 };
                 if is_old {
-                    let was = outcome.to_string();
+                    let was = read.map_or_else(|| "nothing".to_owned(), |value| value.to_string());
                     let text = format!(
-                        "{call} read k{key} {was}, though {} had been written before it began",
+                        "{call} read {was} from k{key}, but {} had already been written",
                         newest.value
                     );
                     let evidence = [newest.event, closed.called, record.id];
@@ -133,8 +133,8 @@ mod tests {
                    70 c2 returns 2 nothing; 80 c2 calls 3 read 2; 90 c2 returns 3 20"
             ),
             [
-                "0.050s + c2#1: c2#1 read k2 = 10, though 20 had been written before it began",
-                "0.070s + c2#2: c2#2 read k2 = nothing, though 20 had been written before it began",
+                "0.050s + c2#1: c2#1 read 10 from k2, but 20 had already been written",
+                "0.070s + c2#2: c2#2 read nothing from k2, but 20 had already been written",
             ]
         );
     }
@@ -161,7 +161,7 @@ mod tests {
     fn what_nobody_wrote_cannot_be_read() {
         assert_eq!(
             after("40 c2 calls 1 read 2; 50 c2 returns 1 77"),
-            ["0.050s + c2#1: c2#1 read k2 = 77, which nobody wrote"]
+            ["0.050s + c2#1: c2#1 read k2 = 77, which no client wrote"]
         );
     }
 }

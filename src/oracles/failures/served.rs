@@ -13,7 +13,7 @@ use crate::sim::{ClientNote, EventId, Instant, Outcome, Record, Span, What};
 pub static SERVED: Kind = Kind {
     property: "served",
     grade: Grade::Failure,
-    says: "Of the calls of any ten seconds at least nine of ten are answered.",
+    says: "At least 90% of the requests in any 10 s window succeed.",
     hears: Hears::CALLS,
     make: |_, _| Box::new(Share::new(&SERVED, Wants::Answer)),
 };
@@ -22,7 +22,7 @@ pub static SERVED: Kind = Kind {
 pub static WHOLE: Kind = Kind {
     property: "whole",
     grade: Grade::Failure,
-    says: "Of the answers of any ten seconds at least nine of ten lack nothing.",
+    says: "At least 90% of the responses in any 10 s window are complete.",
     hears: Hears::CALLS,
     make: |_, _| Box::new(Share::new(&WHOLE, Wants::All)),
 };
@@ -31,7 +31,7 @@ pub static WHOLE: Kind = Kind {
 pub static FRESH: Kind = Kind {
     property: "fresh",
     grade: Grade::Failure,
-    says: "No answer is older than the time for which it may be kept.",
+    says: "No response is older than its TTL.",
     hears: Hears::CALLS,
     make: |_, _| Box::new(Share::new(&FRESH, Wants::New)),
 };
@@ -77,9 +77,9 @@ impl Wants {
 
     const fn says(self) -> &'static str {
         match self {
-            Wants::Answer => "calls got no answer",
-            Wants::All => "answers lacked something",
-            Wants::New => "answers were old",
+            Wants::Answer => "requests failed",
+            Wants::All => "responses lacked data",
+            Wants::New => "responses contained stale data",
         }
     }
 }
@@ -157,7 +157,7 @@ mod tests {
         }
         let said = signals("served", 3, &story);
         assert_eq!(said.len(), 2, "{said:?}");
-        assert!(said[0].ends_with("3 of the last 21 calls got no answer"), "{said:?}");
+        assert!(said[0].ends_with("3 of the last 21 requests failed"), "{said:?}");
         assert_eq!(signals("fresh", 3, &story), Vec::<String>::new());
     }
 }

@@ -15,7 +15,7 @@ use crate::sim::{Address, EventId, Instant, Lever, Life, Note, Record, Span, Wha
 pub static KIND: Kind = Kind {
     property: "completeness",
     grade: Grade::Stall,
-    says: "Every running node declares a dead node dead within the bound (Chandra and \
+    says: "Every running node declares a crashed node dead within the bound (Chandra and \
            Toueg 1996).",
     hears: Hears::SUSPICIONS.and(Hears::LIVES).and(Hears::CALLS).and(Hears::REST),
     make: |bounds, nodes| Box::new(Completeness::new(bounds, nodes)),
@@ -176,8 +176,9 @@ impl Oracle for Completeness {
                 self.standing = Some(subject);
                 let (missing, up) = (self.missing(whom), self.up.len());
                 let text = format!(
-                    "{whom} has been down since {since}, but {missing} of {up} \
-                                    nodes haven't declared it dead"
+                    "{whom} has been down since {since}, but only {} of {} declared it dead",
+                    up - missing,
+                    crate::oracles::finding::counted(up, "running node")
                 );
                 out.push(KIND.raised(record, subject, &[event], text));
             }
@@ -212,8 +213,8 @@ mod tests {
         assert_eq!(
             signals(NAME, 3, story),
             [
-                "2.000s + n3: n3 has been down since 0.000s, but 1 of 2 nodes haven't declared it \
-              dead",
+                "2.000s + n3: n3 has been down since 0.000s, but only 1 of 2 running nodes \
+                 declared it dead",
                 "3.000s - n3",
             ]
         );

@@ -18,8 +18,8 @@ use crate::sim::{Address, EventId, Held, Instant, Life, Note, Record, Span, What
 pub static KIND: Kind = Kind {
     property: "converges",
     grade: Grade::Stall,
-    says: "Once the world is stable, every replica gets the newest version that any has, within \
-           the bound (eventual consistency, Vogels 2009).",
+    says: "Once faults stop, every replica receives the latest version of each key within the \
+           bound (eventual consistency, Vogels 2009).",
     hears: Hears::COPIES.and(Hears::LIVES).and(Hears::CALLS).and(Hears::REST),
     make: |bounds, nodes| Box::new(Converges::new(bounds, nodes)),
 };
@@ -159,10 +159,7 @@ impl Converges {
         }
         match self.behind.iter().find(|(.., key)| Some(*key) == apart).copied() {
             Some((_, who, key)) => {
-                let text = format!(
-                    "two sides can't hear each other, and have different values of \
-                                    k{key}"
-                );
+                let text = format!("the two sides of a partition have different values of k{key}");
                 self.raise(record, (who, key), text, out);
             }
             None => self.clear(record, out),
@@ -244,11 +241,12 @@ impl Oracle for Converges {
             let first = self.standing.is_empty() && self.apart.is_none();
             if self.standing.insert((who, key)) && first {
                 let rest = if self.is_up_with_newest(key) {
-                    "though others have it"
+                    "although other replicas have it"
                 } else {
-                    "and whoever had it is down"
+                    "and every replica that had it is down"
                 };
-                let text = format!("{who} has lacked the newest k{key} since {since}, {rest}");
+                let text =
+                    format!("{who} has lacked the latest version of k{key} since {since}, {rest}");
                 self.raise(record, (who, key), text, out);
             }
         }
@@ -308,8 +306,8 @@ mod tests {
         assert_eq!(
             signals("converges", 3, story),
             [
-                "2.100s + the cluster: n3 has lacked the newest k1 since 0.000s, though others \
-                 have it",
+                "2.100s + the cluster: n3 has lacked the latest version of k1 since 0.000s, \
+                 although other replicas have it",
                 "3.000s - the cluster",
             ]
         );

@@ -11,7 +11,7 @@ use crate::sim::{Address, ClientNote, EventId, Instant, Life, Op, Record, Span, 
 pub static KIND: Kind = Kind {
     property: "progress",
     grade: Grade::Stall,
-    says: "Once the world is stable, something is decided within the bound while calls wait \
+    says: "Once faults stop, pending requests make progress within the bound \
            (Dwork, Lynch and Stockmeyer 1988).",
     hears: Hears::CALLS.and(Hears::DECISIONS).and(Hears::ROLES).and(Hears::LIVES).and(Hears::REST),
     make: |bounds, _| Box::new(Decides::new(bounds)),
@@ -115,23 +115,17 @@ impl Decides {
 fn circumstances(now: Instant, truth: &Truth) -> String {
     if let Some(since) = truth.stable_since() {
         let span = crate::oracles::finding::in_millis(now.since(since));
-        return format!("though every node is up and no fault is active, for {span} now");
+        return format!("although there has been no fault for {span}");
     }
     let not_up: Vec<Address> =
         truth.members().filter(|(_, member)| member.life != Life::Up).map(|(who, _)| who).collect();
-    let faults: Vec<String> = truth.faults().map(|(fault, _)| fault.to_string()).collect();
-    let mut parts = Vec::new();
-    if !not_up.is_empty() {
-        let names: Vec<String> = not_up.iter().take(NAMED_MAX).map(Address::to_string).collect();
-        let nodes = if not_up.len() > 1 { "nodes" } else { "node" };
-        let more = if not_up.len() > NAMED_MAX { ", …" } else { "" };
-        let (count, names) = (not_up.len(), names.join(", "));
-        parts.push(format!("with {count} of {} {nodes} not up ({names}{more})", truth.nodes()));
+    if not_up.is_empty() {
+        return "while a fault is active".to_owned();
     }
-    if !faults.is_empty() {
-        parts.push(format!("under {}", faults.join(", ")));
-    }
-    parts.join(" and ")
+    let names: Vec<String> = not_up.iter().take(NAMED_MAX).map(Address::to_string).collect();
+    let more = if not_up.len() > NAMED_MAX { ", …" } else { "" };
+    let nodes = crate::oracles::finding::counted(truth.nodes(), "node");
+    format!("with {} of {nodes} not running ({}{more})", not_up.len(), names.join(", "))
 }
 
 /// How many nodes are named before the rest is only counted.
@@ -159,8 +153,7 @@ impl Oracle for Decides {
             self.unforgiven |= truth.settled_for(now) > self.within;
             let why = circumstances(now, truth);
             let text = format!(
-                "calls are waiting, but nothing has been decided since {since}, \
-                                {why}"
+                "requests are pending, but nothing has been committed since {since}, {why}"
             );
             out.push(KIND.raised(record, Subject::World, &[event], text));
         }
@@ -192,8 +185,8 @@ mod tests {
         assert_eq!(
             signals("progress", 3, story),
             [
-                "2.100s + the cluster: calls are waiting, but nothing has been decided since \
-                 0.100s, with 2 of 3 nodes not up (n2, n3) and under F1",
+                "2.100s + the cluster: requests are pending, but nothing has been committed \
+                 since 0.100s, with 2 of 3 nodes not running (n2, n3)",
                 "3.000s - the cluster",
             ]
         );
@@ -207,8 +200,8 @@ mod tests {
         assert_eq!(
             signals("progress", 3, story),
             [
-                "2.100s + the cluster: calls are waiting, but nothing has been decided since \
-                 0.100s, though every node is up and no fault is active, for 2100ms now",
+                "2.100s + the cluster: requests are pending, but nothing has been committed \
+                 since 0.100s, although there has been no fault for 2.1 s",
                 "2.101s - the cluster",
             ]
         );

@@ -21,8 +21,8 @@ use crate::sim::{Address, EventId, Held, Instant, Lever, Life, Note, Record, Spa
 pub static KIND: Kind = Kind {
     property: "eventual delivery",
     grade: Grade::Stall,
-    says: "Every running node gets each update, or a newer one, within the bound (Demers and \
-           others 1987).",
+    says: "Every running node receives each update, or a newer one, within the bound (Demers et \
+           al. 1987).",
     hears: Hears::COPIES.and(Hears::LIVES).and(Hears::CALLS).and(Hears::REST),
     make: |bounds, nodes| Box::new(Delivers::new(bounds, nodes)),
 };
@@ -245,8 +245,7 @@ impl Delivers {
         let Unmet { key, since, lacked, .. } = unmet;
         let Some(version) = lacked else {
             return format!(
-                "copies of k{key} have differed since {since}: two sides can't hear \
-                            each other"
+                "replicas of k{key} on the two sides of a partition have differed since {since}"
             );
         };
         let held = self.keys.get(&key).map(|copies| copies.held.iter());
@@ -256,7 +255,8 @@ impl Delivers {
         let (missing, more) = (names.len(), if names.len() > NAMED_MAX { ", …" } else { "" });
         let named = names[..missing.min(NAMED_MAX)].join(", ");
         format!(
-            "{missing} of {} nodes ({named}{more}) have lacked an update of k{key} since {since}",
+            "an update of k{key} has been missing on {missing} of {} nodes ({named}{more}) since \
+             {since}",
             self.count
         )
     }
@@ -318,8 +318,7 @@ mod tests {
         assert_eq!(
             signals(NAME, 3, story),
             [
-                "2.100s + k2: 1 of 3 nodes (n3) have lacked an update of k2 since \
-              0.100s",
+                "2.100s + k2: an update of k2 has been missing on 1 of 3 nodes (n3) since 0.100s",
                 "3.000s - k2"
             ]
         );
@@ -386,8 +385,8 @@ mod tests {
         assert_eq!(verdict(NAME, 4, &cut, 10_000), State::Stalled);
         assert_eq!(
             signals(NAME, 4, &cut),
-            ["4.250s + k2: copies of k2 have differed since 0.250s: two sides can't hear each \
-              other"]
+            ["4.250s + k2: replicas of k2 on the two sides of a partition have differed since \
+                 0.250s"]
         );
         let healed =
             format!("{cut}; 10100 F1 healed; 10200 n3 holds 2 40.n1 40; 10200 n4 holds 2 40.n1 40");

@@ -14,7 +14,7 @@ use crate::sim::{Address, EventId, Instant, Life, Note, Record, Span, What};
 pub static KIND: Kind = Kind {
     property: "eventual accuracy",
     grade: Grade::Stall,
-    says: "After some time, nobody suspects a running node any more (eventual strong \
+    says: "Eventually, no running node is suspected (eventual strong \
            accuracy, Chandra and Toueg 1996).",
     hears: Hears::SUSPICIONS.and(Hears::LIVES).and(Hears::CALLS).and(Hears::REST),
     make: |bounds, _| Box::new(EndsMistakes::new(bounds)),
@@ -115,10 +115,8 @@ impl Oracle for EndsMistakes {
             self.unforgiven = true;
             if self.standing.insert((who, whom)) {
                 let span = crate::oracles::finding::in_millis(stable);
-                let text = format!(
-                    "{who} suspects {whom} though every node is up and no fault is active, for \
-                     {span} now"
-                );
+                let text =
+                    format!("{who} suspects {whom}, although there has been no fault for {span}");
                 out.push(KIND.raised(record, Subject::Pair(who, whom), &[record.id], text));
             }
         }
@@ -141,9 +139,9 @@ impl Oracle for EndsMistakes {
         let ((who, whom), (at, event)) = self.newest.filter(|_| self.stalled(now))?;
         let text = match self.wrong_at {
             Some(until) if !self.wrong_now => {
-                format!("{who} suspected {whom}, which is up, until {until}")
+                format!("{who} suspected {whom}, which is running, until {until}")
             }
-            _ => format!("{who} still suspects {whom}, which is up"),
+            _ => format!("{who} still suspects {whom}, which is running"),
         };
         Some(KIND.finding(at, event, Subject::Pair(who, whom), &[event], text))
     }
@@ -161,8 +159,7 @@ mod tests {
         assert_eq!(
             signals("eventual accuracy", 3, story),
             [
-                "3.000s + n1 and n2: n1 suspects n2 though every node is up and no fault is \
-                 active, for 3000ms now",
+                "3.000s + n1 and n2: n1 suspects n2, although there has been no fault for 3 s",
                 "3.500s - n1 and n2",
             ]
         );
@@ -187,10 +184,10 @@ mod tests {
             let first = of_this.next().and_then(|verdict| verdict.first);
             first.map(|first| format!("{} {}", first.at, first.text))
         };
-        let still = "3.000s n1 still suspects n2, which is up";
+        let still = "3.000s n1 still suspects n2, which is running";
         assert_eq!(named(story, 60_000_000).as_deref(), Some(still));
         let ended = format!("{story}; 6000 n3 trusts n2; 6500 n1 trusts n2");
-        let until = "3.000s n1 suspected n2, which is up, until 6.500s";
+        let until = "3.000s n1 suspected n2, which is running, until 6.500s";
         assert_eq!(named(&ended, 7_000_000).as_deref(), Some(until));
         assert_eq!(named(&ended, 9_000_000), None, "that is long enough ago");
     }

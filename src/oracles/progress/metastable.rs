@@ -18,8 +18,8 @@ use crate::sim::{Address, ClientNote, EventId, FaultId, Instant, Life, Note, Rec
 pub static KIND: Kind = Kind {
     property: "metastable",
     grade: Grade::Stall,
-    says: "Once the trigger is over and the load is normal, calls are answered as before \
-           (metastable failures: Bronson et al. 2021).",
+    says: "Once the trigger is over and the load is normal, goodput returns to its previous \
+           level (metastable failures: Bronson et al. 2021).",
     hears: Hears::CALLS.and(Hears::REST).and(Hears::LIVES).and(Hears::LOAD),
     make: |bounds, _| Box::new(Metastable::new(bounds)),
 };
@@ -254,16 +254,13 @@ impl Oracle for Metastable {
             (self.missed, self.stood) = (Some(before), true);
             let tries = now.tried / now.called.max(1);
             let kept = match self.full.first().filter(|_| tries < 2) {
-                Some(full) => format!("and {full}'s queue is full"),
-                None => format!("each tried {tries} times or more"),
+                Some(full) => format!("{full}'s queue is full"),
+                None => format!("each is attempted at least {tries} times"),
             };
-            let is_clean = self.conditions.faults.is_empty();
-            let left = if is_clean { "" } else { " except what the cluster tolerated" };
             let text = format!(
-                "no fault is left{left} and the load is back to normal, yet of {} calls only {} \
-                 were answered, {kept}; before the trigger {answered} were answered in the same \
-                 time",
-                now.called, now.answered
+                "the trigger is over and the load is back to normal, but only {} of {} requests \
+                 succeeded (before the trigger: {answered}), and {kept}",
+                now.answered, now.called
             );
             let evidence: Vec<EventId> = self.given_up.into_iter().chain([record.id]).collect();
             out.push(KIND.raised(record, Subject::World, &evidence, text));
@@ -316,8 +313,8 @@ mod tests {
     fn goodput_that_stays_away_for_longer_than_the_trigger_explains_is_a_stall() {
         let said = signals("metastable", 3, &story(40, 120));
         assert_eq!(said.len(), 2, "{said:?}");
-        assert!(said[0].starts_with("8.000s + the cluster: no fault is left"), "{said:?}");
-        assert!(said[0].contains("tried 3 times"), "{said:?}");
+        assert!(said[0].starts_with("8.000s + the cluster: the trigger is over"), "{said:?}");
+        assert!(said[0].contains("attempted at least 3 times"), "{said:?}");
         assert!(said[1].starts_with("13."), "it comes back: {said:?}");
         assert_eq!(verdict("metastable", 3, &story(40, 120), 15_000), State::Stalled);
     }
@@ -328,7 +325,7 @@ mod tests {
         let (calm, stormy) = story.split_once("; 1000 ").expect("there is a call each tenth");
         let borne = format!("{calm}; 950 F2 injected; 950 n3 down; 1000 {stormy}");
         let said = signals("metastable", 3, &borne);
-        assert!(said[0].contains("no fault is left except what the cluster tolerated"), "{said:?}");
+        assert!(said[0].contains("the trigger is over"), "{said:?}");
         let (storm, after) = story.split_once("; 3000 ").expect("there is a call each tenth");
         let new = format!("{storm}; 2950 F2 injected; 2950 n3 down; 3000 {after}");
         assert_eq!(signals("metastable", 3, &new), Vec::<String>::new());

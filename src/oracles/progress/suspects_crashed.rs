@@ -110,7 +110,7 @@ impl Oracle for SuspectsCrashed {
         for (who, whom, crash) in overdue {
             if self.standing.insert((who, whom)) {
                 self.missed = true;
-                let span = crate::oracles::finding::in_millis(self.within);
+                let span = crate::oracles::finding::exact(self.within);
                 let text = format!("{who} does not suspect {whom}, which has been down for {span}");
                 out.push(KIND.raised(record, Subject::Pair(who, whom), &[crash], text));
             }
@@ -163,7 +163,7 @@ mod tests {
         assert_eq!(
             signals("strong completeness", 3, &story),
             [
-                "3.000s + n2 and n3: n2 does not suspect n3, which has been down for 2000ms",
+                "3.000s + n2 and n3: n2 does not suspect n3, which has been down for 2 s",
                 "4.000s - n2 and n3",
             ]
         );

@@ -13,8 +13,8 @@ use crate::sim::{Address, ClientNote, EventId, Instant, Life, Note, Record, Span
 pub static KIND: Kind = Kind {
     property: "service completeness",
     grade: Grade::Stall,
-    says: "If clients go unserved for as long as the bound, somebody is suspected (the contrary is \
-           a gray failure: Huang and others 2017).",
+    says: "If requests keep failing for longer than the bound, the failure detector suspects a \
+           node (otherwise it is a gray failure: Huang et al. 2017).",
     hears: Hears::SUSPICIONS.and(Hears::CALLS).and(Hears::LIVES),
     make: |bounds, _| Box::new(SuspectsUnserving::new(bounds)),
 };
@@ -52,10 +52,8 @@ impl SuspectsUnserving {
         let (since, first) = *self.unserved.get_or_insert((now, record.id));
         if now.since(since) >= self.within && !self.standing {
             (self.standing, self.missed) = (true, true);
-            let text = format!(
-                "clients have got no answers since {since}, but nobody is \
-                                suspected"
-            );
+            let text =
+                format!("requests have been failing since {since}, but no node is suspected");
             out.push(KIND.raised(record, Subject::World, &[first, record.id], text));
         }
     }
@@ -113,7 +111,7 @@ mod tests {
         assert_eq!(
             signals("service completeness", 3, &story),
             [
-                "3.000s + the cluster: clients have got no answers since 1.000s, but nobody is \
+                "3.000s + the cluster: requests have been failing since 1.000s, but no node is \
                  suspected",
                 "3.500s - the cluster",
             ]

@@ -164,9 +164,9 @@ fn a_leader_that_stops_leaves_calls_waiting() {
     let told = chain.tell(&session);
     assert!(told.len() <= LINES_MAX, "{told:#?}");
     assert!(told[0].starts_with(&chain.finding.text), "{told:#?}");
-    assert!(told[1].contains(" waits for n1, which went down at "), "{told:#?}");
+    assert!(told[1].contains(" was sent to n1, which crashed at "), "{told:#?}");
     assert!(told.contains(&"← F1: stop the leader for good (n1)".to_owned()), "{told:#?}");
-    let last = "Without F1 this does not happen (same seed, run again).";
+    let last = "Without F1 this does not happen (rerun with the same seed).";
     assert_eq!(told.last().map(String::as_str), Some(last));
 }
 
@@ -260,7 +260,7 @@ fn who_suspects_by_hearsay_has_it_from_the_first_who_suspected() {
     let mut found = findings(&session).into_iter();
     let found = found.find(|found| found.subject == about(7)).expect("n7 suspects n18");
     let told = Inquiry::new(&session, &found).finish().tell(&session);
-    assert_eq!(told[1], "← n1 suspects n18, which is up", "{told:#?}");
+    assert_eq!(told[1], "← n1 suspects n18, which is running", "{told:#?}");
 }
 
 #[test]

@@ -40,9 +40,9 @@ fn dormant(session: &Session, property: &str) -> Vec<String> {
 #[test]
 fn where_too_few_are_up_it_is_all_the_same_whom_a_client_asks() {
     let session = played("raft-v4-majority-down", 7, 5);
-    expect(&session, "available", "← only n4 and n5 are up, and 3 of 5 nodes are needed");
+    expect(&session, "available", "← only n4 and n5 are running, but a quorum is 3 of 5 nodes");
     let session = played("hotstuff-v2-two-down", 11, 6);
-    expect(&session, "available", "← only n3 and n4 are up, and 3 of 4 nodes are needed");
+    expect(&session, "available", "← only n3 and n4 are running, but a quorum is 3 of 4 nodes");
 }
 
 #[test]
@@ -64,15 +64,15 @@ fn a_fault_that_strikes_every_node_would_strike_more_of_them_as_well() {
 #[test]
 fn what_was_deleted_is_brought_back_by_somebody() {
     let session = played("gossip-v4-deletes", 3, 2);
-    expect(&session, "resurrection", " still held k6 = 1000002 and told n5");
+    expect(&session, "resurrection", " still had k6 = 1000002 and sent it to n5");
 }
 
 #[test]
 fn a_lieutenant_obeys_otherwise_because_of_what_it_heard() {
     let session = played("generals-v4-late", 3, 3);
-    expect(&session, "IC2", "← n4 heard nothing from n2 and n3");
+    expect(&session, "IC2", "← n4 received nothing from n2 and n3");
     let session = played("generals-v1-three-one-traitor", 7, 3);
-    expect(&session, "IC2", "← n3 told n2 something else");
+    expect(&session, "IC2", "← n3 sent n2 a conflicting order");
 }
 
 #[test]
@@ -81,13 +81,13 @@ fn an_old_copy_names_the_message_that_it_missed_and_no_other() {
     let told = explained(&session, "regular").tell(&session);
     let lost: Vec<&String> = told.iter().filter(|line| line.contains("was lost")).collect();
     assert_eq!(lost.len(), 1, "{told:#?}");
-    assert!(lost[0].contains("→n2 was lost, and with it c2#14"), "{told:#?}");
+    assert!(lost[0].contains("→n2 was lost; it carried request c2#14"), "{told:#?}");
 }
 
 #[test]
 fn a_wrong_clock_is_the_error_between_its_fault_and_a_lost_write() {
     let session = played("quorum-store-v3-clock-ahead", 11, 4);
-    expect(&session, "no lost update", " goes by a wrong clock: its clock is ");
+    expect(&session, "no lost update", "'s clock is ");
 }
 
 #[test]
@@ -106,7 +106,7 @@ fn many_faults_leave_a_line_for_what_lies_between() {
 #[test]
 fn a_leader_that_says_nothing_is_no_liar() {
     let session = played("hotstuff-s2-silent-leader", 3, 2);
-    expect(&session, "on time", "← n2 says nothing, and the others wait");
+    expect(&session, "on time", "← n2 is silent, so the other nodes must wait");
 }
 
 #[test]
@@ -116,23 +116,27 @@ fn a_leader_that_crashes_has_not_stepped_down() {
     let late = episodes.rfind(|episode| episode.finding.property == "on time");
     let late = late.expect("calls are late");
     let told = Inquiry::of_episode(&session, &late.finding, &late.also).finish().tell(&session);
-    assert!(told[1].contains("took c2#85 and went down at 2.970s"), "{told:#?}");
+    assert!(told[1].contains("received request c2#85 but crashed at 2.970s"), "{told:#?}");
 }
 
 #[test]
 fn who_sends_a_call_on_is_not_slow() {
     let session = played("raft-s9-staged-rollout", 7, 4);
-    expect(&session, "on time", ", and nobody led until");
+    expect(&session, "on time", ", and there was no leader until");
     let told = explained(&session, "on time").tell(&session);
-    assert!(!told.iter().any(|line| line.contains(" took ")), "{told:#?}");
+    assert!(
+        !told.iter().any(|line| line.contains(" took ") && line.contains(" to serve ")
+            || line.contains(" received request ")),
+        "{told:#?}"
+    );
 }
 
 #[test]
 fn users_wait_for_a_database_that_stands_still() {
     let session = played("mesh-retries", 11, 45);
-    expect(&session, "served", "← n4 froze at 20.000s, and its callers wait");
+    expect(&session, "served", "← n4 paused at 20.000s, and requests to it are blocked");
     let told = explained(&session, "metastable").tell(&session);
-    assert!(!told.iter().any(|line| line.contains("hear nothing")), "{told:#?}");
+    assert!(!told.iter().any(|line| line.contains("partitioned from")), "{told:#?}");
 }
 
 #[test]
@@ -140,7 +144,7 @@ fn a_stop_that_no_chain_names_was_met_all_the_same() {
     let session = played("raft-s3-figure-8", 3, 3);
     let said = harmless(&session, &[1, 2, 3, 4, 5, 7, 8].map(FaultId).into());
     assert_eq!(said.len(), 1, "{said:?}");
-    assert!(said[0].1.contains("to n5, which was down, and without it, "), "{said:?}");
+    assert!(said[0].1.contains("to n5 (crashed); a rerun without it has "), "{said:?}");
 }
 
 #[test]
@@ -155,14 +159,14 @@ fn who_is_buried_alive_was_suspected_and_not_somebody_else() {
 fn a_queue_that_is_full_cuts_nobody_off() {
     let session = played("overload-bulkhead", 11, 6);
     let told = explained(&session, "available").tell(&session);
-    assert!(told.iter().any(|line| line.contains("had no room for")), "{told:#?}");
-    assert!(!told.iter().any(|line| line.contains("hears only")), "{told:#?}");
+    assert!(told.iter().any(|line| line.contains("was overloaded and dropped")), "{told:#?}");
+    assert!(!told.iter().any(|line| line.contains("could not reach a quorum")), "{told:#?}");
 }
 
 #[test]
 fn a_transaction_that_ends_in_two_ways_names_its_own_lost_message() {
     let session = played("three-phase-commit-v1-partition", 11, 4);
-    expect(&session, "AC1 agreement", "← PreCommit n1→n4 was lost, and with it c2#66");
+    expect(&session, "AC1 agreement", "← PreCommit n1→n4 was lost; it carried request c2#66");
     let told = explained(&session, "AC1 agreement").tell(&session);
     assert!(!told.iter().any(|line| line.contains("c2#67")), "{told:#?}");
 }
@@ -170,7 +174,7 @@ fn a_transaction_that_ends_in_two_ways_names_its_own_lost_message() {
 #[test]
 fn a_transaction_that_ends_in_two_ways_names_what_came_too_late() {
     let session = played("three-phase-commit-v2-late-messages", 3, 4);
-    expect(&session, "AC1 agreement", "→n4 for c1#69 was still on its way");
+    expect(&session, "AC1 agreement", "→n4 for request c1#69 was still in flight");
 }
 
 #[test]
@@ -179,38 +183,42 @@ fn who_lies_to_the_coordinator_tells_its_readers_what_it_holds() {
     expect(
         &session,
         "linearizable",
-        "← n3 answers k3 from an old copy: it aborted c3#38, which others committed",
+        "← n3 returned a stale value of k3: it aborted c3#38, which other nodes committed",
     );
 }
 
 #[test]
 fn who_takes_back_what_it_deleted_has_no_note_of_it_any_more() {
     let session = played("gossip-v6-certificates-expire", 1, 13);
-    expect(&session, "resurrection", "← n1 had no note left that it deleted k1 at ");
+    expect(&session, "resurrection", "← n1 had no tombstone for k1, which it deleted at ");
 }
 
 #[test]
 fn an_acceptor_that_denies_its_log_is_the_error_behind_a_second_decision() {
     let session = played("multi-paxos-v1-denied-acceptance", 1, 4);
-    expect(&session, "agreement", "← n2 lied to n3 about what it had done");
+    expect(&session, "agreement", "← n2 misreported its earlier votes to n3");
 }
 
 #[test]
 fn generals_that_obey_differently_name_whom_the_traitors_told_what() {
     let session = played("generals-v2-four-two-traitors", 1, 3);
-    expect(&session, "IC1", "← n1 and n4 told n3 something else");
+    expect(&session, "IC1", "← n1 and n4 sent n3 a conflicting order");
 }
 
 #[test]
 fn who_takes_over_without_a_write_was_away_when_it_was_made() {
     let session = played("primary-backup-v2-old-data-in-command", 1, 6);
-    expect(&session, "no lost write", "← n4 went down at 3.000s, and missed ");
+    expect(&session, "no lost write", "← n4 crashed at 3.000s and missed ");
 }
 
 #[test]
 fn a_decision_that_was_taken_alone_is_the_risk_and_not_what_would_have_helped_as_well() {
     let session = played("two-phase-commit-v2-heuristic", 1, 7);
-    expect(&session, "AC1 agreement", "← n2 commits heuristically, since nobody told it");
+    expect(
+        &session,
+        "AC1 agreement",
+        "← n2 did not learn the outcome, so it commits heuristically",
+    );
     assert_eq!(dormant(&session, "AC1 agreement"), ["heuristic is on"]);
 }
 
@@ -234,19 +242,19 @@ fn what_a_rule_stopped_has_an_error_too() {
     let held = contained(&session, &BTreeSet::new());
     let finding = &held.first().expect("a quorum went on without n4").finding;
     let told = Inquiry::new(&session, finding).finish().tell(&session);
-    assert!(told[1].starts_with("← n4 went down at 3.000s, and missed "), "{told:#?}");
+    assert!(told[1].starts_with("← n4 crashed at 3.000s and missed "), "{told:#?}");
 }
 
 #[test]
 fn an_answer_that_a_fault_took_is_not_one_that_nobody_waited_for() {
     let session = played("phi-accrual-v2-burst", 3, 12);
-    expect(&session, "on time", "← n2 answered c3#155, but the answer was lost");
+    expect(&session, "on time", "← n2 responded to request c3#155, but the response was lost");
 }
 
 #[test]
 fn a_call_waits_for_a_node_that_froze_and_not_for_its_disk() {
     let session = played("primary-backup-s1-pauses-fenced", 3, 3);
-    expect(&session, "on time", "← n4 took c1#106 and froze at 2.000s");
+    expect(&session, "on time", "← n4 received request c1#106 but paused at 2.000s");
 }
 
 #[test]
@@ -254,8 +262,8 @@ fn who_loses_patience_ends_a_wait_and_is_no_reason_for_it() {
     let session = played("pbft-s8-no-clock-is-trusted", 3, 5);
     let told = explained(&session, "on time").tell(&session);
     assert!(
-        told.iter()
-            .any(|line| line.contains("← n1 froze at 2.000s, and nobody led until n2 did at ")),
+        told.iter().any(|line| line
+            .contains("← n1 paused at 2.000s, and there was no leader until n2 took over at ")),
         "{told:#?}"
     );
     assert!(!told.iter().any(|line| line.contains("suspects")), "{told:#?}");
@@ -288,37 +296,41 @@ fn a_heartbeat_that_is_late_by_a_hair_is_why_a_detector_errs() {
 #[test]
 fn those_who_lack_an_update_are_cut_off_from_those_who_have_it() {
     let session = played("gossip-v1-cut", 218, 12);
-    expect(&session, "eventual delivery", "n15 and 15 more hear nothing from n1, n2,");
+    expect(&session, "eventual delivery", "n15 and 15 more are partitioned from n1, n2,");
 }
 
 #[test]
 fn who_buries_a_node_without_suspecting_it_first_had_no_answer_from_it() {
     let session = played("swim-v4-no-suspicion", 161, 2);
-    expect(&session, "accuracy", "← n7 hears nothing from n20: Ping n7→n20 was lost");
+    expect(&session, "accuracy", "← n7 received nothing from n20: Ping n7→n20 was lost");
 }
 
 #[test]
 fn who_commits_alone_answers_with_what_others_aborted() {
     let session = played("two-phase-commit-v4-lying-coordinator", 784, 6);
-    expect(&session, "linearizable", "← n2 committed c2#42, which others aborted");
+    expect(&session, "linearizable", "← n2 committed c2#42, which other nodes aborted");
 }
 
 #[test]
 fn a_liar_whom_nobody_follows_does_not_lead() {
     let session = played("pbft-s4-lie-in-view-change", 325, 6);
-    expect(&session, "on time", "← n1 went down at 3.000s, and nobody led until n3 did at 4.261s");
+    expect(
+        &session,
+        "on time",
+        "← n1 crashed at 3.000s, and there was no leader until n3 took over at 4.261s",
+    );
 }
 
 #[test]
 fn a_call_waits_for_the_turn_of_a_liar_to_be_over() {
     let session = played("hotstuff-s1-equivocating-leader", 65, 3);
-    expect(&session, "on time", "← n1 lies, and it was its turn to propose from 1.012s");
+    expect(&session, "on time", "← the Byzantine node n1 was the proposer from 1.012s");
 }
 
 #[test]
 fn what_the_network_lost_by_itself_is_told_where_no_fault_is_needed() {
     let session = played("gossip-s2-crash", 465, 6);
-    expect(&session, "on time", "← n29 answered c2#7, but the answer was lost");
+    expect(&session, "on time", "← n29 responded to request c2#7, but the response was lost");
 }
 
 /// Names the faults of a chain.
@@ -336,11 +348,11 @@ fn a_fault_that_only_changed_when_another_struck_is_not_blamed() {
 fn the_loss_of_another_entry_is_another_story() {
     let session = played("raft-v2-lying-acknowledgement", 478, 3);
     assert_eq!(blamed(&session, "leader completeness"), [4, 5, 6, 7]);
-    expect(&session, "leader completeness", "← n3 lied to n1 about what it had done");
+    expect(&session, "leader completeness", "← n3 misreported its earlier votes to n1");
 }
 
 #[test]
 fn who_was_suspected_first_was_not_heard() {
     let session = played("swim-v2-partition", 831, 6);
-    expect(&session, "accuracy", "hears nothing from ");
+    expect(&session, "accuracy", "received nothing from ");
 }

@@ -42,7 +42,10 @@ fn a_leader_that_hears_nobody_needs_check_quorum() {
     let session = played("raft-v5-one-way-leader", 5);
     let chain = chain(&session);
     let errors: Vec<&str> = chain.errors.iter().map(|error| &*error.text).collect();
-    assert!(errors.iter().any(|text| text.contains("hears nobody else")), "{errors:?}");
+    assert!(
+        errors.iter().any(|text| text.contains("could not reach any other node")),
+        "{errors:?}"
+    );
     let all = tried(&session);
     let of_chain = all.of(&chain);
     assert_eq!(word(&of_chain, "check quorum"), "prevented");
@@ -80,7 +83,7 @@ fn calls_that_fail_on_any_day_do_not_hide_those_that_a_fault_took() {
     let session = played("gossip-s2-crash", 5);
     let chain = chain(&session);
     assert_eq!(chain.faults.len(), 1, "{:?}", chain.tell(&session));
-    assert!(chain.errors.iter().any(|error| error.text.contains("which went down")));
+    assert!(chain.errors.iter().any(|error| error.text.contains("which crashed")));
 }
 
 #[test]
@@ -97,7 +100,7 @@ fn a_crash_of_the_leader_is_decided_before_it_strikes() {
 fn a_fault_without_effect_says_whom_it_touched() {
     let session = played("hotstuff-s4-denies-its-certificates", 4);
     let told = harmless(&session, &std::collections::BTreeSet::new());
-    assert!(told.iter().any(|(_, text)| text.contains("harmed nobody")), "{told:?}");
+    assert!(told.iter().any(|(_, text)| text.contains("masked, after affecting")), "{told:?}");
 }
 
 #[test]

@@ -40,7 +40,7 @@ fn of_two_wrong_clocks_the_one_counts_that_stamped_the_write_that_won() {
     let session = played("quorum-store-v3-clock-ahead", 5, 3_300);
     for property in ["no lost update", "regular"] {
         let chain = explained(&session, property);
-        let clock = ["n1 goes by a wrong clock: its clock is 10s ahead"];
+        let clock = ["n1's clock is 10 s ahead"];
         assert_eq!(errors(&chain, "wrong clock"), clock);
         assert_eq!(chain.faults.iter().map(|named| named.fault.0).collect::<Vec<_>>(), [1]);
     }
@@ -51,7 +51,8 @@ fn two_lists_of_members_make_two_majorities() {
     let session = played("raft-members-two-majorities", 3, 3_950);
     for property in ["durable", "leader completeness", "state machine safety"] {
         let told = explained(&session, property).tell(&session);
-        let lists = "← n1 goes by 5 members, and n2 by 3 (n2, n3 and n4): both have a majority";
+        let lists = "← n1 uses a configuration of 5 members and n2 one of 3 (n2, n3 and n4), so \
+                     their majorities need not overlap";
         assert!(told.iter().any(|line| line == lists), "{told:#?}");
     }
 }
@@ -60,8 +61,8 @@ fn two_lists_of_members_make_two_majorities() {
 fn a_removed_node_with_an_old_list_is_why_nobody_leads() {
     let session = played("raft-members-old-list", 5, 5_600);
     let chain = explained(&session, "on time");
-    let old =
-        "n3 is no member any more, but stands for election by an old list and unseats leaders";
+    let old = "n3 was removed from the cluster, but still uses the old configuration and \
+               disrupts the leader with elections";
     assert_eq!(errors(&chain, "old list of members"), [old]);
 }
 
@@ -70,7 +71,7 @@ fn who_forgot_or_decided_otherwise_answers_from_no_old_copy() {
     let session = played("paxos-v2-forgotten-acceptance", 5, 3_200);
     let chain = explained(&session, "linearizable");
     assert_eq!(errors(&chain, "old copy"), [""; 0]);
-    let forgot = ["n2 came back, but its disk had lost 3 writes"];
+    let forgot = ["n2 restarted, but its disk had lost 3 writes"];
     assert_eq!(errors(&chain, "forgotten writes"), forgot);
 
     let session = played("paxos-disjoint-quorums", 5, 1_200);
@@ -81,7 +82,7 @@ fn who_forgot_or_decided_otherwise_answers_from_no_old_copy() {
 #[test]
 fn a_wiped_disk_is_told_of_the_node_whose_it_is_and_after_what_came_of_it() {
     let session = played("raft-v7-zone-wiped", 3, 4_900);
-    let forgot = |node: &str| format!("← {node} came back, but its disk had lost ");
+    let forgot = |node: &str| format!("← {node} restarted, but its disk had lost ");
     for (property, node) in [
         ("one vote a term", "n1"),
         ("election safety", "n1"),
@@ -101,7 +102,7 @@ fn a_wiped_disk_is_told_of_the_node_whose_it_is_and_after_what_came_of_it() {
 fn who_was_cut_off_never_heard_of_a_delete() {
     let session = played("gossip-v6-certificates-expire", 5, 12_100);
     let told = explained(&session, "resurrection").tell(&session);
-    let held = "← n3 never heard of the delete, still held k4 = 5000023 and told n6";
+    let held = "← n3, which missed the delete, still had k4 = 5000023 and sent it to n6";
     assert!(told.iter().any(|line| line == held), "{told:#?}");
     assert!(!told.iter().any(|line| line.contains("was lost")), "{told:#?}");
 }
@@ -109,10 +110,10 @@ fn who_was_cut_off_never_heard_of_a_delete() {
 #[test]
 fn a_detector_errs_by_its_clock_or_by_what_is_on_its_way() {
     let session = played("phi-accrual-v3-step-ahead", 5, 12_100);
-    let clock = ["n1 goes by a wrong clock: its clock is 10s ahead"];
+    let clock = ["n1's clock is 10 s ahead"];
     assert_eq!(errors(&explained(&session, "false suspicion"), "wrong clock"), clock);
     let session = played("phi-accrual-v4-growing-delays", 5, 5_500);
-    let late = ["Heartbeat n1→n2 was still on its way after 63ms"];
+    let late = ["Heartbeat n1→n2 was still in flight after 63 ms"];
     assert_eq!(errors(&explained(&session, "false suspicion"), "overdue message"), late);
 }
 
@@ -122,7 +123,7 @@ fn who_was_down_sent_nothing_that_a_rule_could_stop() {
     let held = contained(&session, &[].into());
     let finding = &held.first().expect("a majority did without n3").finding;
     let held = Inquiry::new(&session, finding).chain().containment;
-    let said = "n4: majority of reports made up for n3, which was down";
+    let said = "n4: majority vote masked the crash of n3";
     assert!(held.iter().any(|held| held.text.starts_with(said)), "{held:#?}");
 }
 
@@ -133,5 +134,5 @@ fn no_quorum_is_one_node_alone() {
     let chains = chains.map(|episode| Inquiry::new(&session, &episode.finding).chain());
     let held: Vec<String> = chains.flat_map(|c| c.containment).map(|held| held.text).collect();
     assert!(!held.is_empty());
-    assert!(!held.iter().any(|held| held.contains("without n1, n2, n3")), "{held:#?}");
+    assert!(!held.iter().any(|held| held.contains("excluded n1, n2, n3")), "{held:#?}");
 }

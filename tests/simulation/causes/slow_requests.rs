@@ -28,40 +28,57 @@ fn why(session: &Session, client: u16, serial: u32) -> String {
 #[test]
 fn a_lost_answer_of_another_call_is_no_link() {
     let told = why(&play("phi-accrual-s4-settles", 5, 5_400), 2, 51);
-    assert!(told.contains("n4, n5 and n3 answered c2#51, but the answers were lost"), "{told}");
+    assert!(
+        told.contains("n4, n5 and n3 responded to request c2#51, but the responses were lost"),
+        "{told}"
+    );
     assert!(!told.contains("answer n1→c2"), "n1 was never asked: {told}");
 }
 
 #[test]
 fn a_fault_is_told_with_what_it_did_and_not_with_what_the_network_lost() {
     let told = why(&play("gossip-s2-crash", 5, 2_900), 2, 10);
-    assert!(told.contains("c2#10 waits for n31, which went down"), "{told}");
+    assert!(told.contains("c2#10 was sent to n31, which crashed"), "{told}");
 }
 
 #[test]
 fn what_held_for_most_of_the_wait_is_told_and_not_the_last_try() {
     let told = why(&play("primary-backup-v5-answered-first", 5, 4_600), 5, 68);
-    assert!(told.contains("n5 gave up the lead at 4.295s, and nobody led until n2 did"), "{told}");
+    assert!(
+        told.contains("n5 stepped down at 4.295s, and there was no leader until n2 took over"),
+        "{told}"
+    );
 }
 
 #[test]
 fn a_duel_takes_two_who_overtake_each_other() {
     let told = why(&play("paxos-s2-duel-ends", 5, 1_400), 4, 1);
-    assert!(told.contains("n1 took c4#1 and was overtaken by n2"), "{told}");
+    assert!(
+        told.contains("n1 received request c4#1, but its proposal was preempted by n2"),
+        "{told}"
+    );
     let told = why(&play("paxos-v2-forgotten-acceptance", 5, 3_200), 25, 9);
-    assert!(!told.contains("overtake each other"), "n3 was cut off, and alone: {told}");
+    assert!(!told.contains("preempting each other"), "n3 was cut off, and alone: {told}");
 }
 
 #[test]
 fn a_quorum_is_one_of_the_members_that_a_node_goes_by() {
     let told = why(&play("raft-members-two-majorities", 1, 2_700), 6, 29);
-    assert!(told.contains("n1 took c6#29, but hears only 2 of 5 nodes and needs 3"), "{told}");
+    assert!(
+        told.contains(
+            "n1 received request c6#29, but could not reach a quorum (2 of 5 nodes, needs 3)"
+        ),
+        "{told}"
+    );
 }
 
 #[test]
 fn who_has_just_started_again_is_behind() {
     let told = why(&play("pbft-s6-all-come-back", 5, 4_800), 1, 26);
-    assert!(told.contains("n1 took 636.220ms for c1#26: it started again at 4.000s"), "{told}");
+    assert!(
+        told.contains("n1 took 636 ms to serve request c1#26: it restarted at 4.000s"),
+        "{told}"
+    );
 }
 
 #[test]

@@ -230,7 +230,7 @@ fn what_is_wrong_with_a_description_is_said_with_its_place() {
         ("\"50/s\"", "\"often\"", "\"often\"", "such as \"100/s\""),
         ("calls: \"50/s\", ", "", "{", "nobody calls in this system"),
         ("\"db\": (takes", "\"api\": (takes", "\"api\"", "described twice"),
-        ("Node(\"db\")", "Node(\"api.3\")", "\"api.3\"", "there is no part called `api.3`"),
+        ("Node(\"db\")", "Node(\"api.3\")", "\"api.3\"", "there is no service called `api.3`"),
         (
             "\"db\": (takes: \"20ms\"",
             "\"db\": (needs: {\"web\": ()}",

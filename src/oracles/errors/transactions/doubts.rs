@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::name;
-use crate::oracles::finding::in_millis;
+use crate::oracles::finding::over;
 use crate::oracles::panel::turned_liars;
 use crate::oracles::{Bounds, Grade, Hears, Kind, Oracle, Signal, Subject, Truth};
 use crate::sim::{Address, CallId, EventId, Instant, Life, Note, Record, Span, What};
@@ -36,8 +36,8 @@ pub static AC5: Kind = Kind {
 pub static NON_BLOCKING: Kind = Kind {
     property: "non-blocking",
     grade: Grade::Stall,
-    says: "A running participant decides within the bound, whatever failed elsewhere (Skeen 1981; \
-           two-phase commit doesn't promise it).",
+    says: "A running participant decides within the bound, even if other nodes have failed \
+           (Skeen 1981; two-phase commit does not guarantee this).",
     hears: HEARS,
     make: |bounds, _| Box::new(Doubts::within_progress(&NON_BLOCKING, bounds)),
 };
@@ -197,11 +197,8 @@ impl Oracle for Doubts {
         for (who, (transaction, doubt)) in &overdue {
             if self.standing.insert(*who) {
                 self.ever = true;
-                let (t, span) = (name(*transaction), in_millis(now.since(doubt.since)));
-                let text = format!(
-                    "{who} voted YES on {t} and still doesn't know the outcome \
-                                    after {span}"
-                );
+                let (t, span) = (name(*transaction), over(now.since(doubt.since), self.within));
+                let text = format!("{who} voted YES on {t} and is still in doubt after {span}");
                 let evidence = [doubt.voted];
                 out.push(self.kind.raised(record, Subject::Node(*who), &evidence, text));
             }
@@ -230,11 +227,7 @@ mod tests {
                      249 c1 calls 2 read 1; 250 c1 calls 3 read 1; 300 n2 commits c1#1";
         assert_eq!(
             signals("in doubt", 3, story),
-            [
-                "0.250s + n2: n2 voted YES on c1#1 and still doesn't know the outcome after \
-              250ms",
-                "0.300s - n2"
-            ]
+            ["0.250s + n2: n2 voted YES on c1#1 and is still in doubt after 250 ms", "0.300s - n2"]
         );
         assert_eq!(verdict("non-blocking", 3, story, 5_000), State::Held);
     }

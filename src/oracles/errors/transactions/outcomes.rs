@@ -11,7 +11,8 @@ use crate::sim::{Address, CallId, EventId, Note, Record, What};
 pub static AC1: Kind = Kind {
     property: "AC1 agreement",
     grade: Grade::Breach,
-    says: "All nodes that decide a transaction decide the same (AC1, Bernstein, Hadzilacos and \
+    says: "All nodes that decide a transaction reach the same decision (AC1, Bernstein, \
+           Hadzilacos and \
            Goodman 1987).",
     hears: Hears::TRANSACTIONS,
     make: |_, _| Box::new(Agreement::default()),

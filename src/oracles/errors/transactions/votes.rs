@@ -25,7 +25,8 @@ pub static AC3: Kind = Kind {
 pub static AC4: Kind = Kind {
     property: "AC4 no needless abort",
     grade: Grade::Breach,
-    says: "If all vote YES, nothing fails and nobody is suspected, the coordinator commits \
+    says: "If all participants vote YES, nothing fails and no node is suspected, the coordinator \
+           commits \
            (AC4, Bernstein, Hadzilacos and Goodman 1987).",
     hears: Hears::TRANSACTIONS.and(Hears::SUSPICIONS),
     make: |_, nodes| Box::new(Votes::judging(&AC4, nodes)),
@@ -99,6 +100,7 @@ impl Votes {
             0 => None,
             missing => {
                 let t = name(transaction);
+                let missing = crate::oracles::finding::counted(missing, "participant");
                 Some((format!("{who} committed {t}, on which {missing} had not voted"), vec![]))
             }
         }
@@ -114,7 +116,7 @@ impl Votes {
         let all = tale.no.is_none() && self.missing(tale, truth) == 0;
         (coordinator == who && calm && !suspected && all).then(|| {
             let t = name(transaction);
-            format!("{who} aborted {t}, though all voted YES and nothing had failed")
+            format!("{who} aborted {t}, although all participants voted YES and nothing had failed")
         })
     }
 
@@ -205,7 +207,7 @@ mod tests {
             signals("AC3 unanimity", 3, story),
             [
                 "0.003s + c1#1: n1 committed c1#1, on which n3 voted NO",
-                "0.007s + c1#2: n1 committed c1#2, on which 1 had not voted",
+                "0.007s + c1#2: n1 committed c1#2, on which 1 participant had not voted",
             ]
         );
     }

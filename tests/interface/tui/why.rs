@@ -1,0 +1,62 @@
+//! The `w` panel names the fault, the error and the failure, in that order.
+
+#![allow(clippy::unwrap_used)]
+
+use faultlab::faults::{FaultSpec, Target};
+use faultlab::lab::{Act, embedded, read_scenario};
+use faultlab::sim::Span;
+use faultlab::tui::action::Action;
+use faultlab::tui::{Options, Start, State, app, frame};
+use ratatui::buffer::{Buffer, Cell};
+use ratatui::layout::Rect;
+
+/// Opens the default scenario, paused, and crashes the leader after one second.
+fn leader_crashed() -> State {
+    let name = embedded::DEFAULT;
+    let scenario = read_scenario(name, embedded::find(name).unwrap()).unwrap();
+    let mut state = State::new(Start::lab(scenario, 1, name), Options::default()).unwrap();
+    advance(&mut state, Span::secs(1));
+    let fault = FaultSpec::CrashStop { node: Target::Leader };
+    state.lab.as_mut().unwrap().session.make(Act::Inject { fault, heal_after: None });
+    state
+}
+
+fn advance(state: &mut State, span: Span) {
+    let lab = state.lab.as_mut().unwrap();
+    lab.running = false;
+    lab.session.advance_to(lab.session.clock() + span, u64::MAX);
+    lab.refresh();
+}
+
+/// Finishes the analysis and returns the screen.
+fn screen(state: &mut State, (width, height): (u16, u16)) -> String {
+    app::tick(state, 0, &mut || true);
+    while state.is_busy() {
+        app::tick(state, 0, &mut || true);
+    }
+    let area = Rect::new(0, 0, width, height);
+    let mut buf = Buffer::empty(area);
+    frame::draw(state, area, &mut buf);
+    let rows = buf.content.chunks(usize::from(width));
+    rows.map(|row| row.iter().map(Cell::symbol).collect::<String>()).collect::<Vec<_>>().join("\n")
+}
+
+fn assert_in_order(screen: &str, headings: [&str; 3]) {
+    let places = headings.map(|heading| screen.find(&format!("│{heading}")));
+    assert!(places[0].is_some() && places.is_sorted(), "{headings:?}\n{screen}");
+}
+
+#[test]
+fn the_open_panel_follows_a_crash_from_its_error_to_its_failure() {
+    let (fault, error) = ("FAULT     crash-stop", "ERROR     no leader");
+    let mut state = leader_crashed();
+    advance(&mut state, Span::millis(5));
+    app::update(&mut state, Action::Why);
+    assert_in_order(&screen(&mut state, (80, 24)), [fault, error, "FAILURE   none so far"]);
+
+    advance(&mut state, Span::secs(1));
+    for size in [(80, 24), (200, 60), (60, 12)] {
+        let failure = "FAILURE   timing failure: slow request";
+        assert_in_order(&screen(&mut state, size), [fault, error, failure]);
+    }
+}

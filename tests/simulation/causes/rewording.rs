@@ -1,0 +1,36 @@
+//! The wording of a finding never changes its explanation.
+
+use faultlab::causes::{Chain, Inquiry, episodes};
+use faultlab::lab::{Session, embedded, read_scenario};
+use faultlab::oracles::Finding;
+use faultlab::sim::Instant;
+
+/// Replaces a text by one that names no node or request, but still identifies the finding.
+fn reworded(finding: &Finding) -> Finding {
+    Finding { text: format!("<{} {}>", finding.property, finding.event.0), ..finding.clone() }
+}
+
+#[test]
+fn a_chain_shows_the_same_errors_and_faults_whatever_their_texts_say() {
+    for (name, seconds) in [("leader-crash", 6), ("pbft-v1-two-liars", 3)] {
+        let text = embedded::find(name).expect("it is built in");
+        let mut session = Session::new(read_scenario(name, text).expect("it is valid"), 1);
+        session.advance_to(Instant(seconds * 1_000_000), u64::MAX);
+        let episodes = episodes(&session);
+        assert!(!episodes.is_empty(), "{name}");
+        for episode in episodes {
+            let chain = Inquiry::new(&session, &episode.finding).finish();
+            let other = Inquiry::new(&session, &reworded(&episode.finding)).finish();
+            assert_eq!((&other.faults, &other.errors.len()), (&chain.faults, &chain.errors.len()));
+
+            let errors = chain.errors.iter().map(reworded).collect();
+            let other = Chain { errors, ..other };
+            let shown = |chain: &Chain| -> Vec<bool> {
+                let lines = chain.tell(&session);
+                let is_shown = |error: &Finding| lines.contains(&format!("← {}", error.text));
+                chain.errors.iter().map(is_shown).collect()
+            };
+            assert_eq!(shown(&other), shown(&chain), "{name}: {:#?}", chain.tell(&session));
+        }
+    }
+}
