@@ -12,10 +12,12 @@ use super::spec::{FaultSpec, Target};
 
 const SOURCE: &str = "L. Lamport, R. Shostak and M. Pease, The Byzantine generals problem, ACM \
                       TOPLAS 4(3), 1982";
-const LOST: &str = "Trust in what it says. Its own data is correct, but of no use to others.";
-const KEPT: &str = "The signatures of everyone else: the node can sign only for itself and its \
-                    accomplices.";
-const HEALS: &str = "When you heal it, the node is honest again. It can't take back what it said.";
+const LOST: &str =
+    "The integrity of its messages. Its own data is correct, but peers cannot rely on it.";
+const KEPT: &str =
+    "The signatures of correct nodes: it can sign only for itself and colluding nodes.";
+const HEALS: &str =
+    "When you heal it, the node behaves correctly again. Messages already sent stand.";
 
 /// After what share of its messages a node that a key makes say them again does so.
 pub const REPLAYS: Rate = Rate::ppm(200_000);
@@ -24,7 +26,7 @@ pub const REPLAYS: Rate = Rate::ppm(200_000);
 pub static BYZANTINE: Class = Class {
     name: "byzantine",
     digit: '6',
-    summary: "The node may do anything: it lies, and not to everyone in the same way.",
+    summary: "The node behaves arbitrarily, and may send different peers conflicting messages.",
     variants: &[EQUIVOCATE, CONTRARY, FALSE_VALUE, DENIAL, WITHHOLD, REPLAY],
 };
 
@@ -32,12 +34,12 @@ pub static BYZANTINE: Class = Class {
 pub const EQUIVOCATE: Variant = Variant {
     letter: 'e',
     name: "equivocation",
-    summary: "The node is two honest nodes under one name: some hear one story, the others hear \
-              another.",
+    summary: "The node runs as two copies with one identity and sends conflicting messages to two \
+              groups.",
     lost: LOST,
     kept: KEPT,
-    observed: "Nothing on either side: each story is consistent. Only somebody who compares signed \
-               messages from both sides finds the contradiction.",
+    observed: "Nothing within either group. The conflict shows only when signed messages from both \
+               groups are compared.",
     heals: HEALS,
     takes: &[Aim::Node, Aim::Group],
     source: SOURCE,
@@ -48,10 +50,11 @@ pub const EQUIVOCATE: Variant = Variant {
 pub const CONTRARY: Variant = Variant {
     letter: 'c',
     name: "contrary answers",
-    summary: "The node swaps yes and no for some, and tells the others the truth.",
+    summary: "The node inverts its votes and acks for some peers and replies correctly to the \
+              rest.",
     lost: LOST,
     kept: KEPT,
-    observed: "Votes and answers that no honest node in its state would give.",
+    observed: "Votes and replies that no correct node in its state would send.",
     heals: HEALS,
     takes: &[Aim::Node, Aim::Group],
     source: SOURCE,
@@ -62,10 +65,10 @@ pub const CONTRARY: Variant = Variant {
 pub const FALSE_VALUE: Variant = Variant {
     letter: 'v',
     name: "false values",
-    summary: "The node passes on wrong values, and answers clients with wrong values.",
+    summary: "The node sends fabricated values to peers and clients.",
     lost: LOST,
     kept: KEPT,
-    observed: "A value that nobody wrote. If requests are signed, the signatures reveal it.",
+    observed: "A value that no client wrote. If requests are signed, signature checks detect it.",
     heals: HEALS,
     takes: &[Aim::Node, Aim::Group],
     source: SOURCE,
@@ -76,11 +79,11 @@ pub const FALSE_VALUE: Variant = Variant {
 pub const DENIAL: Variant = Variant {
     letter: 'd',
     name: "denial",
-    summary: "The node denies what it promised and claims what it didn't do: a second vote, an \
-              acknowledgement of data that it threw away, an empty log.",
+    summary: "The node misreports its own history: it votes twice, acknowledges data that it \
+              discarded, or claims an empty log.",
     lost: LOST,
     kept: KEPT,
-    observed: "Nothing, until somebody relies on its promise.",
+    observed: "Nothing, until another node relies on its vote or ack.",
     heals: HEALS,
     takes: &[Aim::Node, Aim::Group],
     source: SOURCE,
@@ -91,10 +94,10 @@ pub const DENIAL: Variant = Variant {
 pub const WITHHOLD: Variant = Variant {
     letter: 'w',
     name: "withholding",
-    summary: "The node says nothing to some, on purpose, and the truth to all others.",
+    summary: "The node deliberately sends nothing to some peers and behaves correctly to the rest.",
     lost: "Every message from it to those nodes.",
-    kept: "What it tells the others is true.",
-    observed: "To some it looks crashed, to the others it looks healthy.",
+    kept: "Its messages to all other nodes are correct.",
+    observed: "It looks crashed to some peers and healthy to the rest.",
     heals: HEALS,
     takes: &[Aim::Node, Aim::Group],
     source: SOURCE,
@@ -105,8 +108,8 @@ pub const WITHHOLD: Variant = Variant {
 pub const REPLAY: Variant = Variant {
     letter: 'r',
     name: "replay",
-    summary: "The node repeats old messages now and then.",
-    lost: "Nothing: old messages come on top of the new ones.",
+    summary: "The node occasionally resends old messages.",
+    lost: "Nothing: old messages are sent in addition to the new ones.",
     kept: KEPT,
     observed: "Messages from old terms, views and ballots, correctly signed.",
     heals: HEALS,

@@ -54,7 +54,7 @@ pub fn check(spec: &FaultSpec, nodes: u16) -> Result<(), Wrong> {
         }
         FaultSpec::ForgetfulDisk { node, disk } => {
             target("node", node, nodes)?;
-            let message = "a forgetful disk that keeps everything isn't a fault";
+            let message = "a disk that loses nothing isn't a fault";
             require(*disk != Mood::Durable, "disk", message, "`UnsyncedLost` or `Wiped`")
         }
         FaultSpec::SendOmission { node, rate }
@@ -98,7 +98,7 @@ pub fn check(spec: &FaultSpec, nodes: u16) -> Result<(), Wrong> {
         }
         FaultSpec::FlipBit { node, place, rate } => {
             target("node", node, nodes)?;
-            let message = "a core that computes wrongly is a fault of its own";
+            let message = "a faulty CPU core is a separate kind of fault";
             require(*place != Spot::Core, "place", message, "`WrongCore(node: …, rate: …)`")?;
             some_rate(*rate)
         }
@@ -115,8 +115,8 @@ fn waits((times, lasts): (u32, Option<Span>), fault: &FaultSpec, nodes: u16) -> 
     within("times", times, 1, TIMES_MAX)?;
     lasts.map_or(Ok(()), |lasts| some_time("lasts", lasts, Span::LONGEST))?;
     let alone = !matches!(fault, FaultSpec::After { .. });
-    let message = "a fault waits for one thing";
-    require(alone, "fault", message, "a fault that waits for nothing itself")?;
+    let message = "`After` cannot be nested";
+    require(alone, "fault", message, "a fault other than `After`")?;
     check(fault, nodes)
 }
 
@@ -125,13 +125,13 @@ fn shared(spec: &FaultSpec, nodes: u16) -> Result<(), Wrong> {
         FaultSpec::Correlated { name, of, effect, disk, .. } => {
             of.as_ref().map_or(Ok(()), |of| target("of", of, nodes))?;
             let field = if name.is_some() { "name" } else { "domain" };
-            let message = "a domain is named, or is somebody's: one of the two";
+            let message = "a failure domain needs exactly one of `name` and `of`";
             require(name.is_some() != of.is_some(), field, message, "`name` or `of`")?;
             if let Effect::Slow(by) = effect {
                 some_time("effect", *by, SLOWNESS_MAX)?;
             }
             let fits = disk.is_none() || *effect == Effect::PowerLoss;
-            require(fits, "disk", "only a loss of power takes from disks", "`effect: PowerLoss`")
+            require(fits, "disk", "`disk` applies only to a power loss", "`effect: PowerLoss`")
         }
         FaultSpec::Config { change, nodes: at, every, .. } => {
             target("nodes", at, nodes)?;
@@ -149,7 +149,7 @@ fn timing(spec: &FaultSpec, nodes: u16) -> Result<(), Wrong> {
         FaultSpec::SlowLink { from, to, by, jitter } => {
             link(from, to, nodes)?;
             some_time("by", *by, SLOWNESS_MAX)?;
-            let message = format!("`{jitter}` is more than any link varies by");
+            let message = format!("a jitter of `{jitter}` is out of range");
             let expected = format!("at most {SLOWNESS_MAX}");
             require(*jitter <= SLOWNESS_MAX, "jitter", &message, &expected)
         }
@@ -163,7 +163,7 @@ fn timing(spec: &FaultSpec, nodes: u16) -> Result<(), Wrong> {
         }
         FaultSpec::ClockStep { node, by } => {
             target("node", node, nodes)?;
-            require(by.micros != 0, "by", "a jump of no time isn't a fault", "a jump that is not 0")
+            require(by.micros != 0, "by", "a clock jump of 0 isn't a fault", "a non-zero duration")
         }
         FaultSpec::ClockDrift { node, ppm } => {
             target("node", node, nodes)?;
@@ -211,20 +211,20 @@ fn within(field: &'static str, found: u32, low: u32, high: u32) -> Result<(), Wr
 fn drift(ppm: i32) -> Result<(), Wrong> {
     let range = Clock::DRIFT_PPM_MIN..=Clock::DRIFT_PPM_MAX;
     let (low, high) = (range.start(), range.end());
-    let expected = format!("a drift from {low} to {high} parts per million, and not 0");
-    let message = format!("no clock runs off by {ppm} parts per million here");
+    let expected = format!("a non-zero drift from {low} to {high} ppm");
+    let message = format!("a drift of {ppm} ppm is out of range");
     require(ppm != 0 && range.contains(&ppm), "ppm", &message, &expected)
 }
 
 fn some_time(field: &'static str, span: Span, longest: Span) -> Result<(), Wrong> {
     let holds = span > Span::ZERO && span <= longest;
-    let message = format!("`{span}` isn't a valid time for this");
+    let message = format!("the duration `{span}` is out of range");
     require(holds, field, &message, &format!("more than 0s and at most {longest}"))
 }
 
 fn some_rate(rate: Rate) -> Result<(), Wrong> {
-    let message = "what never happens isn't a fault";
-    require(rate != Rate::NEVER, "rate", message, "a share above 0.0 and up to 1.0")
+    let message = "a rate of 0 isn't a fault";
+    require(rate != Rate::NEVER, "rate", message, "a fraction above 0.0 and at most 1.0")
 }
 
 fn target(field: &'static str, target: &Target, nodes: u16) -> Result<(), Wrong> {
@@ -303,7 +303,7 @@ fn link(from: &Target, to: &Target, nodes: u16) -> Result<(), Wrong> {
     end("to", to, nodes)?;
     let single = !matches!(to, Target::Nodes(_));
     let message = "a node has no link to itself";
-    require(!(single && from == to), "to", message, "another node than the one that sends")?;
+    require(!(single && from == to), "to", message, "a node other than the sender")?;
     let leaders = |target: &Target| matches!(target, Target::Leader | Target::NextLeader);
     let message = "both ends would be the same leader";
     require(!(leaders(from) && leaders(to)), "to", message, "a node or a group of nodes")
@@ -313,11 +313,12 @@ fn partition(kind: Cut, isolate: &Target, nodes: u16) -> Result<(), Wrong> {
     target("isolate", isolate, nodes)?;
     let all = if *isolate == Target::All { usize::from(nodes) } else { 1 };
     let named = super::plan::members(isolate).map_or(all, <[Address]>::len);
-    let message = "there is nobody on the other side";
+    let message = "the other side of the partition is empty";
     let expected = format!("fewer than all {nodes} nodes");
     require(named < usize::from(nodes), "isolate", message, &expected)?;
     let chosen = matches!(isolate, Target::Chosen(_));
-    let message = "no bridge is known before the run names the nodes";
+    let message =
+        "a partial partition cannot choose its bridge from a target that is resolved at run time";
     require(!(chosen && kind == Cut::Partial), "kind", message, "`Complete`, or nodes by name")?;
     let message = "a partial partition needs a node on each side and a bridge";
     require(kind != Cut::Partial || nodes >= 3, "kind", message, "at least 3 nodes")

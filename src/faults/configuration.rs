@@ -19,13 +19,13 @@ pub const WATCHED: Span = Span::secs(1);
 
 const SOURCE: &str = "A. Avižienis et al., Basic concepts and taxonomy, IEEE TDSC 1(1), 2004, on \
                       operational faults";
-const TOLD: &str = "Every part: each does what it was told.";
+const TOLD: &str = "Every component: each works as configured.";
 
 /// The class, for the catalogue.
 pub static CONFIGURATION: Class = Class {
     name: "configuration",
     digit: '9',
-    summary: "A wrong change reaches one node or many. Every part does what it's told.",
+    summary: "A bad configuration change reaches one or more nodes. No component is broken.",
     variants: &[DROP_PEERS, NO_SYNC, SLOW_TIMERS, BAD_VERSION, MIXED],
 };
 
@@ -33,13 +33,11 @@ pub static CONFIGURATION: Class = Class {
 pub const DROP_PEERS: Variant = Variant {
     letter: 'p',
     name: "drop peers",
-    summary: "The node no longer knows the other nodes: it sends them nothing and accepts nothing \
-              from them.",
+    summary: "The node's peer list is wrong: it neither sends to nor accepts from other nodes.",
     lost: "Every message between it and other nodes. Clients still reach it.",
     kept: TOLD,
-    observed: "To the other nodes it has fallen silent. To clients it's there, but knows no \
-               leader.",
-    heals: "When the change is undone.",
+    observed: "Its peers receive nothing from it. Clients can reach it, but it knows of no leader.",
+    heals: "When the change is rolled back.",
     takes: &[Aim::Node, Aim::Group],
     source: SOURCE,
     make: |target, _| make(target, Change::DropPeers),
@@ -49,12 +47,11 @@ pub const DROP_PEERS: Variant = Variant {
 pub const NO_SYNC: Variant = Variant {
     letter: 'n',
     name: "no sync",
-    summary: "The node no longer waits for its disk, which writes the data seconds later.",
-    lost: "Nothing yet. A power cut loses seconds of promises that others rely on.",
+    summary: "The node no longer calls fsync, so its writes reach the disk seconds later.",
+    lost: "Nothing yet. A power loss discards seconds of acknowledged writes and votes.",
     kept: TOLD,
-    observed: "Nothing, except that the node got faster: the fault is dormant until the power \
-               fails.",
-    heals: "When the change is undone. Data that wasn't written yet is written soon after.",
+    observed: "Only that the node got faster: the fault is latent until the power fails.",
+    heals: "When the change is rolled back. Buffered writes are flushed soon after.",
     takes: &[Aim::Node, Aim::Group],
     source: "T. S. Pillai et al., All file systems are not created equal, OSDI 2014",
     make: |target, _| make(target, Change::NoSync),
@@ -64,13 +61,11 @@ pub const NO_SYNC: Variant = Variant {
 pub const SLOW_TIMERS: Variant = Variant {
     letter: 't',
     name: "slow timers",
-    summary: "The node's timers take many times as long as they should: heartbeats, timeouts, \
-              retries.",
-    lost: "Heartbeats that others wait for, and the node's own quick suspicion.",
+    summary: "The node's heartbeat intervals, timeouts and retry delays are many times too long.",
+    lost: "Timely heartbeats, and the node's own ability to detect failures quickly.",
     kept: TOLD,
-    observed: "A healthy leader that is replaced again and again, or a follower that waits too \
-               long.",
-    heals: "When the change is undone, from the next time that a timer is set.",
+    observed: "A healthy leader that is repeatedly replaced, or a follower that is slow to react.",
+    heals: "When the change is rolled back, starting with the next timer.",
     takes: &[Aim::Node, Aim::Group],
     source: SOURCE,
     make: |target, _| make(target, Change::SlowTimers(TIMERS_FACTOR)),
@@ -80,11 +75,11 @@ pub const SLOW_TIMERS: Variant = Variant {
 pub const BAD_VERSION: Variant = Variant {
     letter: 'v',
     name: "bad version",
-    summary: "The node gets a software version that crashes on any input.",
-    lost: "Its memory, again and again: it restarts and crashes on the next input.",
+    summary: "The node is upgraded to a release that crashes on any input.",
+    lost: "Its memory, repeatedly: it restarts and crashes on the next input.",
     kept: "Its disk.",
     observed: "A crash loop.",
-    heals: "When the change is undone: it restarts and keeps running.",
+    heals: "When the change is rolled back, the node restarts and stays up.",
     takes: &[Aim::Node, Aim::Group],
     source: SOURCE,
     make: |target, _| make(target, Change::BadVersion),
@@ -94,12 +89,12 @@ pub const BAD_VERSION: Variant = Variant {
 pub const MIXED: Variant = Variant {
     letter: 'm',
     name: "mixed settings",
-    summary: "One setting of the algorithm differs between the node and the others, as in a \
-              migration that is half done.",
-    lost: "Whatever the rule gives only if every node follows it.",
+    summary: "One protocol setting differs between this node and the rest, as in an unfinished \
+              migration.",
+    lost: "Any guarantee that requires the setting on every node.",
     kept: TOLD,
-    observed: "Nothing by itself: the rule is missing when it's needed.",
-    heals: "When the change is undone, the node follows the same rules as the others.",
+    observed: "Nothing, until the missing mechanism is needed.",
+    heals: "When the change is rolled back, all nodes have the same settings again.",
     takes: &[Aim::Node, Aim::Group],
     source: SOURCE,
     make: |target, _| FaultSpec::OwnSetting { nodes: target.clone(), switch: None, on: None },
@@ -107,13 +102,13 @@ pub const MIXED: Variant = Variant {
 
 /// Says which setting differs where.
 pub(super) fn turned(nodes: &Target, switch: Option<&str>, on: Option<bool>) -> String {
-    let Some(switch) = switch else { return format!("{nodes} with other settings") };
+    let Some(switch) = switch else { return format!("different settings on {nodes}") };
     let how = match on {
-        Some(true) => "on",
-        Some(false) => "off",
-        None => "turned",
+        Some(true) => "enabled",
+        Some(false) => "disabled",
+        None => "toggled",
     };
-    format!("{} {how} at {nodes} alone", switch.replace('_', " "))
+    format!("{} {how} only on {nodes}", switch.replace('_', " "))
 }
 
 pub(super) fn turn(nodes: &Target, switch: Option<String>, on: Option<bool>) -> Plan {
@@ -138,14 +133,14 @@ pub(super) fn variant(change: Change) -> &'static Variant {
 /// Says in one short line what it does.
 pub(super) fn label(change: Change, nodes: &Target, every: Option<Span>, guarded: bool) -> String {
     let what = match change {
-        Change::DropPeers => "wrong peers".to_owned(),
+        Change::DropPeers => "wrong peer list".to_owned(),
         Change::NoSync => "no sync".to_owned(),
         Change::SlowTimers(factor) => format!("timers {factor} times as long"),
-        Change::BadVersion => "a bad version".to_owned(),
+        Change::BadVersion => "bad release".to_owned(),
     };
-    let pace = every.map_or_else(String::new, |every| format!(", one each {every}"));
-    let guard = if guarded { ", guarded" } else { "" };
-    format!("{what} at {nodes}{pace}{guard}")
+    let pace = every.map_or_else(String::new, |every| format!(", one node every {every}"));
+    let guard = if guarded { ", staged rollout" } else { "" };
+    format!("{what} on {nodes}{pace}{guard}")
 }
 
 pub(super) fn plan(

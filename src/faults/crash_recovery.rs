@@ -13,16 +13,17 @@ use super::spec::{FaultSpec, Target};
 /// How long a crashed node stays down where nobody says.
 pub const DOWN: Span = Span::secs(2);
 
-const VOLATILE: &str = "Its memory, its inbox, and messages that waited for its disk.";
-const SILENCE_THEN: &str = "Silence, then the node speaks again. Only its own word tells that it \
-                            was away.";
-const BY_ITSELF: &str = "By itself: the node restarts once its downtime is over.";
+const VOLATILE: &str =
+    "Its memory, its message queue, and outgoing messages that were waiting for fsync.";
+const SILENCE_THEN: &str =
+    "Silence, then the node responds again. Peers learn of the restart only if it tells them.";
+const BY_ITSELF: &str = "Automatically: the node restarts after its downtime.";
 
 /// The class, for the catalogue.
 pub static CRASH_RECOVERY: Class = Class {
     name: "crash-recovery",
     digit: '2',
-    summary: "The node stops and restarts, with as much as its disk kept.",
+    summary: "The node crashes and restarts with whatever state its disk preserved.",
     variants: &[DISK_KEPT, UNSYNCED_LOST, WIPED, FORGETFUL, FULL_DISK],
 };
 
@@ -30,8 +31,7 @@ pub static CRASH_RECOVERY: Class = Class {
 pub const DISK_KEPT: Variant = Variant {
     letter: 'k',
     name: "disk kept",
-    summary: "The process crashes and restarts. The machine keeps running, and its disk has all \
-              writes.",
+    summary: "The process crashes and restarts. The machine stays up, so no write is lost.",
     lost: VOLATILE,
     kept: "Every write, synced or not.",
     observed: SILENCE_THEN,
@@ -45,9 +45,9 @@ pub const DISK_KEPT: Variant = Variant {
 pub const UNSYNCED_LOST: Variant = Variant {
     letter: 'u',
     name: "unsynced lost",
-    summary: "The machine loses power: writes that weren't synced are lost.",
-    lost: "Its memory, and every write that the disk didn't have yet.",
-    kept: "Every synced write. A node that syncs before it sends breaks no promise.",
+    summary: "The machine loses power and restarts. Writes that were not fsynced are lost.",
+    lost: "Its memory, and every write that was not yet fsynced.",
+    kept: "Every fsynced write. A node that fsyncs before it acknowledges violates no guarantee.",
     observed: SILENCE_THEN,
     heals: BY_ITSELF,
     takes: &[Aim::Node, Aim::Group],
@@ -59,12 +59,12 @@ pub const UNSYNCED_LOST: Variant = Variant {
 pub const WIPED: Variant = Variant {
     letter: 'w',
     name: "disk wiped",
-    summary: "The node comes back under its old name with an empty disk: amnesia.",
-    lost: "Everything, including its promises to others.",
-    kept: "Only its name.",
-    observed: "A member that remembers nothing, although the others remember it. No omission looks \
-               like that, because the node has left the state that it was in.",
-    heals: "The node restarts by itself, but what it forgot stays lost.",
+    summary: "The node restarts with the same identity and an empty disk.",
+    lost: "All of its state, including its votes and acknowledged writes.",
+    kept: "Only its identity.",
+    observed: "A member with no history, although its peers rely on that history. No omission \
+               fault can produce this.",
+    heals: "The node restarts automatically, but the lost state is not restored.",
     takes: &[Aim::Node, Aim::Group],
     source: CRISTIAN,
     make: |target, _| recovery(target, Mood::Wiped),
@@ -74,12 +74,11 @@ pub const WIPED: Variant = Variant {
 pub const FORGETFUL: Variant = Variant {
     letter: 'f',
     name: "forgetful disk",
-    summary: "The disk confirms writes that it won't keep. You'll see the effect after the next \
-              crash.",
-    lost: "Nothing yet. The next crash loses whatever the disk was set to lose.",
+    summary: "The disk confirms fsyncs without making the data durable. The next crash exposes it.",
+    lost: "Nothing yet. The next crash loses writes that the disk had confirmed.",
     kept: "Everything, as long as the node doesn't crash.",
-    observed: "Nothing at all: the fault is dormant, and reads and syncs succeed.",
-    heals: "By hand: the disk is reliable again from then on.",
+    observed: "Nothing: the fault is latent, and reads and fsyncs succeed.",
+    heals: "When you heal it, the disk is reliable from then on.",
     takes: &[Aim::Node, Aim::Group],
     source: "A. Avižienis et al., Basic concepts and taxonomy, IEEE TDSC 1(1), 2004, on dormancy",
     make: |target, _| FaultSpec::ForgetfulDisk { node: target.clone(), disk: Mood::Wiped },
@@ -89,13 +88,12 @@ pub const FORGETFUL: Variant = Variant {
 pub const FULL_DISK: Variant = Variant {
     letter: 'r',
     name: "full disk",
-    summary: "The node's disk has no room: its process stops at the next write, restarts, and \
-              stops again.",
+    summary: "The disk is full: the process crashes at its next write, restarts, and crashes \
+              again.",
     lost: VOLATILE,
-    kept: "Every write that the disk has.",
-    observed: "Silence that comes back. It's kinder than a disk that hangs: others take over at \
-               once.",
-    heals: "When you heal it, there is room again, and the node restarts.",
+    kept: "Every write already on the disk.",
+    observed: "A crash loop. Unlike a disk stall, it triggers failover quickly.",
+    heals: "When you heal it, space is freed and the node restarts.",
     takes: &[Aim::Node, Aim::Group],
     source: "A. Rebello et al., Can applications recover from fsync failures?, USENIX ATC 2020",
     make: |target, _| FaultSpec::FullDisk { node: target.clone() },

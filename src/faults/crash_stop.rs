@@ -10,7 +10,7 @@ use super::spec::{FaultSpec, Target};
 pub static CRASH_STOP: Class = Class {
     name: "crash-stop",
     digit: '1',
-    summary: "The node works correctly until it stops, and then it stays down.",
+    summary: "The node works correctly until it crashes, and never restarts.",
     variants: &[HALTING],
 };
 
@@ -18,13 +18,13 @@ pub static CRASH_STOP: Class = Class {
 pub const HALTING: Variant = Variant {
     letter: 's',
     name: "crash-stop",
-    summary: "The node halts: it does nothing, sends nothing and answers nothing.",
-    lost: "Its memory, its inbox, and messages that waited for its disk.",
-    kept: "Its disk, which nobody reads as long as the node is down.",
-    observed: "Silence. If delays have no limit, nobody can tell a stopped node from one that is \
-               slow, paused or cut off.",
-    heals: "Not by itself. If you heal it, it restarts from its disk, so it was no real \
-            crash-stop.",
+    summary: "The node halts permanently: it processes, sends and answers nothing.",
+    lost: "Its memory, its message queue, and outgoing messages that were waiting for fsync.",
+    kept: "Its disk, which is inaccessible while the node is down.",
+    observed: "Silence. With unbounded delays, a crashed node is indistinguishable from a slow, \
+               paused or partitioned one.",
+    heals: "Never by itself. If you heal it, it restarts from its disk, which makes it \
+            crash-recovery.",
     takes: &[Aim::Node, Aim::Group],
     source: CRISTIAN,
     make: |target, _| FaultSpec::CrashStop { node: target.clone() },

@@ -32,14 +32,14 @@ const LOSS_STEP: Rate = Rate::ppm(150_000);
 
 const SOURCE: &str =
     "P. Huang et al., Gray failure: the Achilles' heel of cloud-scale systems, HotOS 2017";
-const GREEN: &str = "Other nodes and health checks find it healthy, but clients don't. A check \
-                     that acts like a client notices.";
+const GREEN: &str = "Peers and health checks see a healthy node while clients see failures. A \
+                     synthetic probe detects it.";
 
 /// The class, for the catalogue.
 pub static GRAY: Class = Class {
     name: "gray",
     digit: '5',
-    summary: "Clients suffer from the node, but its health check finds it healthy.",
+    summary: "The node fails its clients but passes its health check.",
     variants: &[NODE, LEAK, LINK, STALE, WRONG],
 };
 
@@ -47,13 +47,12 @@ pub static GRAY: Class = Class {
 pub const NODE: Variant = Variant {
     letter: 'n',
     name: "gray node",
-    summary: "The node drops or delays some of the client calls that reach it. Everything else \
-              works.",
-    lost: "Some of the calls, or time.",
+    summary: "The node drops or delays some client requests. Everything else works.",
+    lost: "Some client requests, or latency.",
     kept: "Its health check, its messages to other nodes, its state, its disk, and all other \
-           calls.",
+           requests.",
     observed: GREEN,
-    heals: "When you heal it. Dropped calls stay dropped.",
+    heals: "When you heal it. Dropped requests are not recovered.",
     takes: &[Aim::Node, Aim::Group],
     source: SOURCE,
     make: |target, _| FaultSpec::Gray { node: target.clone(), rate: RATE, delay: None },
@@ -63,12 +62,13 @@ pub const NODE: Variant = Variant {
 pub const LEAK: Variant = Variant {
     letter: 'm',
     name: "leak",
-    summary: "The node leaks memory: at first nothing shows, then calls wait and get lost, then \
-              the process crashes.",
-    lost: "At first nothing, then time, then calls, and finally the whole node.",
+    summary: "The node leaks memory: no symptoms at first, then slow and dropped requests, then a \
+              crash.",
+    lost: "Nothing at first, then latency, then requests, and finally the whole node.",
     kept: "Its health check until the end, and its disk after that.",
-    observed: "Latent, then gray, then complete: the health check sees only the end.",
-    heals: "When you heal it, the node restarts with what its disk kept.",
+    observed: "A latent fault, then a gray failure, then a crash. The health check detects only \
+               the crash.",
+    heals: "When you heal it, the node restarts from its disk.",
     takes: &[Aim::Node, Aim::Group],
     source: SOURCE,
     make: |target, _| FaultSpec::Leak {
@@ -83,13 +83,11 @@ pub const LEAK: Variant = Variant {
 pub const LINK: Variant = Variant {
     letter: 'l',
     name: "gray link",
-    summary: "The links between clients and the node lose some messages, both ways. No other link \
-              does.",
-    lost: "Some of the calls and some of the answers.",
-    kept: "The node, its links to other nodes, and the link of its health check, which stays \
-           green.",
+    summary: "The links between clients and the node drop some messages. All other links work.",
+    lost: "Some requests and some responses.",
+    kept: "The node, its links to other nodes, and its health check, which keeps passing.",
     observed: GREEN,
-    heals: "When you heal it. Lost messages stay lost.",
+    heals: "When you heal it. Lost messages are not recovered.",
     takes: &[Aim::Node, Aim::Group],
     source: SOURCE,
     make: |target, _| FaultSpec::GrayLink { node: target.clone(), rate: LINK_RATE },
@@ -97,21 +95,20 @@ pub const LINK: Variant = Variant {
 
 /// What is kept by a node that answers some keys wrongly.
 const RIGHT: &str = "Its log and its disk, its messages to other nodes, all other keys, and its \
-                     health check, which stays green.";
+                     health check, which keeps passing.";
 /// Who notices it.
-const UNSEEN: &str = "Nothing, unless a client compares answers: each comes in time and looks \
-                      right. A health check uses keys of its own.";
+const UNSEEN: &str = "Nothing, unless a client compares responses: each is on time and \
+                      well-formed. The health check reads other keys.";
 
 /// A node that answers some keys with what was overwritten.
 pub const STALE: Variant = Variant {
     letter: 's',
     name: "stale answers",
-    summary: "The node answers reads of some keys from an old copy, as a cache does that nobody \
-              empties.",
-    lost: "Every newer write to those keys, for clients that read them here.",
+    summary: "The node serves stale values for some keys, like a cache that is never invalidated.",
+    lost: "Every newer write to those keys, for clients that read from this node.",
     kept: RIGHT,
     observed: UNSEEN,
-    heals: "When you heal it, the node answers with the newest values again.",
+    heals: "When you heal it, the node serves current values again.",
     takes: &[Aim::Node, Aim::Group],
     source: SOURCE,
     make: |target, _| FaultSpec::GrayContent {
@@ -125,11 +122,11 @@ pub const STALE: Variant = Variant {
 pub const WRONG: Variant = Variant {
     letter: 'w',
     name: "wrong answers",
-    summary: "The node answers reads of some keys with values that nobody wrote.",
-    lost: "The content of those keys, for clients that read them here.",
+    summary: "The node serves values that no client wrote for some keys.",
+    lost: "The values of those keys, for clients that read from this node.",
     kept: RIGHT,
     observed: UNSEEN,
-    heals: "When you heal it, the node answers with the right values again.",
+    heals: "When you heal it, the node serves correct values again.",
     takes: &[Aim::Node, Aim::Group],
     source: SOURCE,
     make: |target, _| FaultSpec::GrayContent {

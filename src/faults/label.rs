@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::sim::{Content, Mood, Span, Spot, Untruth};
+use crate::sim::{Content, Mood, Occasion, Span, Spot, Untruth};
 
 use super::catalogue::{Class, Variant};
 use super::spec::{Cut, FaultSpec, Target};
@@ -69,7 +69,7 @@ pub fn variant(spec: &FaultSpec) -> &'static Variant {
     }
 }
 
-/// Says in one short line what a fault does: `crash n2, disk wiped, down 2s`.
+/// Says in one short line what a fault does: `crash n2 for 2s, disk wiped`.
 pub fn label(spec: &FaultSpec) -> String {
     spec.to_string()
 }
@@ -203,19 +203,24 @@ impl FaultSpec {
         let [s, ..] = self.number();
         match self {
             FaultSpec::Equivocate { second, .. } => {
-                format!("tell{s} two stories, the second to {}", others(second.as_ref()))
-            }
-            FaultSpec::Lie { says, to: None, .. } if *says != Untruth::Contrary => {
-                format!("lie{s}: {}", says.words())
+                format!("send{s} conflicting messages to {}", others(second.as_ref()))
             }
             FaultSpec::Lie { says, to, .. } => {
-                format!("lie{s} to {}: {}", others(to.as_ref()), says.words())
+                let deed = match says {
+                    Untruth::Contrary => format!("send{s} inverted replies"),
+                    Untruth::Value => format!("send{s} fabricated values"),
+                    Untruth::Denial => format!("misreport{s} past actions"),
+                };
+                if to.is_none() && *says != Untruth::Contrary {
+                    return deed;
+                }
+                format!("{deed} to {}", others(to.as_ref()))
             }
             FaultSpec::Withhold { from, .. } => {
-                format!("say{s} nothing to {}", others(from.as_ref()))
+                format!("send{s} nothing to {}", others(from.as_ref()))
             }
             FaultSpec::Replay { rate, .. } => {
-                format!("repeat{s} an old message with {rate} of the new")
+                format!("replay{s} old messages at a rate of {rate}")
             }
             _ => String::new(),
         }
@@ -224,9 +229,25 @@ impl FaultSpec {
     /// Says what is wrong with a disk.
     fn disk(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            FaultSpec::SlowDisk { node, by } => write!(f, "slow disk at {node}, {by} a write"),
-            FaultSpec::FrozenDisk { node } => write!(f, "frozen disk at {node}"),
-            FaultSpec::FullDisk { node } => write!(f, "full disk at {node}"),
+            FaultSpec::SlowDisk { node, by } => write!(f, "slow disk on {node}, +{by} per write"),
+            FaultSpec::FrozenDisk { node } => write!(f, "disk stall on {node}"),
+            FaultSpec::FullDisk { node } => write!(f, "disk full on {node}"),
+            _ => Ok(()),
+        }
+    }
+
+    /// Describes a silent corruption fault.
+    fn corruption(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            FaultSpec::FlipBit { node, place: Spot::Transit, rate } => {
+                write!(f, "bit flips in {rate} of messages from {node}")
+            }
+            FaultSpec::FlipBit { node, place, .. } => {
+                write!(f, "a bit flips {} {node}", place.words())
+            }
+            FaultSpec::WrongCore { node, rate } => {
+                write!(f, "a CPU core on {node} corrupts {rate} of its results")
+            }
             _ => Ok(()),
         }
     }
@@ -235,20 +256,20 @@ impl FaultSpec {
     fn gray(&self, f: &mut fmt::Formatter<'_>, [s, its]: [&str; 2]) -> fmt::Result {
         match self {
             FaultSpec::Gray { node, rate, delay: None } => {
-                write!(f, "gray {node}, drop{s} {rate} of {its} calls")
+                write!(f, "{node} drop{s} {rate} of {its} client requests")
             }
             FaultSpec::Gray { node, rate, delay: Some(delay) } => {
-                write!(f, "gray {node}, {rate} of {its} calls wait {delay}")
+                write!(f, "{node} delay{s} {rate} of {its} client requests by {delay}")
             }
             FaultSpec::Leak { node, latent, gray, .. } => {
-                write!(f, "{node} leak{s}, gray from {latent} on, die{s} after {gray} more")
+                write!(f, "memory leak on {node}: degraded after {latent}, down {gray} later")
             }
             FaultSpec::GrayLink { node, rate } => {
-                write!(f, "links of clients to {node} lose {rate}")
+                write!(f, "links between clients and {node} drop {rate} of messages")
             }
             FaultSpec::GrayContent { node, keys, content } => {
-                let how = if *content == Content::Stale { "from an old copy" } else { "wrongly" };
-                write!(f, "gray {node}, answer{s} {keys} of the keys {how}")
+                let how = if *content == Content::Stale { "stale" } else { "corrupt" };
+                write!(f, "{node} serve{s} {how} reads for {keys} of keys")
             }
             _ => Ok(()),
         }
@@ -259,36 +280,38 @@ impl fmt::Display for FaultSpec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [s, its, clock] = self.number();
         match self {
-            FaultSpec::CrashStop { node } => write!(f, "stop {node} for good"),
+            FaultSpec::CrashStop { node } => write!(f, "crash {node} permanently"),
             FaultSpec::CrashRecovery { node, disk, down } => {
-                write!(f, "crash {node}, {}, down {down}", kept(*disk))
+                write!(f, "crash {node} for {down}, {}", kept(*disk))
             }
             FaultSpec::ForgetfulDisk { node, disk } => {
-                write!(f, "forgetful disk at {node}: {} by {its} next crash", kept(*disk))
+                write!(f, "lost fsync on {node}: {} at {its} next crash", kept(*disk))
             }
-            FaultSpec::SendOmission { node, rate } => write!(f, "{node} fail{s} to send {rate}"),
+            FaultSpec::SendOmission { node, rate } => {
+                write!(f, "{node} drop{s} {rate} of outgoing messages")
+            }
             FaultSpec::ReceiveOmission { node, rate } => {
-                write!(f, "{node} fail{s} to receive {rate}")
+                write!(f, "{node} drop{s} {rate} of incoming messages")
             }
             FaultSpec::ChannelOmission { from, to, rate } => {
-                write!(f, "link from {from} to {to} loses {rate}")
+                write!(f, "link from {from} to {to} drops {rate} of messages")
             }
-            FaultSpec::Slow { node, by } => write!(f, "slow {node}, {by} for each event"),
+            FaultSpec::Slow { node, by } => write!(f, "slow down {node} by {by} per event"),
             FaultSpec::Pause { node, lasts: Some(span) } => write!(f, "pause {node} for {span}"),
             FaultSpec::Pause { node, lasts: None } => write!(f, "pause {node}"),
             FaultSpec::ClockStep { node, by } => write!(f, "{clock} of {node} jump{s} {by}"),
             FaultSpec::ClockDrift { node, ppm } => {
-                write!(f, "{clock} of {node} drift{s} {ppm:+} ppm")
+                write!(f, "{clock} of {node} run{s} {}", drift(*ppm))
             }
             FaultSpec::SlowLink { from, to, by, jitter } => {
-                write!(f, "link from {from} to {to} slower by {by}")?;
+                write!(f, "link from {from} to {to} is delayed by {by}")?;
                 if *jitter == Span::ZERO { Ok(()) } else { write!(f, " to {}", *by + *jitter) }
             }
             FaultSpec::SlowDisk { .. }
             | FaultSpec::FrozenDisk { .. }
             | FaultSpec::FullDisk { .. } => self.disk(f),
             FaultSpec::EarlyAnswer { node } => {
-                write!(f, "{node} answer{s} before {its} disk has it")
+                write!(f, "{node} acknowledge{s} before fsync")
             }
             FaultSpec::Gray { .. }
             | FaultSpec::GrayContent { .. }
@@ -298,15 +321,7 @@ impl fmt::Display for FaultSpec {
             | FaultSpec::Lie { nodes, .. }
             | FaultSpec::Withhold { nodes, .. }
             | FaultSpec::Replay { nodes, .. } => write!(f, "{nodes} {}", self.lies()),
-            FaultSpec::FlipBit { node, place: Spot::Transit, rate } => {
-                write!(f, "bits flip in {rate} of the messages of {node}")
-            }
-            FaultSpec::FlipBit { node, place, .. } => {
-                write!(f, "a bit flips {} {node}", place.words())
-            }
-            FaultSpec::WrongCore { node, rate } => {
-                write!(f, "a core of {node} computes {rate} wrongly")
-            }
+            FaultSpec::FlipBit { .. } | FaultSpec::WrongCore { .. } => self.corruption(f),
             FaultSpec::Correlated { domain, name, of, effect, .. } => {
                 f.write_str(&correlated::label(*domain, (name.as_deref(), of.as_ref()), *effect))
             }
@@ -316,31 +331,61 @@ impl fmt::Display for FaultSpec {
             FaultSpec::OwnSetting { nodes, switch, on } => {
                 f.write_str(&configuration::turned(nodes, switch.as_deref(), *on))
             }
-            FaultSpec::Surge { factor } => write!(f, "all clients call {factor} times as often"),
-            FaultSpec::Burst { calls } => write!(f, "{calls} calls at once"),
+            FaultSpec::Surge { factor } => {
+                write!(f, "clients send {factor} times as many requests")
+            }
+            FaultSpec::Burst { calls: 1 } => f.write_str("burst of 1 request"),
+            FaultSpec::Burst { calls } => write!(f, "burst of {calls} requests"),
             FaultSpec::Partition { kind, isolate } => {
-                write!(f, "cut off {isolate}{}", but(*kind))
+                write!(f, "partition {isolate} from the rest{}", but(*kind))
             }
             FaultSpec::After { event, times, fault, .. } => {
-                write!(f, "{fault}, once {}{}", event.words(), again(*times))
+                write!(f, "{fault}, after the {} {}", ordinal(*times), noun(*event))
             }
         }
     }
 }
 
-/// Says at which time something counts; nothing where that is the first.
-fn again(times: u32) -> String {
-    if times == 1 { String::new() } else { format!(", time {times}") }
+/// Formats a clock drift: `20% slow`.
+fn drift(ppm: i32) -> String {
+    let percent = f64::from(ppm.unsigned_abs()) / 10_000.0;
+    format!("{percent}% {}", if ppm < 0 { "slow" } else { "fast" })
+}
+
+/// Formats the occurrence that a fault waits for: `next`, `2nd`, `11th`.
+fn ordinal(times: u32) -> String {
+    let suffix = match (times % 100, times % 10) {
+        _ if times == 1 => return "next".to_owned(),
+        (11..=13, _) => "th",
+        (_, 1) => "st",
+        (_, 2) => "nd",
+        (_, 3) => "rd",
+        _ => "th",
+    };
+    format!("{times}{suffix}")
+}
+
+fn noun(event: Occasion) -> &'static str {
+    match event {
+        Occasion::Votes => "vote",
+        Occasion::Leads => "election",
+        Occasion::Proposes => "proposal",
+        Occasion::Commits => "commit",
+        Occasion::Suspects => "suspicion",
+        Occasion::Acknowledged => "acknowledged write",
+        Occasion::Retries => "retry",
+        Occasion::Returns => "restart",
+    }
 }
 
 fn others(some: Option<&Target>) -> String {
-    some.map_or_else(|| "half of the others".to_owned(), ToString::to_string)
+    some.map_or_else(|| "half of the other nodes".to_owned(), ToString::to_string)
 }
 
 fn kept(disk: Mood) -> &'static str {
     match disk {
-        Mood::Durable => "disk kept",
-        Mood::UnsyncedLost => "unsynced lost",
+        Mood::Durable => "disk intact",
+        Mood::UnsyncedLost => "unsynced writes lost",
         Mood::Wiped => "disk wiped",
     }
 }
@@ -348,9 +393,9 @@ fn kept(disk: Mood) -> &'static str {
 fn but(kind: Cut) -> &'static str {
     match kind {
         Cut::Complete => "",
-        Cut::Partial => " but for a bridge",
-        Cut::CannotSend => ", which cannot send",
-        Cut::CannotReceive => ", which cannot receive",
+        Cut::Partial => ", except for a bridge node",
+        Cut::CannotSend => ", outbound only",
+        Cut::CannotReceive => ", inbound only",
     }
 }
 
@@ -373,20 +418,26 @@ mod tests {
             faults.map(|fault| label(&fault))
         };
         let one = [
-            "n1 tells two stories, the second to half of the others",
-            "n1 repeats an old message with 20% of the new",
-            "n1 fails to send 20%",
-            "gray n1, drops 20% of its calls",
+            "n1 sends conflicting messages to half of the other nodes",
+            "n1 replays old messages at a rate of 20%",
+            "n1 drops 20% of outgoing messages",
+            "n1 drops 20% of its client requests",
         ];
         let several = [
-            "n1 n4 tell two stories, the second to half of the others",
-            "n1 n4 repeat an old message with 20% of the new",
-            "n1 n4 fail to send 20%",
-            "gray n1 n4, drop 20% of their calls",
+            "n1 n4 send conflicting messages to half of the other nodes",
+            "n1 n4 replay old messages at a rate of 20%",
+            "n1 n4 drop 20% of outgoing messages",
+            "n1 n4 drop 20% of their client requests",
         ];
         assert_eq!(
             (told(&[1]), told(&[1, 4])),
             (one.map(str::to_owned), several.map(str::to_owned))
         );
+    }
+
+    #[test]
+    fn ordinals_have_the_right_suffix() {
+        let all = [1, 2, 3, 4, 11, 12, 21, 113].map(ordinal);
+        assert_eq!(all, ["next", "2nd", "3rd", "4th", "11th", "12th", "21st", "113th"]);
     }
 }

@@ -1,7 +1,7 @@
 //! Display names of fault classes and variants.
 //!
-//! `Class::name` and `Variant::name` are identifiers: lesson files and JSON output use them, so they
-//! never change. Text for people uses `title`.
+//! `Class::name` and `Variant::name` are identifiers: lesson files and JSON output use them, so
+//! they never change. Text for people uses `title`.
 
 use super::catalogue::{Class, Variant};
 

@@ -19,7 +19,7 @@ const SOURCE: &str =
 pub static OMISSION: Class = Class {
     name: "omission",
     digit: '3',
-    summary: "The node or a link loses some messages. All others are correct.",
+    summary: "The node or a link drops some messages. Everything else is correct.",
     variants: &[SEND, RECEIVE, CHANNEL],
 };
 
@@ -28,10 +28,10 @@ pub const SEND: Variant = Variant {
     letter: 's',
     name: "send omission",
     summary: "Some of the messages that the node sends never reach the network.",
-    lost: "Some of its messages, including answers to clients.",
+    lost: "Some of its outgoing messages, including responses to clients.",
     kept: "Its state, its disk, and everything that it receives.",
-    observed: "Missing messages. The node itself sees only that replies don't come.",
-    heals: "When you heal it. Lost messages stay lost.",
+    observed: "Missing messages. The node itself sees only that its requests time out.",
+    heals: "When you heal it. Lost messages are not recovered.",
     takes: &[Aim::Node, Aim::Group],
     source: SOURCE,
     make: |target, _| FaultSpec::SendOmission { node: target.clone(), rate: RATE },
@@ -41,12 +41,11 @@ pub const SEND: Variant = Variant {
 pub const RECEIVE: Variant = Variant {
     letter: 'r',
     name: "receive omission",
-    summary: "Some of the messages that reach the node are never read, as with a full socket \
-              buffer.",
-    lost: "Some of the messages to it, including calls from clients.",
-    kept: "Its state, its disk, and everything that it sends: the others still hear it.",
-    observed: "A node that speaks but doesn't seem to listen.",
-    heals: "When you heal it. Lost messages stay lost.",
+    summary: "The node drops some incoming messages, as with a full socket buffer.",
+    lost: "Some of its incoming messages, including client requests.",
+    kept: "Its state, its disk, and everything that it sends.",
+    observed: "A node that sends messages but does not react to some that it is sent.",
+    heals: "When you heal it. Lost messages are not recovered.",
     takes: &[Aim::Node, Aim::Group],
     source: SOURCE,
     make: |target, _| FaultSpec::ReceiveOmission { node: target.clone(), rate: RATE },
@@ -56,12 +55,11 @@ pub const RECEIVE: Variant = Variant {
 pub const CHANNEL: Variant = Variant {
     letter: 'c',
     name: "channel omission",
-    summary: "One direction of one link loses some of its messages (a fair-loss channel).",
+    summary: "One direction of one link drops some messages (a fair-loss channel).",
     lost: "Some of the messages in that direction.",
     kept: "Both nodes, the other direction, and every other link.",
-    observed: "The two nodes disagree on whether the other one is alive. To everyone else, both \
-               look healthy.",
-    heals: "When you heal it. Lost messages stay lost.",
+    observed: "One of the two nodes may suspect the other. To all other nodes, both look healthy.",
+    heals: "When you heal it. Lost messages are not recovered.",
     takes: &[Aim::Link],
     source: SOURCE,
     make: |target, nodes| FaultSpec::ChannelOmission {

@@ -9,14 +9,14 @@ use super::catalogue::{Aim, Class, Variant};
 use super::plan::{cue, members, whom};
 use super::spec::{Cut, FaultSpec, Target};
 
-const NO_STATE: &str = "Every node with all that it knows, and the links within each side.";
-const HEALS: &str = "When you heal it. Messages sent in the meantime stay lost.";
+const NO_STATE: &str = "Every node with its state, and the links within each side.";
+const HEALS: &str = "When you heal it. Messages dropped in the meantime are not recovered.";
 
 /// The class, for the catalogue.
 pub static PARTITION: Class = Class {
     name: "partition",
     digit: '8',
-    summary: "Links between groups of nodes are cut. Every node keeps running.",
+    summary: "The network splits the nodes into groups that cannot communicate. No node crashes.",
     variants: &[COMPLETE, PARTIAL, CANNOT_SEND, CANNOT_RECEIVE],
 };
 
@@ -27,7 +27,7 @@ pub const COMPLETE: Variant = Variant {
     summary: "No message passes between the two sides, in either direction.",
     lost: "Every message between the sides.",
     kept: NO_STATE,
-    observed: "Each side sees the other fall silent, as if it had crashed.",
+    observed: "To each side, the other side looks crashed.",
     heals: HEALS,
     takes: &[Aim::Node, Aim::Group],
     source: "S. Gilbert and N. Lynch, Brewer's conjecture, SIGACT News 33(2), 2002",
@@ -39,9 +39,9 @@ pub const PARTIAL: Variant = Variant {
     letter: 'b',
     name: "partial partition",
     summary: "The two sides can't reach each other, but both still reach one bridge node.",
-    lost: "Every message between the sides, except those of the bridge.",
+    lost: "Every message between the sides, except to and from the bridge.",
     kept: NO_STATE,
-    observed: "Nodes disagree on who is alive, and each is right about its own links.",
+    observed: "Nodes disagree on which peers are up, and each is right about its own links.",
     heals: HEALS,
     takes: &[Aim::Node, Aim::Group],
     source: "A. Alquraan et al., An analysis of network-partitioning failures, OSDI 2018",
@@ -52,10 +52,11 @@ pub const PARTIAL: Variant = Variant {
 pub const CANNOT_SEND: Variant = Variant {
     letter: 'm',
     name: "one-way, cannot send",
-    summary: "Messages from the isolated side are lost. Messages to it arrive.",
+    summary: "Messages from the isolated side are dropped. Messages to it arrive.",
     lost: "Every message from the isolated side to the others.",
     kept: NO_STATE,
-    observed: "The others see silence. The isolated side hears everyone, but gets no replies.",
+    observed: "To the others it looks crashed. It receives their messages, but its own requests \
+               time out.",
     heals: HEALS,
     takes: &[Aim::Node, Aim::Group],
     source: "A. Alquraan et al., An analysis of network-partitioning failures, OSDI 2018",
@@ -66,11 +67,11 @@ pub const CANNOT_SEND: Variant = Variant {
 pub const CANNOT_RECEIVE: Variant = Variant {
     letter: 'd',
     name: "one-way, cannot receive",
-    summary: "Messages to the isolated side are lost. Messages from it arrive.",
+    summary: "Messages to the isolated side are dropped. Messages from it arrive.",
     lost: "Every message from the others to the isolated side.",
     kept: NO_STATE,
-    observed: "The others hear it and stay loyal, but it hears nobody. An isolated leader keeps \
-               its followers and commits nothing.",
+    observed: "The others still receive its heartbeats, so an isolated leader keeps its followers \
+               but commits nothing.",
     heals: HEALS,
     takes: &[Aim::Node, Aim::Group],
     source: "A. Alquraan et al., An analysis of network-partitioning failures, OSDI 2018",

@@ -13,7 +13,7 @@ use super::spec::{FaultSpec, Target};
 const HOCHSCHILD: &str = "P. Hochschild et al., Cores that don't count, HotOS 2021";
 const BAIRAVASUNDARAM: &str = "L. Bairavasundaram et al., An analysis of data corruption in the \
                                storage stack, FAST 2008";
-const KEPT: &str = "The node's honesty, its process and its links.";
+const KEPT: &str = "The process and its links. The node still follows the protocol.";
 
 /// How much of what a node sends is flipped where a key makes it so.
 pub const FLIPS: Rate = Rate::ppm(100_000);
@@ -22,7 +22,7 @@ pub const FLIPS: Rate = Rate::ppm(100_000);
 pub static SILENT_CORRUPTION: Class = Class {
     name: "silent corruption",
     digit: '6',
-    summary: "A bit flips silently: in memory, on disk, in transit or in a CPU core.",
+    summary: "A bit flips undetected: in memory, on disk, in transit or in a CPU core.",
     variants: &[MEMORY, DISK, TRANSIT, CORE],
 };
 
@@ -33,8 +33,8 @@ pub const MEMORY: Variant = Variant {
     summary: "One bit of a value in the node's memory flips, once.",
     lost: "One value.",
     kept: KEPT,
-    observed: "Nothing, until somebody reads the value or the node passes it on.",
-    heals: "Not by itself. A restart reads the disk, which is correct.",
+    observed: "Nothing, until a client reads the value or the node replicates it.",
+    heals: "Not by itself. A restart reloads the correct value from disk.",
     takes: &[Aim::Node, Aim::Group],
     source: HOCHSCHILD,
     make: |target, _| flip(target, Spot::Memory),
@@ -44,10 +44,10 @@ pub const MEMORY: Variant = Variant {
 pub const DISK: Variant = Variant {
     letter: 'k',
     name: "bit flip on disk",
-    summary: "One bit of a value on the node's disk flips. The node reads it at its next start.",
+    summary: "One bit of a value on the node's disk flips. The node reads it at its next restart.",
     lost: "One value, unless a mirror has it.",
     kept: KEPT,
-    observed: "Nothing, until the node reads its disk: a latent error. A checksum then reveals it.",
+    observed: "Nothing, until the node reads its disk: a latent error. A checksum then detects it.",
     heals: "When you heal it, the disk is repaired from its mirror.",
     takes: &[Aim::Node, Aim::Group],
     source: BAIRAVASUNDARAM,
@@ -58,11 +58,11 @@ pub const DISK: Variant = Variant {
 pub const TRANSIT: Variant = Variant {
     letter: 't',
     name: "bit flip in transit",
-    summary: "A bit flips in some of the node's messages after they have left it.",
-    lost: "What those messages said.",
+    summary: "A bit flips in some of the node's messages on the network.",
+    lost: "The content of those messages.",
     kept: KEPT,
-    observed: "A checksum reveals it, if it is made by the sender and checked by the receiver.",
-    heals: "When you heal it. Messages that have arrived stay wrong.",
+    observed: "An end-to-end checksum detects it.",
+    heals: "When you heal it. Corrupt messages already delivered are not corrected.",
     takes: &[Aim::Node, Aim::Group],
     source: "J. Stone and C. Partridge, When the CRC and TCP checksum disagree, SIGCOMM 2000",
     make: |target, _| flip(target, Spot::Transit),
@@ -72,12 +72,12 @@ pub const TRANSIT: Variant = Variant {
 pub const CORE: Variant = Variant {
     letter: 'o',
     name: "wrong core",
-    summary: "A CPU core computes some of the node's results wrongly, before a checksum is made.",
+    summary: "A faulty CPU core corrupts some of the node's results before they are checksummed.",
     lost: "Those results.",
     kept: KEPT,
-    observed: "Nothing: the checksum of a wrong result is correct. Only computing it again reveals \
-               the error.",
-    heals: "When you heal it. Results that were sent stay wrong.",
+    observed: "Nothing: the corrupt result has a valid checksum. Only recomputing it reveals the \
+               error.",
+    heals: "When you heal it. Corrupt results already sent are not corrected.",
     takes: &[Aim::Node, Aim::Group],
     source: HOCHSCHILD,
     make: |target, _| FaultSpec::WrongCore { node: target.clone(), rate: FLIPS },

@@ -78,8 +78,11 @@ impl fmt::Display for Shift {
 impl FromStr for Shift {
     type Err = String;
     fn from_str(text: &str) -> Result<Shift, String> {
-        let wrong =
-            || format!("`{text}` isn't a jump; expected a sign and a duration, such as \"-200ms\"");
+        let wrong = || {
+            format!(
+                "`{text}` isn't a clock offset; expected a sign and a duration, such as \"-200ms\""
+            )
+        };
         let mut characters = text.trim().chars();
         let sign = characters.next();
         // A span is at most `Span::LONGEST`, which fits with room to spare.

@@ -92,7 +92,7 @@ impl fmt::Display for Target {
             }
             Target::Named(names) => f.pad(&names.join(" ")),
             Target::Chosen(choice) => f.pad(&match choice {
-                Choice::LeaderAnd(1) => "the leader and another".to_owned(),
+                Choice::LeaderAnd(1) => "the leader and one other node".to_owned(),
                 Choice::LeaderAnd(others) => format!("the leader and {others} others"),
                 Choice::Followers(1) => "a follower".to_owned(),
                 Choice::Followers(count) => format!("{count} followers"),

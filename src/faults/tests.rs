@@ -32,11 +32,13 @@ fn every_variant_makes_itself_and_pulls_a_lever() {
 
 #[test]
 fn digits_letters_and_names_are_each_given_once() {
-    let (mut names, mut keys) = (BTreeSet::new(), BTreeSet::new());
+    let (mut names, mut titles, mut keys) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
     for class in FAULTS {
         for variant in class.variants {
             assert!(keys.insert((class.digit, variant.letter)), "{}", variant.name);
             assert!(names.insert(variant.name), "{}", variant.name);
+            assert!(titles.insert(variant.title()), "{}", variant.name);
+            assert!(variant.title().len() <= 22, "{}", variant.name);
             assert!(!variant.takes.is_empty());
         }
     }
@@ -63,7 +65,7 @@ fn a_crash_with_a_return_sets_the_disk_before_the_power_goes_and_holds_for_its_t
     let disk = (Cue::NOW, Lever::Disk { node: only, mood: Mood::Wiped });
     assert_eq!(plan(&wiped, 3).steps, [disk, power.clone()]);
     assert_eq!(plan(&wiped, 3).holds_for, Some(down));
-    assert_eq!(wiped.to_string(), "crash n2, disk wiped, down 700ms");
+    assert_eq!(wiped.to_string(), "crash n2 for 700ms, disk wiped");
     let kept = FaultSpec::CrashRecovery { node, disk: Mood::Durable, down };
     assert_eq!(plan(&kept, 3).steps, [power], "a forgetful disk must still be able to forget");
 }

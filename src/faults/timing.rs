@@ -28,7 +28,7 @@ pub const DISK_BY: Span = Span::millis(300);
 pub static TIMING: Class = Class {
     name: "timing",
     digit: '4',
-    summary: "The node does the right thing at the wrong time, or its clock is wrong.",
+    summary: "The node's responses are correct but too late or too early, or its clock is wrong.",
     variants: &[SLOW, PAUSED, STEPPED, DRIFTING, SLOW_LINK, EARLY, SLOW_DISK, FROZEN_DISK],
 };
 
@@ -36,11 +36,11 @@ pub static TIMING: Class = Class {
 pub const SLOW: Variant = Variant {
     letter: 's',
     name: "slow node",
-    summary: "Each event takes the node this long, one after the other, and its inbox grows.",
+    summary: "The node takes longer to process each event, so its queue grows.",
     lost: "Only time.",
     kept: "Its state, its disk, and every message.",
-    observed: "Late answers: a performance failure, if somebody promised a limit.",
-    heals: "When you heal it. It then works through its inbox.",
+    observed: "Late responses: a timing failure if they exceed the SLO.",
+    heals: "When you heal it. The node then drains its queue.",
     takes: &[Aim::Node, Aim::Group],
     source: CRISTIAN,
     make: |target, _| FaultSpec::Slow { node: target.clone(), by: SLOW_BY },
@@ -50,12 +50,12 @@ pub const SLOW: Variant = Variant {
 pub const PAUSED: Variant = Variant {
     letter: 'p',
     name: "pause",
-    summary: "The node and its timers freeze, as in a garbage collection, while its inbox fills.",
-    lost: "Nothing, unless its inbox overflows.",
-    kept: "Everything that it knew, including the belief that it leads. It doesn't know that it \
-           was away.",
-    observed: "Silence, exactly as in a crash. Then the node acts on old beliefs.",
-    heals: "By itself, once its time is over. It then works through its inbox.",
+    summary: "The process and its timers pause, as in a long garbage collection, while messages \
+              queue up.",
+    lost: "Nothing, unless its queue overflows.",
+    kept: "All of its state, including its role as leader. It does not notice the pause.",
+    observed: "Silence, exactly as in a crash. Then the node acts on stale state.",
+    heals: "Automatically, when the pause ends. The node then drains its queue.",
     takes: &[Aim::Node, Aim::Group],
     source: CRISTIAN,
     make: |target, _| FaultSpec::Pause { node: target.clone(), lasts: Some(PAUSE) },
@@ -66,11 +66,10 @@ pub const STEPPED: Variant = Variant {
     letter: 'j',
     name: "clock step",
     summary: "The node's clock jumps forwards or backwards, once.",
-    lost: "The truth of every timestamp that it takes from now on.",
+    lost: "The accuracy of every later timestamp.",
     kept: "Its timers, which use a monotonic clock, and all of its state.",
-    observed: "Nothing, unless somebody compares timestamps: a constant offset can't be seen from \
-               outside.",
-    heals: "Healing doesn't set the clock back: the jump has happened.",
+    observed: "Nothing, unless timestamps from different nodes are compared.",
+    heals: "Healing does not reset the clock: the offset remains.",
     takes: &[Aim::Node, Aim::Group],
     source: CRISTIAN,
     make: |target, _| FaultSpec::ClockStep { node: target.clone(), by: Shift::forwards(STEP) },
@@ -80,11 +79,11 @@ pub const STEPPED: Variant = Variant {
 pub const DRIFTING: Variant = Variant {
     letter: 'd',
     name: "clock drift",
-    summary: "The node's clock, and its timers with it, run too fast or too slow.",
+    summary: "The node's clock runs too fast or too slow, and so do its timers.",
     lost: "Agreement on how long a timeout is.",
     kept: "Its state, its disk, and every message.",
-    observed: "The node times out too early, or keeps others waiting too long.",
-    heals: "When you heal it, the clock runs at the right speed again. Its offset stays.",
+    observed: "The node's timeouts fire too early, or its heartbeats come too late.",
+    heals: "When you heal it, the clock runs at the right rate again. The offset remains.",
     takes: &[Aim::Node, Aim::Group],
     source: CRISTIAN,
     make: |target, _| FaultSpec::ClockDrift { node: target.clone(), ppm: DRIFT_PPM },
@@ -94,11 +93,12 @@ pub const DRIFTING: Variant = Variant {
 pub const SLOW_LINK: Variant = Variant {
     letter: 'l',
     name: "slow link",
-    summary: "One direction of one link takes longer than it should.",
+    summary: "One direction of one link adds latency.",
     lost: "Only time.",
     kept: "Both nodes, every message, the other direction, and every other link.",
-    observed: "The two nodes find each other slow. To everyone else, both look healthy.",
-    heals: "When you heal it. Messages that are on their way still arrive late.",
+    observed: "Each of the two nodes sees the other as slow. To all other nodes, both look \
+               healthy.",
+    heals: "When you heal it. Messages in flight still arrive late.",
     takes: &[Aim::Link],
     source: "C. Dwork, N. Lynch and L. Stockmeyer, Consensus in the presence of partial \
              synchrony, JACM 35(2), 1988",
@@ -114,11 +114,12 @@ pub const SLOW_LINK: Variant = Variant {
 pub const EARLY: Variant = Variant {
     letter: 'e',
     name: "early answer",
-    summary: "The node's messages leave at once and don't wait for its disk.",
-    lost: "Nothing yet. A power cut loses whatever it promised but hadn't written.",
+    summary: "The node sends votes and acks without waiting for fsync.",
+    lost: "Nothing yet. A power loss discards whatever it acknowledged but had not written.",
     kept: "Its state, its disk, and every message, with the right content.",
-    observed: "A node that is faster than its disk. Nothing is wrong until it loses power.",
-    heals: "When you heal it, it waits for its disk again.",
+    observed: "A node that responds faster than its disk can write. No error occurs until it loses \
+               power.",
+    heals: "When you heal it, the node waits for fsync again.",
     takes: &[Aim::Node, Aim::Group],
     source: CRISTIAN,
     make: |target, _| FaultSpec::EarlyAnswer { node: target.clone() },
@@ -128,8 +129,8 @@ pub const EARLY: Variant = Variant {
 const ALL_BUT_WRITES: &str = "Its process, its memory, its links, and its heartbeats: they don't \
                               wait for the disk.";
 /// Who notices that.
-const OBEYED: &str = "A node that is alive to its peers and answers nobody. A leader stays leader, \
-                      and every write waits for it.";
+const OBEYED: &str = "A node that sends heartbeats but completes no writes. A leader stays leader, \
+                      so every write waits for it.";
 /// Where it is described.
 const STALLS: &str = "H. S. Gunawi et al., Fail-slow at scale: evidence of hardware performance \
                       faults in large production systems, FAST 2018";
@@ -138,11 +139,11 @@ const STALLS: &str = "H. S. Gunawi et al., Fail-slow at scale: evidence of hardw
 pub const SLOW_DISK: Variant = Variant {
     letter: 'w',
     name: "slow disk",
-    summary: "Each write takes the node's disk longer, and what rests on the write waits.",
+    summary: "Each disk write takes longer, which delays the messages that depend on it.",
     lost: "Only time.",
     kept: ALL_BUT_WRITES,
     observed: OBEYED,
-    heals: "When you heal it. Writes that are under way still end late.",
+    heals: "When you heal it. Writes in progress still finish late.",
     takes: &[Aim::Node, Aim::Group],
     source: STALLS,
     make: |target, _| FaultSpec::SlowDisk { node: target.clone(), by: DISK_BY },
@@ -152,11 +153,11 @@ pub const SLOW_DISK: Variant = Variant {
 pub const FROZEN_DISK: Variant = Variant {
     letter: 'f',
     name: "frozen disk",
-    summary: "The node's disk hangs: no write ends, and no error comes back.",
+    summary: "The node's disk hangs: writes neither complete nor return an error.",
     lost: "Nothing, while the node runs.",
     kept: ALL_BUT_WRITES,
     observed: OBEYED,
-    heals: "When you heal it, the disk confirms all that it was given.",
+    heals: "When you heal it, the pending writes complete.",
     takes: &[Aim::Node, Aim::Group],
     source: STALLS,
     make: |target, _| FaultSpec::FrozenDisk { node: target.clone() },

@@ -22,6 +22,7 @@ pub enum Act {
     /// Turns a switch.
     Set {
         /// Which.
+        #[serde(deserialize_with = "crate::mechanisms::deserialize_switch")]
         switch: String,
         /// How it shall stand.
         on: bool,

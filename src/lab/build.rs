@@ -1,6 +1,7 @@
 //! Turns a scenario into a world and a journal of inputs.
 
 use crate::faults::{self, FaultSpec};
+use crate::mechanisms::switch_id;
 use crate::oracles::{Bounds, OF_LOAD, OF_MONITORS, Panel};
 use crate::protocols::generals::Generals;
 use crate::protocols::hotstuff::HotStuff;
@@ -22,7 +23,7 @@ use crate::sim::rollout::STAGED_ROLLOUT;
 use crate::sim::service::INBOX_FIRST;
 use crate::sim::writes::WATCHDOG;
 use crate::sim::{
-    Address, FaultId, Input, Instant, Keep, Latency, Network, Place, Placed, Plan, Protocol,
+    Address, FaultId, Input, Instant, Keep, Latency, Lever, Network, Place, Placed, Plan, Protocol,
     Service, Setup, Sim, Span, Tape, Topology, World,
 };
 
@@ -270,6 +271,11 @@ pub fn hampers_disks(scenario: &Scenario) -> bool {
 /// Makes the plan of a fault; `heal_after` overrides when it heals by itself.
 pub fn plan(scenario: &Scenario, fault: &FaultSpec, heal_after: Option<Span>) -> Plan {
     let mut plan = faults::plan(&system::aimed(scenario, fault), scenario.nodes);
+    for (_, lever) in &mut plan.steps {
+        if let Lever::Turn { switch: Some(switch), .. } = lever {
+            *switch = switch_id(switch).to_owned();
+        }
+    }
     plan.heal_after = heal_after.or(plan.heal_after);
     plan
 }

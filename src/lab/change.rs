@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::faults::{FaultSpec, Target};
-use crate::mechanisms::{self, Mechanism, clients, integrity, load, observers};
+use crate::mechanisms::{self, Mechanism, clients, integrity, load, observers, switch_title};
 use crate::protocols::bounds::{Bound, bound};
 use crate::protocols::{self, PROTOCOLS, ProtocolSpec};
 use crate::sim::{Domain, Input, Span};
@@ -124,10 +124,10 @@ impl Change {
         }
     }
 
-    /// Names it: `check quorum`, `7 nodes`.
+    /// Names it: `CheckQuorum`, `7 nodes`.
     pub fn name(&self) -> String {
         match self {
-            Change::Switch { switch, .. } => name_of(switch),
+            Change::Switch { switch, .. } => switch_title(switch),
             other => other.to_string(),
         }
     }
@@ -135,13 +135,13 @@ impl Change {
     /// Says what a run lacks that doesn't have it.
     pub fn lack(&self, scenario: &Scenario) -> String {
         match self {
-            Change::Switch { switch, on: true } => format!("no {}", name_of(switch)),
-            Change::Switch { switch, on: false } => format!("{} is on", name_of(switch)),
-            Change::Majorities => "quorums that need not share a node".to_owned(),
+            Change::Switch { switch, on: true } => format!("{} disabled", switch_title(switch)),
+            Change::Switch { switch, on: false } => format!("{} enabled", switch_title(switch)),
+            Change::Majorities => "quorums that may not overlap".to_owned(),
             Change::Spread => crowded(scenario),
-            Change::Nodes(_) => format!("{} nodes, which are too few for this", scenario.nodes),
+            Change::Nodes(_) => format!("only {} nodes", scenario.nodes),
             Change::Setting(text) => setting::before(scenario, text),
-            Change::Algorithm(_) => scenario.protocol.entry().name.to_owned(),
+            Change::Algorithm(_) => scenario.protocol.entry().display_name().to_owned(),
         }
     }
 
@@ -152,15 +152,15 @@ impl Change {
 }
 
 impl fmt::Display for Change {
-    /// Writes it as a condition: `check quorum on`, `7 nodes`.
+    /// Writes it as a condition: `CheckQuorum on`, `7 nodes`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Change::Switch { switch, on } => {
                 let how = if *on { "on" } else { "off" };
-                write!(f, "{} {how}", name_of(switch))
+                write!(f, "{} {how}", switch_title(switch))
             }
             Change::Majorities => f.write_str("majority quorums"),
-            Change::Spread => f.write_str("the nodes spread over three zones"),
+            Change::Spread => f.write_str("nodes spread over three zones"),
             Change::Nodes(nodes) => write!(f, "{nodes} nodes"),
             Change::Setting(text) => f.write_str(text),
             Change::Algorithm(name) => f.write_str(name),
@@ -197,11 +197,11 @@ fn fullest(scenario: &Scenario) -> (String, u16) {
 fn crowded(scenario: &Scenario) -> String {
     let (zone, count) = fullest(scenario);
     // Where nothing is said of places, all stand in one.
-    let place = if zone.is_empty() { "one place".to_owned() } else { format!("zone {zone}") };
+    let place = if zone.is_empty() { "one zone".to_owned() } else { format!("zone {zone}") };
     format!("{count} of {} nodes in {place}", scenario.nodes)
 }
 
-/// Returns what people call a switch.
+/// Returns the name of a switch's mechanism, as JSON output has it.
 pub fn name_of(switch: &str) -> String {
     mechanisms::of_switch(switch).map_or_else(|| switch.replace('_', " "), |m| m.name.to_owned())
 }

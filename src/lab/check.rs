@@ -93,9 +93,9 @@ pub(super) fn scenario(scenario: &Scenario) -> Checked {
 /// Finds what is allowed and hardly ever meant.
 pub(super) fn doubt(scenario: &Scenario) -> Option<Problem> {
     let path = [Field("network"), Field("loss")];
-    let expected = "a share, such as 0.01 for 1%; 1 is all of them";
+    let expected = "a fraction below 1, such as 0.01 for 1%";
     let lost = scenario.network.loss == Rate::ALWAYS;
-    lost.then(|| Problem::at(&path, "every message of the run is lost", expected))
+    lost.then(|| Problem::at(&path, "this loss rate drops every message", expected))
 }
 
 /// How long a message travels at least: the next instant.
@@ -127,7 +127,7 @@ pub(super) fn name(path: &[Step], found: &str, what: &str) -> Checked {
     let plain = found.chars().all(|c| c.is_alphanumeric() || matches!(c, '-' | '_' | '.'));
     let expected =
         format!("1 to {NAME_CHARS_MAX} letters, digits, `-`, `_` or `.`, such as \"cut-1\"");
-    require(fits && plain, path, format!("this isn't a name of a {what}"), expected)
+    require(fits && plain, path, format!("this isn't a valid {what} name"), expected)
 }
 
 fn title(title: &str) -> Checked {
@@ -135,7 +135,7 @@ fn title(title: &str) -> Checked {
     let line = !title.trim().is_empty() && !title.chars().any(char::is_control);
     let expected = format!("one line of 1 to {TITLE_CHARS_MAX} characters");
     let fits = line && length <= TITLE_CHARS_MAX;
-    require(fits, &[Field("title")], "this isn't a title", expected)
+    require(fits, &[Field("title")], "this isn't a valid title", expected)
 }
 
 fn cell(scenario: &Scenario) -> Checked {
@@ -145,13 +145,13 @@ fn cell(scenario: &Scenario) -> Checked {
     if known.contains(&cell.class.as_str()) {
         let stormy = faults::storm::STORMY;
         let fits = cell.storm == 0 || stormy.contains(&cell.class.as_str());
-        let message = format!("no storm is of the class `{}`", cell.class);
+        let message = format!("random faults cannot be generated for the class `{}`", cell.class);
         let path = [Field("cell"), Field("storm")];
         require(fits, &path, message, format!("0, or a class that is {}", one_of(&stormy)))?;
         number(&path, u64::from(cell.storm), 0, STRIKES_MAX)?;
         return demand(scenario);
     }
-    let message = format!("`{}` isn't a class of faults", cell.class);
+    let message = format!("`{}` isn't a fault class", cell.class);
     let path = [Field("cell"), Field("class")];
     let mut problem = Problem::at(&path, message, one_of(&known));
     problem.help = did_you_mean(&cell.class, &known);
@@ -164,15 +164,15 @@ fn demand(scenario: &Scenario) -> Checked {
     let path = [Field("cell"), Field("id")];
     let (kind, number) = cell.id.split_at_checked(1).unwrap_or_default();
     let numbered = number.starts_with(|c: char| c.is_ascii_digit());
-    let message = format!("`{}` isn't a number of a cell", cell.id);
-    let expected = "`S` for what must be survived or `V` for what must break, and a number: \"S1\"";
+    let message = format!("`{}` isn't a valid cell id", cell.id);
+    let expected = "`S` (survives) or `V` (violates) and a number, such as \"S1\"";
     require(matches!(kind, "S" | "V") && numbered, &path, message, expected)?;
     let breaks = scenario.expect.iter().any(|e| !matches!(e, Expectation::Held(_)));
     let fails = |e: &Expectation| matches!(e, Expectation::Violated(_) | Expectation::Stalled(_));
-    let message = format!("the expectations are not those of `{}`", cell.id);
+    let message = format!("the expectations don't match the cell `{}`", cell.id);
     let fits = if kind == "V" { breaks } else { !scenario.expect.iter().any(fails) };
-    let expected = "`Violated`, `Stalled` or `Deviation` where it must break, and neither of the \
-                    first two where it must be survived";
+    let expected = "`Violated`, `Stalled` or `Deviation` in a V cell, and neither `Violated` nor \
+                    `Stalled` in an S cell";
     require(fits, &[Field("expect")], message, expected)
 }
 
@@ -215,7 +215,7 @@ fn register(spec: &RegisterSpec) -> Checked {
     span(&[Field("start")], spec.start, Span::ZERO, RUN_MAX)?;
     span(&[Field("timeout")], spec.timeout, TIMER_MIN, WAIT_MAX)?;
     span(&[Field("deadline")], spec.deadline, TIMER_MIN, WAIT_MAX)?;
-    let message = format!("the deadline `{}` ends before the first attempt does", spec.deadline);
+    let message = format!("the deadline `{}` is shorter than one attempt", spec.deadline);
     let expected = format!("at least the timeout of one attempt, {}", spec.timeout);
     require(spec.deadline >= spec.timeout, &[Field("deadline")], message, expected)?;
     let percent = u64::from(spec.retry_budget_percent);
@@ -239,8 +239,8 @@ fn deletes(spec: &RegisterSpec, protocol: &ProtocolSpec) -> Checked {
     number(&path, u64::from(spec.deletes_percent), 0, 100)?;
     let entry = protocol.entry();
     let knows = spec.deletes_percent == 0 || entry.judged.contains(&"resurrection");
-    let message = format!("`{}` knows no deletes", entry.name);
-    require(knows, &path, message, "0, or a store that knows deletes, such as Gossip")
+    let message = format!("`{}` does not support deletes", entry.name);
+    require(knows, &path, message, "0, or a protocol that supports deletes, such as Gossip")
 }
 
 fn service(scenario: &Scenario) -> Checked {
@@ -263,13 +263,14 @@ fn mechanisms(scenario: &Scenario) -> Checked {
 
 fn monitors(scenario: &Scenario) -> Checked {
     let path = [Field("monitors")];
-    let message = format!("{} monitors are too many", scenario.monitors.len());
+    let message = format!("too many monitors: {}", scenario.monitors.len());
     let expected = format!("at most {MONITORS_MAX} monitors");
     require(scenario.monitors.len() <= MONITORS_MAX, &path, message, expected)?;
     for (k, monitor) in scenario.monitors.iter().enumerate() {
         let inside = |field| [path[0], Item(k), Field(field)];
         span(&inside("every"), monitor.every, TIMER_MIN, WAIT_MAX)?;
-        let message = format!("a probe waits `{}` for its answer", monitor.timeout);
+        let message =
+            format!("the probe timeout `{}` is longer than the probe interval", monitor.timeout);
         let expected = format!("`timeout`: no longer than `every`, {}", monitor.every);
         require(monitor.timeout <= monitor.every, &inside("timeout"), message, expected)?;
         span(&inside("timeout"), monitor.timeout, TIMER_MIN, WAIT_MAX)?;
@@ -280,14 +281,14 @@ fn monitors(scenario: &Scenario) -> Checked {
 
 fn planned(scenario: &Scenario) -> Checked {
     let path = [Field("faults")];
-    let message = format!("{} faults are too many", scenario.faults.len());
+    let message = format!("too many faults: {}", scenario.faults.len());
     let expected = format!("at most {FAULTS_MAX} faults");
     require(scenario.faults.len() <= FAULTS_MAX, &path, message, expected)?;
     let mut seen = BTreeSet::new();
     for (k, planned) in scenario.faults.iter().enumerate() {
         fault(planned, scenario).map_err(|problem| problem.under(&[path[0], Item(k)]))?;
         let message = format!("the id `{}` is given twice", planned.id);
-        let expected = "a name that no other fault of the scenario has";
+        let expected = "a unique id";
         require(seen.insert(&planned.id), &[path[0], Item(k), Field("id")], message, expected)?;
     }
     Ok(())
@@ -298,13 +299,13 @@ fn fault(planned: &PlannedFault, scenario: &Scenario) -> Checked {
     before_the_end(&[Field("at")], planned.at, scenario.until)?;
     if let Some(until) = planned.until {
         let message = format!("`{until}` is not after the fault begins");
-        let expected = format!("an instant after {}", planned.at);
+        let expected = format!("a time after {}", planned.at);
         require(until > planned.at, &[Field("until")], message, expected)?;
         span(&[Field("until")], until, Span::ZERO, RUN_MAX)?;
     }
     let aimed = scenario.protocol.has_leader() || !planned.fault.wants_leader();
-    let message = format!("nobody leads in {}", scenario.protocol.entry().name);
-    let expected = "a node that is named, such as `Node(\"n1\")`";
+    let message = format!("{} has no leader", scenario.protocol.entry().name);
+    let expected = "a specific node, such as `Node(\"n1\")`";
     require(aimed, &[Field("fault")], message, expected)?;
     let aimed = system::aimed(scenario, &planned.fault);
     faults::check(&aimed, scenario.nodes).map_err(|wrong| {
@@ -328,7 +329,7 @@ fn switches(scenario: &Scenario) -> Checked {
         return Ok(());
     }
     let path = [Field("switches")];
-    let message = format!("{} switches are too many", scenario.switches.len());
+    let message = format!("too many switches: {}", scenario.switches.len());
     let expected = format!("at most {SWITCHES_MAX} switches");
     require(scenario.switches.len() <= SWITCHES_MAX, &path, message, expected)?;
     let known = super::build::switches(scenario);
@@ -347,12 +348,12 @@ fn switches(scenario: &Scenario) -> Checked {
 
 fn before_the_end(path: &[Step], at: Span, until: Span) -> Checked {
     let message = format!("`{at}` is not before the end of the run");
-    require(at < until, path, message, format!("an instant before {until}"))
+    require(at < until, path, message, format!("a time before {until}"))
 }
 
 fn expected(scenario: &Scenario) -> Checked {
     let path = [Field("expect")];
-    let message = format!("{} expectations are too many", scenario.expect.len());
+    let message = format!("too many expectations: {}", scenario.expect.len());
     let expected = format!("at most {EXPECTATIONS_MAX} expectations");
     require(scenario.expect.len() <= EXPECTATIONS_MAX, &path, message, expected)?;
     let mut seen: BTreeSet<&str> = BTreeSet::new();

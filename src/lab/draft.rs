@@ -81,7 +81,8 @@ impl Draft<'_> {
             };
             left = left.saturating_sub(draft.len());
             if left == 0 {
-                let message = "this is written in a way of its own, as too much of this file is";
+                let message =
+                    "this syntax isn't valid RON, and the file has too many such errors to correct";
                 let wording = Wording::new(message, format!("`{}`", mended[0].1));
                 return Err((self.pieces[mended[0].0].range.clone(), wording));
             }
@@ -214,15 +215,16 @@ impl Draft<'_> {
         let before = self.pieces[..spot.piece].iter().rev().find_map(|piece| piece.kind);
         let wording = match error {
             _ if place::is_foreign_quote(first) => {
-                let named = format!("`{first}` (U+{:04X}) isn't a quote here", u32::from(first));
+                let named =
+                    format!("`{first}` (U+{:04X}) isn't a valid quotation mark", u32::from(first));
                 Wording::new(named, "`\"`")
             }
-            _ if first == '#' => Wording::new("`#` begins no comment here", "`//`"),
+            _ if first == '#' => Wording::new("`#` doesn't start a comment in RON", "`//`"),
             Error::ExpectedComma if spot.within => {
                 Wording::new("this isn't a whole number", "a whole number")
             }
             Error::ExpectedIdentifier if found == "(" && before == Some(Kind::Mark('(')) => {
-                Wording::new("these parentheses are one pair too many", "one pair of parentheses")
+                Wording::new("there is an extra pair of parentheses", "one pair of parentheses")
             }
             error => wording::word(error),
         };
@@ -242,9 +244,12 @@ impl Draft<'_> {
         }
         let body = self.text[range.clone()].trim_end_matches('"').trim_end();
         let wording = if body.ends_with([',', ':', '(', '[']) {
-            Wording::new("this text is never closed", "a closing quote")
+            Wording::new("this string is never closed", "a closing quote")
         } else {
-            Wording::new("a quote within this text ends it", "`\\\"` for a quote within a text")
+            Wording::new(
+                "an unescaped quote ends this string early",
+                "`\\\"` for a quote inside a string",
+            )
         };
         Some((range, wording))
     }

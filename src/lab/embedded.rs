@@ -1,7 +1,8 @@
 //! The scenarios that come with the program, by their names.
 //!
 //! To add one: a file under `assets/scenarios`, and its line here, in the order of the alphabet. To
-//! change one that was released: its old text goes to `FORMER`.
+//! change one that was released: its old text goes to `FORMER`. If only its title changes, add the
+//! old title to `assets/scenarios/former/titles.txt` instead.
 
 use crate::protocols::{Entry, PROTOCOLS, raft};
 
@@ -219,6 +220,12 @@ pub const SCENARIOS: &[(&str, &str)] = scenarios![
 /// What scenarios said in earlier releases, for the replays that name them: the name, and the text
 /// as it was. A test fails if one is missing.
 pub const FORMER: &[(&str, &str)] = &[];
+
+/// Returns the title with which a built-in scenario was first released, if it was retitled since.
+pub(super) fn former_title(name: &str) -> Option<&'static str> {
+    let mut lines = include_str!("../../assets/scenarios/former/titles.txt").lines();
+    lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(' '))
+}
 
 /// A system of services with a word on each line, to be put into a file of one's own.
 pub const START: &str = include_str!("../../assets/start/mesh.ron");

@@ -32,8 +32,8 @@ fn utf16(name: &str, bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, R
     let text: Result<String, _> =
         char::decode_utf16(pairs.iter().map(|pair| unit(*pair))).collect();
     text.ok().filter(|_| left.is_empty()).ok_or_else(|| {
-        let mut wording = Wording::new("the file is broken UTF-16", "UTF-8");
-        wording.help = Some("save it as UTF-8: an editor asks for the encoding".to_owned());
+        let mut wording = Wording::new("the file isn't valid UTF-16", "UTF-8");
+        wording.help = Some("save the file with UTF-8 encoding".to_owned());
         report(name, "", 0..0, &wording)
     })
 }
@@ -72,7 +72,7 @@ mod tests {
         assert!(decode("x.ron", &large).is_ok());
         for bytes in [&b"(title: \"Z\xfcrich\")"[..], b"\xff\xfe(", b"\xff\xfe\x00\xd8(\x00"] {
             let report = decode("x.ron", bytes).expect_err("no text");
-            assert!(report.to_string().contains("save it as UTF-8"), "{report}");
+            assert!(report.to_string().contains("with UTF-8 encoding"), "{report}");
         }
     }
 }

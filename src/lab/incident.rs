@@ -101,7 +101,7 @@ impl Entry {
     /// Says where the entry is from, with the title of its source.
     pub fn source(&self, incident: &Incident) -> String {
         let Some(by) = &self.documented else {
-            return format!("{} UTC: nobody documented this; it is inferred.", self.at);
+            return format!("{} UTC: inferred; no source documents this.", self.at);
         };
         let found = incident.sources.iter().find(|source| source.by == *by);
         let title = found.map_or("", |source| source.title.as_str());

@@ -107,7 +107,7 @@ pub fn read_text<'a>(name: &str, bytes: &'a [u8]) -> Result<&'a str, Report> {
         let good = String::from_utf8_lossy(good);
         let bad = bytes.get(error.valid_up_to()).copied().unwrap_or_default();
         let mut wording = Wording::new("the file isn't text", "UTF-8");
-        wording.help = Some("save it as UTF-8: an editor asks for the encoding".to_owned());
+        wording.help = Some("save the file with UTF-8 encoding".to_owned());
         let mut report = report(name, &good, good.len()..good.len(), &wording);
         report.found = format!("byte 0x{bad:02x}").into();
         report
@@ -136,8 +136,13 @@ pub(super) fn read_part<T: DeserializeOwned>(
         return Err(report(name, text, 0..0, &Wording::new("the file is too large", expected)));
     }
     if let Some(range) = place::too_deep(text) {
-        let expected = format!("at most {} brackets in each other", place::DEPTH_MAX);
-        return Err(report(name, text, range, &Wording::new("this lies too deep", expected)));
+        let expected = format!("at most {} levels of nesting", place::DEPTH_MAX);
+        return Err(report(
+            name,
+            text,
+            range,
+            &Wording::new("this is nested too deeply", expected),
+        ));
     }
     // Most files are written by the book. What is read once is read as it always was.
     if let Ok(value) = options().from_str(part) {

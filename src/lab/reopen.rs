@@ -30,7 +30,7 @@ impl fmt::Display for Parted {
         let by = self.by;
         write!(
             f,
-            "another version recorded this run; it goes differently here, at the latest from {by}"
+            "this run was recorded by another version, and diverges here by {by} at the latest"
         )
     }
 }

@@ -129,25 +129,27 @@ impl fmt::Display for Refusal {
             Refusal::Token(bad) => bad.fmt(f),
             Refusal::Unreadable(report) => report.fmt(f),
             Refusal::OtherVersion(found) => {
-                write!(f, "the replay is of version {found}; expected version {VERSION}")
+                write!(f, "the replay has format version {found}; expected version {VERSION}")
             }
             Refusal::UnknownScenario(name) => write!(
                 f,
-                "the replay is of the scenario `{name}`, which does not come with this program"
+                "the replay uses the scenario `{name}`, which isn't built into this version"
             ),
             Refusal::ChangedScenario(name) => write!(
                 f,
-                "the scenario `{name}` has changed since the replay was made; expected it as it was"
+                "the scenario `{name}` has changed since the replay was recorded; expected the \
+                 original"
             ),
-            Refusal::Nonsense(what) => write!(f, "the replay contradicts itself: {what}"),
+            Refusal::Nonsense(what) => write!(f, "the replay is invalid: {what}"),
             Refusal::NotDeterministic { moves, kept, found } => write!(
                 f,
-                "not deterministic at move {moves}: the digest is {found}, the replay has {kept}; \
-                 the program has changed since it was made, or it isn't deterministic"
+                "the replay diverged at event {moves}: the digest is {found}, but {kept} was \
+                 recorded; the program has changed since the recording, or is not deterministic"
             ),
             Refusal::Ended { moves, kept } => write!(
                 f,
-                "not deterministic at move {moves}: the run ends there, the replay has {kept} moves"
+                "the replay diverged at event {moves}: the run ends there, but {kept} events were \
+                 recorded"
             ),
         }
     }
@@ -170,7 +172,9 @@ impl Source {
                 && read_scenario(name, text).is_ok_and(|known| known == *scenario)
         };
         match embedded::SCENARIOS.iter().find(same) {
-            Some((name, _)) => Source::Embedded { name: (*name).to_owned(), hash: hash(scenario) },
+            Some((name, _)) => {
+                Source::Embedded { name: (*name).to_owned(), hash: hash(name, scenario) }
+            }
             None => Source::Whole(Box::new(scenario.clone())),
         }
     }
@@ -204,7 +208,7 @@ fn as_it_was<'a>(
     let mut refusal = Refusal::UnknownScenario(name.to_owned());
     for (_, text) in forms.filter(|(known, _)| *known == name) {
         let scenario = read_scenario(name, text).map_err(|e| Refusal::Unreadable(Box::new(e)))?;
-        if hash(&scenario) == kept {
+        if hash(name, &scenario) == kept {
             return Ok(scenario);
         }
         refusal = Refusal::ChangedScenario(name.to_owned());
@@ -214,8 +218,10 @@ fn as_it_was<'a>(
 
 /// Hashes what a scenario says: not its comments, nor how it is laid out. It has to stay the same
 /// for what was released, so that a new field is left out where it is not given.
-fn hash(scenario: &Scenario) -> Digest {
-    Digest(token::stable_hash(scenario.to_ron().as_bytes()))
+/// A retitled scenario is hashed with its former title, so its replay tokens stay the same.
+fn hash(name: &str, scenario: &Scenario) -> Digest {
+    let title = embedded::former_title(name).unwrap_or(&scenario.title).to_owned();
+    Digest(token::stable_hash(Scenario { title, ..scenario.clone() }.to_ron().as_bytes()))
 }
 
 impl Replay {
@@ -280,19 +286,25 @@ impl Replay {
         }
         let nonsense = |what: String| Err(Refusal::Nonsense(what));
         if self.reached > MOVES_MAX {
-            return nonsense(format!("{} moves; expected at most {MOVES_MAX}", self.reached));
+            return nonsense(format!("{} events; expected at most {MOVES_MAX}", self.reached));
         }
         if self.moves > self.reached {
-            return nonsense(format!("it was left after {} moves of {}", self.moves, self.reached));
+            return nonsense(format!(
+                "its position, event {}, is past its end, event {}",
+                self.moves, self.reached
+            ));
         }
         if self.acts.len() > ACTS_MAX {
-            return nonsense(format!("{} acts; expected at most {ACTS_MAX}", self.acts.len()));
+            return nonsense(format!(
+                "{} user actions; expected at most {ACTS_MAX}",
+                self.acts.len()
+            ));
         }
         let nodes = self.scenario.scenario()?.nodes;
         let mut last = Instant::ZERO;
         for (at, act) in &self.acts {
             if *at <= last || at.0 > Span::LONGEST.0 {
-                return nonsense(format!("an act at {at} after one at {last}"));
+                return nonsense(format!("an action at {at} follows one at {last}"));
             }
             last = *at;
             if let Act::Inject { fault, .. } = act
@@ -348,7 +360,7 @@ impl Replay {
         for (at, act) in self.acts.iter().filter(|(at, _)| *at <= until) {
             // A hand acts one microsecond after the time that it sees.
             if !session.advance_to(Instant(at.0 - 1), MOVES_MAX) {
-                return Err(Refusal::Nonsense(format!("more than {MOVES_MAX} moves before {at}")));
+                return Err(Refusal::Nonsense(format!("more than {MOVES_MAX} events before {at}")));
             }
             session.make(act.clone());
         }
@@ -434,23 +446,23 @@ mod tests {
             assert!(found.contains(expected), "{found}");
         };
         says(&|r| r.version = 9, &format!("version 9; expected version {VERSION}"));
-        says(&|r| r.digest.0 ^= 1, &format!("not deterministic at move {}", replay.moves));
-        says(&|r| r.seed += 1, "not deterministic at move");
+        says(&|r| r.digest.0 ^= 1, &format!("diverged at event {}", replay.moves));
+        says(&|r| r.seed += 1, "diverged at event");
         says(&|r| r.reached = MOVES_MAX + 1, "expected at most 20000000");
-        says(&|r| r.moves = r.reached + 1, "it was left after");
-        says(&|r| r.acts.reverse(), "an act at");
+        says(&|r| r.moves = r.reached + 1, "is past its end");
+        says(&|r| r.acts.reverse(), "an action at");
         says(&|r| r.acts[0].0 = Instant(u64::MAX), "duration");
         let hash = Digest(1);
         let named = |name: &str| Source::Embedded { name: name.to_owned(), hash };
         says(&|r| r.scenario = named("steady"), "`steady` has changed since");
-        says(&|r| r.scenario = named("nowhere"), "`nowhere`, which does not come");
+        says(&|r| r.scenario = named("nowhere"), "`nowhere`, which isn't built");
         let mut scenario = steady();
         scenario.nodes = 0;
         says(&|r| r.scenario = Source::Whole(Box::new(scenario.clone())), "`0` is out of range");
         let nobody = FaultSpec::CrashStop { node: Target::Node(crate::sim::Address::Node(9)) };
         says(
             &|r| r.acts[0].1 = Act::Inject { fault: nobody.clone(), heal_after: None },
-            "contradicts itself",
+            "the replay is invalid",
         );
     }
 
@@ -460,7 +472,7 @@ mod tests {
         let (old, new) = (was.to_ron(), is.to_ron());
         let forms = [("steady", &*new), ("other", &*old), ("steady", &*old)];
         for scenario in [was, is] {
-            assert_eq!(as_it_was("steady", hash(&scenario), forms.iter()), Ok(scenario));
+            assert_eq!(as_it_was("steady", hash("steady", &scenario), forms.iter()), Ok(scenario));
         }
         let changed = as_it_was("steady", Digest(1), forms.iter());
         assert_eq!(changed, Err(Refusal::ChangedScenario("steady".to_owned())));

@@ -330,6 +330,7 @@ pub struct PlannedSwitch {
     pub at: Span,
     /// Which, by the name that `faultlab mechanisms` and the lab have: of a client, a monitor, the
     /// nodes' lines or the protocol.
+    #[serde(deserialize_with = "crate::mechanisms::deserialize_switch")]
     pub switch: String,
     /// How it stands from then on.
     pub on: bool,

@@ -8,12 +8,13 @@
 use std::fmt;
 use std::ops::Range;
 
+use crate::mechanisms::switch_id;
 use crate::protocols::ProtocolSpec;
 
 use super::place::{self, Kind, Token};
 use super::reading;
 use super::scenario::Scenario;
-use super::wording::{Wording, did_you_mean, one_of, same_name};
+use super::wording::{EXPECTED_STRING, Wording, did_you_mean, one_of, same_name};
 
 /// Fields whose name a way may leave out: `api.db` is `protocol.api.needs.db`, and `slow.by` is
 /// `faults.slow.fault.by`.
@@ -72,7 +73,10 @@ pub fn before(scenario: &Scenario, text: &str) -> String {
 pub fn parts(setting: &str) -> Result<(&str, &str), Wording> {
     let cut = setting.split_once('=').map(|(way, value)| (way.trim(), value.trim()));
     cut.filter(|(way, value)| !way.is_empty() && !value.is_empty()).ok_or_else(|| {
-        Wording::new("this sets nothing", "a setting and its value, such as `api.db.pool = 20`")
+        Wording::new(
+            "a name or a value is missing",
+            "a setting and its value, such as `api.db.pool = 20`",
+        )
     })
 }
 
@@ -116,12 +120,12 @@ fn one(scenario: &Scenario, way: &str, value: &str) -> Result<Scenario, Wording>
         read.map_err(|report| Wording::new(&*report.message, &*report.expected))
     };
     if !is_one(value) {
-        return Err(Wording::new("this isn't one value", "one value, such as `20` or `[db]`"));
+        return Err(Wording::new("this isn't a single value", "one value, such as `20` or `[db]`"));
     }
     let mut changed = read(value).or_else(|wrong| {
         // `200/s` is text, and nobody quotes it on a command line.
         let quoted = read(&format!("{value:?}"));
-        quoted.map_err(|other| if wrong.expected == "text in quotes" { other } else { wrong })
+        quoted.map_err(|other| if wrong.expected == EXPECTED_STRING { other } else { wrong })
     })?;
     if let ProtocolSpec::Mesh(spec) = &changed.protocol
         && changed.nodes == scenario.nodes
@@ -133,7 +137,7 @@ fn one(scenario: &Scenario, way: &str, value: &str) -> Result<Scenario, Wording>
 
 /// Sets what an algorithm doesn't write where it stands as it does by itself.
 fn unwritten(written: &Written<'_>, way: &str, value: &str) -> Option<Scenario> {
-    let name = way.strip_prefix("protocol.").unwrap_or(way);
+    let name = switch_id(way.strip_prefix("protocol.").unwrap_or(way));
     let (_, protocol) = written.fields(0).into_iter().find(|(name, _)| name == "protocol")?;
     // Before a value stand its name and a colon.
     let (_, first) = written.fields(protocol).into_iter().next()?;
@@ -214,17 +218,18 @@ impl Written<'_> {
         let protocol = known.iter().find(|(known, _)| at == 0 && known == "protocol");
         let first = protocol.map_or_else(Vec::new, |(_, protocol)| self.known(*protocol));
         let mut all = first.iter().chain(&known);
-        if let Some((_, value)) = all.find(|(known, _)| same_name(known, name)) {
+        let is_meant = |known: &str| same_name(known, name) || known == switch_id(name);
+        if let Some((_, value)) = all.find(|(known, _)| is_meant(known)) {
             return Ok(*value);
         }
         let all: Vec<&str> = known.iter().map(|(name, _)| name.as_str()).collect();
         let first: Vec<&str> = first.iter().map(|(name, _)| name.as_str()).collect();
         let expected = match (&first[..], &all[..]) {
-            ([], []) => "a value, and no further name".to_owned(),
+            ([], []) => "a value: this setting has no fields".to_owned(),
             ([], all) => one_of(all),
             (first, _) => format!("{}, or a field of the scenario", one_of(first)),
         };
-        let mut wording = Wording::new(format!("nothing is called `{name}` there"), expected);
+        let mut wording = Wording::new(format!("there is no setting `{name}`"), expected);
         wording.help = did_you_mean(name, &all);
         Err(wording)
     }
@@ -301,15 +306,15 @@ mod tests {
             ("api.db.pol = 20", "did you mean `pool`?"),
             ("api.db.pool = 0", "a whole number from 1 to 1000000"),
             ("api.db.pool = many", "a whole number"),
-            ("api.db.pool", "sets nothing"),
-            ("api.db.pool =", "sets nothing"),
+            ("api.db.pool", "is missing"),
+            ("api.db.pool =", "is missing"),
             ("api.db.pool = 3), x: (", "one value"),
             ("apis.copies = 2", "did you mean `api`?"),
             ("api.db.timeout = soon", "isn't a duration"),
             ("users.calls = often", "such as \"100/s\""),
-            ("api.copies.more = 3", "no further name"),
+            ("api.copies.more = 3", "has no fields"),
             ("networc.loss = 1%", "did you mean `network`?"),
-            ("nodes = 3", "the parts have"),
+            ("nodes = 3", "the services have"),
         ] {
             let said = set(&mesh, wrong).expect_err("it is wrong").to_string();
             assert!(said.contains(says), "{wrong}: {said}");

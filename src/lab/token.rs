@@ -59,10 +59,13 @@ impl fmt::Display for BadToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             BadToken::NoToken(found) => {
-                write!(f, "`{found}` isn't a token; expected one that begins with FL{VERSION}-")
+                write!(
+                    f,
+                    "`{found}` isn't a replay token; expected one that begins with FL{VERSION}-"
+                )
             }
             BadToken::OtherVersion(found) => {
-                write!(f, "the token is of version {found}; expected version {VERSION}")
+                write!(f, "the token has format version {found}; expected version {VERSION}")
             }
             BadToken::TooLong(chars) => {
                 write!(
@@ -72,21 +75,18 @@ impl fmt::Display for BadToken {
             }
             BadToken::Character(found, place) => write!(
                 f,
-                "the token has `{}` as its character {place}; expected letters, digits, - and _",
+                "the token has `{}` at position {place}; expected letters, digits, - and _",
                 found.escape_debug()
             ),
-            BadToken::Cut => {
-                f.write_str("the token is cut short; expected all of it, up to its last character")
-            }
+            BadToken::Cut => f.write_str("the token is truncated; expected the whole token"),
             BadToken::Continued => {
-                f.write_str("something follows the end of the token; expected the token alone")
+                f.write_str("there is extra text after the token; expected only the token")
             }
             BadToken::Checksum => f.write_str(
-                "the checksum of the token does not fit; expected it as it was written, letter by \
-                 letter",
+                "the token's checksum doesn't match; expected an exact copy of the token",
             ),
-            BadToken::Broken => f.write_str("what the token carries cannot be unfolded"),
-            BadToken::Bomb => write!(f, "the token carries more than {DATA_BYTES_MAX} bytes"),
+            BadToken::Broken => f.write_str("the token cannot be decompressed"),
+            BadToken::Bomb => write!(f, "the token expands to more than {DATA_BYTES_MAX} bytes"),
         }
     }
 }

@@ -104,7 +104,7 @@ fn blank(text: &str, is_out: impl Fn(usize) -> bool) -> String {
 /// Makes each change. What is set otherwise has to be there, and what is expected of it too.
 fn otherwise(scenario: &Scenario, changes: &Named<Expectation>) -> Result<Vec<WhatIf>, Problem> {
     let found = changes.0.len();
-    let (message, most) = (format!("{found} changes are too many"), EXPECTATIONS_MAX);
+    let (message, most) = (format!("too many changes: {found}"), EXPECTATIONS_MAX);
     require(found <= most, &[Field(FIELD)], message, format!("at most {most} changes"))?;
     let changes = changes.iter().enumerate();
     changes.map(|(place, change)| changed(scenario, place, change)).collect()

@@ -54,7 +54,7 @@ pub(super) fn topology(spec: &TopologySpec, nodes: u16) -> Checked {
 }
 
 fn zones(path: &[Step; 2], zones: &[String]) -> Checked {
-    let message = format!("{} zones are out of range", zones.len());
+    let message = format!("the number of zones, {}, is out of range", zones.len());
     let expected = format!("1 to {ZONES_MAX} zones");
     require((1..=ZONES_MAX).contains(&zones.len()), path, message, expected)?;
     let mut seen = BTreeSet::new();
@@ -73,7 +73,7 @@ pub(super) fn versions(scenario: &Scenario) -> Checked {
         None => Ok(()),
         Some(VersionsSpec::Same(version)) => name(&[path[0], Item(0)], version, "version"),
         Some(VersionsSpec::InTurn(versions)) => {
-            let message = format!("{} versions are out of range", versions.len());
+            let message = format!("the number of versions, {}, is out of range", versions.len());
             let expected = format!("1 to {VERSIONS_MAX} versions");
             require((1..=VERSIONS_MAX).contains(&versions.len()), &path, message, expected)?;
             let mut each = versions.iter().enumerate();
@@ -143,11 +143,11 @@ pub(super) fn domain(planned: &PlannedFault, scenario: &Scenario) -> Checked {
         one_of(&known)
     };
     if within.len() > 1 {
-        let message = format!("`{name}` is more than one {what}");
+        let message = format!("`{name}` matches more than one {what}");
         return Err(Problem::at(&path, message, expected));
     }
     if struck.is_empty() {
-        let message = format!("no node stands in the {what} `{name}`");
+        let message = format!("the {what} `{name}` has no nodes");
         let mut problem = Problem::at(&path, message, expected);
         problem.help = did_you_mean(name, &known);
         return Err(problem);
@@ -161,15 +161,15 @@ pub(super) fn own_setting(planned: &PlannedFault, scenario: &Scenario) -> Checke
         return Ok(());
     };
     let known = build::own_switches(scenario);
-    if known.contains(&switch.as_str()) {
+    if known.contains(&crate::mechanisms::switch_id(switch)) {
         return Ok(());
     }
     let path = [Field("fault"), Field("switch")];
     let expected = match &known[..] {
-        [] => "another fault, since it has none".to_owned(),
+        [] => "another fault, since this protocol has no switches".to_owned(),
         known => one_of(known),
     };
-    let message = format!("the algorithm has no switch `{switch}`");
+    let message = format!("the protocol has no switch `{switch}`");
     let mut problem = Problem::at(&path, message, expected);
     problem.help = did_you_mean(switch, &known);
     Err(problem)

@@ -6,6 +6,9 @@ use crate::sim::Address;
 
 use super::scenario::Mechanism;
 
+/// The expectation reported for a value that should have been a string.
+pub(super) const EXPECTED_STRING: &str = "text in quotes";
+
 /// An error in words.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Wording {
@@ -52,7 +55,7 @@ pub fn word(error: &Error) -> Wording {
         }
         Error::MissingStructField { field, outer } => {
             let place = outer.as_deref().map_or("this".into(), name);
-            Wording::new(format!("{place} lacks the field `{field}`"), format!("`{field}: …`"))
+            Wording::new(format!("{place} is missing the field `{field}`"), format!("`{field}: …`"))
         }
         Error::DuplicateStructField { field, .. } => {
             Wording::new(format!("the field `{field}` is given twice"), "each field once")
@@ -66,13 +69,13 @@ pub fn word(error: &Error) -> Wording {
                 "PlannedFault" => "`(id: …, at: …, fault: …)`",
                 _ => "`(` and the fields, without a name",
             };
-            Wording::new(format!("`{found}` does not stand before the fields of {known}"), without)
+            Wording::new(format!("`{found}` isn't allowed before the fields of {known}"), without)
         }
         Error::InvalidValueForType { expected, found } => {
-            Wording::new(format!("{found} does not belong here"), expected.clone())
+            Wording::new(format!("unexpected {found}"), expected.clone())
         }
         Error::ExpectedDifferentLength { expected, found } => {
-            Wording::new(format!("there are {found} things here"), expected.clone())
+            Wording::new(format!("wrong number of elements: {found}"), expected.clone())
         }
         // Our own checked types speak in the form "what is wrong; expected what".
         Error::Message(text) => match text.split_once("; expected ") {
@@ -86,18 +89,22 @@ pub fn word(error: &Error) -> Wording {
 /// Words an error in how the file is written, rather than in what it says.
 fn syntax(error: &Error) -> Wording {
     let (message, expected): (&str, &str) = match error {
-        Error::Eof => ("the file ends too early", "a value or a closing bracket"),
-        Error::TrailingCharacters => ("something follows the end", "the end of the file"),
-        Error::IntegerOutOfBounds => ("this number is out of range", "a number that fits"),
+        Error::Eof => ("unexpected end of file", "a value or a closing bracket"),
+        Error::TrailingCharacters => {
+            ("there is extra text after the last value", "the end of the file")
+        }
+        Error::IntegerOutOfBounds => {
+            ("this number is out of range", "a number within the range of this field")
+        }
         Error::InvalidIntegerDigit { .. } | Error::UnderscoreAtBeginning => {
-            ("this number is not written right", "digits")
+            ("this number is malformed", "digits")
         }
         Error::ExpectedInteger => ("this isn't a whole number", "a whole number"),
         Error::ExpectedFloat | Error::FloatUnderscore => ("this isn't a number", "a number"),
         Error::ExpectedBoolean => ("this is neither true nor false", "`true` or `false`"),
-        Error::ExpectedString => ("this isn't text in quotes", "text in quotes"),
-        Error::ExpectedStringEnd => ("this text is never closed", "a closing quote"),
-        Error::InvalidEscape(_) => ("this escape is not known", "an escape such as `\\n`"),
+        Error::ExpectedString => ("this isn't a string", EXPECTED_STRING),
+        Error::ExpectedStringEnd => ("this string is never closed", "a closing quote"),
+        Error::InvalidEscape(_) => ("unknown escape sequence", "an escape such as `\\n`"),
         Error::ExpectedComma => ("a comma or a closing bracket is missing", "`,` or a bracket"),
         Error::ExpectedArray => ("this isn't a list", "a list in `[ ]`"),
         Error::ExpectedArrayEnd => ("the list is not closed", "`]`"),
@@ -112,10 +119,10 @@ fn syntax(error: &Error) -> Wording {
         | Error::SuggestRawIdentifier(_) => {
             ("this isn't a name", "the name of a field or a choice")
         }
-        Error::UnexpectedChar(_) => ("this has no place here", "a value"),
+        Error::UnexpectedChar(_) => ("unexpected text", "a value"),
         Error::UnclosedBlockComment => ("this comment is never closed", "`*/`"),
-        Error::NoSuchExtension(_) => ("this extension is not known", "no extension"),
-        Error::ExceededRecursionLimit => ("this lies too deep", "fewer brackets in each other"),
+        Error::NoSuchExtension(_) => ("unknown RON extension", "no extension"),
+        Error::ExceededRecursionLimit => ("this is nested too deeply", "fewer levels of nesting"),
         _ => return Wording::new(error.to_string(), "RON"),
     };
     Wording::new(message, expected)

@@ -20,7 +20,7 @@ impl Reader<'_> {
     pub fn compare(&mut self, compare: &Compare, path: &[Step]) {
         let count = compare.runs.len();
         if !(2..=RUNS_MAX).contains(&count) {
-            let message = format!("{count} runs are out of range");
+            let message = format!("the number of runs, {count}, is out of range");
             self.wrong(path, "runs", message, format!("2 to {RUNS_MAX} runs"));
         }
         for (k, run) in compare.runs.iter().enumerate() {
@@ -46,7 +46,9 @@ impl Reader<'_> {
         self.text(&compare.text, path, "text", false);
         match (compare.asked(), compare.options.is_empty()) {
             (Some(asked), _) => self.question(asked, path, false),
-            (None, false) => self.wrong(path, "options", "nothing is asked", "a `question`"),
+            (None, false) => {
+                self.wrong(path, "options", "there are options but no question", "a `question`")
+            }
             (None, true) => {}
         }
     }
@@ -101,7 +103,12 @@ impl Reader<'_> {
             };
             if !known {
                 let expected = "a digit and a letter, such as `4s`; `faultlab faults` lists them";
-                self.wrong(&path, "key", format!("`{}` breaks nothing", key.key), expected);
+                self.wrong(
+                    &path,
+                    "key",
+                    format!("`{}` isn't the key of a fault", key.key),
+                    expected,
+                );
             }
             self.fault(&key.does, &[&path[..], &[Field("does")]].concat());
         }

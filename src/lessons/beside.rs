@@ -40,7 +40,7 @@ impl Beside {
     /// Says how long the runs are the same, and when the first of them parts from the others.
     pub fn told(&self, now: Instant) -> String {
         if self.stands && self.until_parting {
-            return format!("{} events, and not one of them differs.", self.same);
+            return format!("The runs are identical: {} events.", self.same);
         }
         let events = self.others.iter().map(|twin| twin.shared.events).min().unwrap_or_default();
         let parting = self.others.iter().filter_map(|twin| twin.shared.parting);
@@ -112,7 +112,7 @@ impl Tutor {
             return beside.names.clone();
         }
         match beside.names.len() {
-            2 => vec!["the left one".to_owned(), "the right one".to_owned()],
+            2 => vec!["the left run".to_owned(), "the right run".to_owned()],
             count => (1..=count).map(|number| format!("run {number}")).collect(),
         }
     }
@@ -197,7 +197,7 @@ impl Tutor {
                 (names, others.map(twin).collect(), Vec::new())
             }
             (_, Some(who)) => {
-                let names = vec!["what the others can know".to_owned()];
+                let names = vec!["what the other nodes observe".to_owned()];
                 (names, Vec::new(), self.hidden(session, Some(who)))
             }
             _ => return,
@@ -255,7 +255,7 @@ impl Tutor {
             let parting = shared.parting;
             let at = parting.map_or(until, |parting| parting.at);
             let record = parting.and_then(|parting| parting.records[0]).unwrap_or_default();
-            let text = parting.map_or("the runs never part", |_| "the runs part").to_owned();
+            let text = parting.map_or("the runs never diverge", |_| "the runs diverge").to_owned();
             Match { record, at, who: None, term: None, text, took: None, count: shared.events }
         };
         let all = shared.iter().min_by_key(|shared| shared.parting.map_or(until, |p| p.at));

@@ -37,8 +37,8 @@ pub(super) fn lesson(lesson: &Lesson) -> Problems {
     }
     let path = [Field("beats")];
     if lesson.beats.is_empty() || lesson.beats.len() > BEATS_MAX {
-        let message = format!("{} beats are out of range", lesson.beats.len());
-        problems.push(Problem::at(&path, message, format!("1 to {BEATS_MAX} beats")));
+        let message = format!("the number of steps, {}, is out of range", lesson.beats.len());
+        problems.push(Problem::at(&path, message, format!("1 to {BEATS_MAX} steps")));
     }
     let scope = Scope { nodes: scenario.nodes, ..Scope::default() };
     let (names, open) = (BTreeSet::new(), Vec::new());
@@ -56,7 +56,7 @@ pub(super) fn lesson(lesson: &Lesson) -> Problems {
     }
     for (question, path) in std::mem::take(&mut reader.open) {
         let name = &question.name;
-        let message = format!("nothing ever answers the prediction `{name}`");
+        let message = format!("no later step resolves the prediction `{name}`");
         let expected = format!("a later Explain with `compares: \"{name}\"`");
         reader.wrong(&path, "name", message, expected);
     }
@@ -66,22 +66,22 @@ pub(super) fn lesson(lesson: &Lesson) -> Problems {
 fn head(lesson: &Lesson, problems: &mut Problems) {
     for (field, text) in [("title", &lesson.title), ("goal", &lesson.goal)] {
         if text.trim().is_empty() || text.chars().any(char::is_control) {
-            problems.push(Problem::at(&[Field(field)], "this says nothing", "one line of text"));
+            problems.push(Problem::at(&[Field(field)], "this text is empty", "one line of text"));
         }
     }
     if !(1..=MINUTES_MAX).contains(&lesson.minutes) {
-        let message = format!("`{}` minutes are out of range", lesson.minutes);
+        let message = format!("a length of `{}` minutes is out of range", lesson.minutes);
         let expected = format!("1 to {MINUTES_MAX}");
         problems.push(Problem::at(&[Field("minutes")], message, expected));
     }
     if lesson.sources.is_empty() {
         let path = [Field("sources")];
-        problems.push(Problem::at(&path, "the lesson names no source", "at least one source"));
+        problems.push(Problem::at(&path, "the lesson cites no source", "at least one source"));
     }
     for (k, source) in lesson.sources.iter().enumerate() {
         if source.trim().is_empty() {
             let path = [Field("sources"), Item(k)];
-            problems.push(Problem::at(&path, "this names no source", "authors, title, year"));
+            problems.push(Problem::at(&path, "this source is empty", "authors, title, year"));
         }
     }
 }
@@ -153,11 +153,11 @@ impl<'a> Reader<'a> {
         let fits = !name.is_empty() && name.chars().count() <= NAME_CHARS_MAX;
         let (message, expected) = if !fits || !name.chars().all(plain) {
             let expected = format!("1 to {NAME_CHARS_MAX} letters, digits, `-` or `_`");
-            (format!("`{name}` isn't a name"), expected)
+            (format!("`{name}` isn't a valid name"), expected)
         } else if name == SEEN || name == RUN {
-            (format!("the name `{name}` is taken"), "a name of its own".to_owned())
+            (format!("the name `{name}` is reserved"), "a unique name".to_owned())
         } else if !self.names.insert(name.to_owned()) {
-            (format!("the name `{name}` is given twice"), "a name of its own".to_owned())
+            (format!("the name `{name}` is given twice"), "a unique name".to_owned())
         } else {
             return;
         };
@@ -167,7 +167,7 @@ impl<'a> Reader<'a> {
     /// Checks that a text says something and that its slots can be filled by then.
     pub fn text(&mut self, text: &str, path: &[Step], field: &'static str, seen: bool) {
         if text.trim().is_empty() {
-            self.wrong(path, field, "this says nothing", "some words");
+            self.wrong(path, field, "this text is empty", "some text");
             return;
         }
         let path = [path, &[Field(field)]].concat();
@@ -179,7 +179,7 @@ impl<'a> Reader<'a> {
             Ok(found) => found,
             Err(piece) => {
                 let short: String = piece.chars().take(NAME_CHARS_MAX).collect();
-                let message = format!("`{short}` isn't a slot");
+                let message = format!("`{short}` isn't a valid placeholder");
                 let expected = "a name and a field, such as `{back.time}`";
                 self.problems.push(Problem::at(path, message, expected));
                 return;
@@ -199,8 +199,8 @@ impl<'a> Reader<'a> {
                 names::known(field, "field of an event", fields, path, &mut self.problems);
             }
             if name == SEEN && !seen {
-                let message = "`seen` is not known here";
-                let expected = "it in a reply whose answer names an event";
+                let message = "`seen` isn't available here";
+                let expected = "`seen` only in the reply of an answer that names an event";
                 self.problems.push(Problem::at(path, message, expected));
             } else if name != SEEN {
                 names::told(name, path, &self.scope, &mut self.problems);
@@ -212,12 +212,12 @@ impl<'a> Reader<'a> {
         self.text(question.question, path, "question", false);
         let count = question.options.len();
         if !(2..=OPTIONS_MAX).contains(&count) {
-            let message = format!("{count} answers are out of range");
+            let message = format!("the number of answers, {count}, is out of range");
             self.wrong(path, "options", message, format!("2 to {OPTIONS_MAX} answers"));
         }
         let right = question.options.iter().filter(|choice| choice.is_right()).count();
         if right != 1 {
-            let message = format!("{right} answers are right");
+            let message = format!("{right} answers are marked `Right`");
             self.wrong(path, "options", message, "exactly one `Right`");
         }
         for (k, choice) in question.options.iter().enumerate() {
@@ -229,8 +229,8 @@ impl<'a> Reader<'a> {
     fn choice(&mut self, choice: &Choice, path: &[Step], predicts: bool) {
         self.text(choice.text(), path, "text", false);
         if choice.misconception().is_some_and(|model| model.trim().is_empty()) {
-            let expected = "the model of the world behind this answer, in a few words";
-            self.wrong(path, "misconception", "this names no misconception", expected);
+            let expected = "a few words on the misconception behind this answer";
+            self.wrong(path, "misconception", "the misconception is empty", expected);
         }
         // What a prediction is answered with is said later, when more events have names.
         let events = choice.evidence();
@@ -276,13 +276,14 @@ impl<'a> Reader<'a> {
             self.slots(hint, &[path, &[Field("hints"), Item(k)]].concat(), false);
         }
         if task.solutions.is_empty() || task.solutions.len() > SOLUTIONS_MAX {
-            let message = format!("{} solutions are out of range", task.solutions.len());
+            let message =
+                format!("the number of solutions, {}, is out of range", task.solutions.len());
             self.wrong(path, "solutions", message, format!("1 to {SOLUTIONS_MAX} solutions"));
         }
         for (k, solution) in task.solutions.iter().enumerate() {
             let path = [path, &[Field("solutions"), Item(k)]].concat();
             if solution.is_empty() || solution.len() > SOLUTIONS_MAX {
-                let message = format!("{} moves are out of range", solution.len());
+                let message = format!("the number of moves, {}, is out of range", solution.len());
                 let expected = format!("1 to {SOLUTIONS_MAX} moves");
                 self.problems.push(Problem::at(&path, message, expected));
             }
@@ -331,8 +332,8 @@ impl<'a> Reader<'a> {
         let event = [path, &[Field("event")]].concat();
         names::predicate(&label.event, &event, &self.scope, &mut self.problems);
         if label.boundary.trim().is_empty() {
-            let expected = "whose boundary, such as \"the disk\"";
-            self.wrong(path, "boundary", "this names no boundary", expected);
+            let expected = "a component, such as \"the disk\"";
+            self.wrong(path, "boundary", "the boundary is empty", expected);
         }
         self.event(&label.name);
         self.text(&label.reason, path, "reason", false);
@@ -356,7 +357,7 @@ impl<'a> Reader<'a> {
         let Some(place) = self.open.iter().position(|(open, _)| open.name == *name) else {
             let path = [path, &[Field("compares")]].concat();
             let open = self.open.iter().map(|(open, _)| open.name.as_str());
-            let what = "prediction that waits for its answer";
+            let what = "unresolved prediction";
             names::known(name, what, open, &path, &mut self.problems);
             return;
         };

@@ -73,7 +73,7 @@ impl Tutor {
     /// # Errors
     /// Where the beat is no task, or the solution did not fulfil it.
     pub fn show(&mut self, session: &mut Session, solution: usize) -> Result<(), &'static str> {
-        let Beat::Do(task) = self.beat() else { return Err("this isn't a task") };
+        let Beat::Do(task) = self.beat() else { return Err("this step isn't a task") };
         let (moves, keys) = (solution_of(task, solution).to_vec(), task.keys.clone());
         self.go_to(session, self.at)?;
         let selected = self.selects(session);
@@ -88,7 +88,11 @@ impl Tutor {
         }
         let end = session.clock() + GRACE;
         self.pass(session, end, u64::MAX);
-        if self.stage == Stage::Closed { Ok(()) } else { Err("the solution did not fulfil it") }
+        if self.stage == Stage::Closed {
+            Ok(())
+        } else {
+            Err("the solution did not complete the task")
+        }
     }
 
     /// Says whether something may be done to the run now.
@@ -100,20 +104,22 @@ impl Tutor {
             return Ok(());
         }
         match (self.beat(), self.stage) {
-            _ if self.over => Err("the lesson is over; F plays on with this run"),
+            _ if self.over => Err("the lesson is over; F continues this run in free play"),
             (Beat::Do(_), Stage::Open) => {
                 let began = self.start().position().moves;
                 if session.in_past() && session.position().moves < began {
-                    return Err("this lies before the task; End goes back to the present");
+                    return Err("this is before the task began; End returns to the present");
                 }
                 if self.faults_left(session) == Some(0) {
-                    return Err("no fault is left for this; r begins the task again");
+                    return Err("you have used all the faults allowed; r restarts the task");
                 }
                 Ok(())
             }
-            (Beat::Do(_), _) => Err("the task is done; Enter goes on"),
-            (Beat::Predict(_), Stage::Chosen(_)) => Err("say how sure you are; then break it"),
-            (Beat::Predict(_), _) => Err("predict first; then break it"),
+            (Beat::Do(_), _) => Err("the task is done; Enter continues"),
+            (Beat::Predict(_), Stage::Chosen(_)) => {
+                Err("say how sure you are before you inject a fault")
+            }
+            (Beat::Predict(_), _) => Err("make a prediction before you inject a fault"),
             (Beat::Watch(_), Stage::Open) => Err("let this step finish first"),
             (_, Stage::Ending) => Err("let this step finish first"),
             _ if self.plays() => Err("let this step finish first"),
@@ -144,7 +150,7 @@ impl Tutor {
             _ => act,
         };
         if self.repeats(session, &act) {
-            return Err("that's done already: watch what comes of it");
+            return Err("that's already done: watch the result");
         }
         let fault = self.carry_out(session, act)?;
         self.foresee(session);

@@ -61,8 +61,8 @@ impl Writer<'_> {
         let Some(Answer { misconception: Some(model), confidence, .. }) = surest else { return };
         let sure = sureness(confidence.unwrap_or_default());
         let text = format!(
-            "You were {sure} once, and wrong. {IDEA} {model}. Such mistakes teach best: `faultlab \
-             review` asks again."
+            "You were {sure} of one wrong answer. {IDEA} {model}. `faultlab review` will ask it \
+             again."
         );
         self.blocks.push(Block::Text(text));
     }

@@ -203,6 +203,7 @@ pub enum Move {
     /// Turns a switch.
     Set {
         /// Which.
+        #[serde(deserialize_with = "crate::mechanisms::deserialize_switch")]
         switch: String,
         /// How it shall stand.
         on: bool,
@@ -379,7 +380,7 @@ impl World {
         };
         let text = embedded::find(name).ok_or_else(|| {
             let known: Vec<&str> = embedded::SCENARIOS.iter().map(|(known, _)| *known).collect();
-            let message = format!("`{name}` isn't a scenario of the program");
+            let message = format!("`{name}` isn't a built-in scenario");
             let mut problem = Problem::at(path, message, one_of(&known));
             problem.help = did_you_mean(name, &known);
             problem

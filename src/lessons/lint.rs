@@ -35,14 +35,14 @@ fn lengths(lesson: &Lesson, problems: &mut Vec<Problem>) {
     for (k, field, words) in measured(lesson) {
         all += words;
         if words > BEAT_WORDS_MAX {
-            let message = format!("{words} words are too many for one beat");
+            let message = format!("{words} words are too many for one step");
             let expected = format!("at most {BEAT_WORDS_MAX} words");
             problems.push(Problem::at(&[Field("beats"), Item(k), Field(field)], message, expected));
         }
     }
     let minutes = all.div_ceil(WORDS_PER_MINUTE);
     if minutes > lesson.minutes as usize {
-        let message = format!("to read it alone takes {minutes} minutes");
+        let message = format!("reading the text alone takes {minutes} minutes");
         let expected = format!("at least {minutes} minutes, or fewer words");
         problems.push(Problem::at(&[Field("minutes")], message, expected));
     }
@@ -119,35 +119,40 @@ fn tell(lesson: &Lesson, choices: Choices, trouble: &Trouble) -> Problem {
     let solution = choices.solution + 1;
     match (&trouble.what, &lesson.beats[trouble.beat]) {
         (TroubleKind::DoneBefore, Beat::Do(task)) => {
-            let message = format!("nothing is left to do: {}", task.goal);
+            let message = format!("the goal is already met when the task begins: {}", task.goal);
             Problem::at(&at(&[Field("goal")]), message, "a goal that does not hold yet")
         }
         (TroubleKind::Unsolved(solution), Beat::Do(task)) => {
-            let message = format!("this solution does not fulfil the task: {}", task.goal);
+            let message = format!("this solution does not complete the task: {}", task.goal);
             let path = at(&[Field("solutions"), Item(*solution)]);
-            Problem::at(&path, message, "moves that bring the goal about")
+            Problem::at(&path, message, "moves that reach the goal")
         }
         (TroubleKind::Unseen, Beat::Watch(watch)) => {
             let message =
-                format!("this does not come within {} by solution {solution}", watch.limit);
-            Problem::at(&at(&[Field("until")]), message, "what every run of the lesson has")
+                format!("this does not happen within {} with solution {solution}", watch.limit);
+            Problem::at(
+                &at(&[Field("until")]),
+                message,
+                "an event that every run of the lesson has",
+            )
         }
         (TroubleKind::Unseen, Beat::Compare(compare)) => {
-            let message = format!("this does not come within {}: {}", compare.limit, compare.until);
-            Problem::at(&at(&[Field("until")]), message, "what comes in one of the runs")
+            let message =
+                format!("this does not happen within {}: {}", compare.limit, compare.until);
+            Problem::at(&at(&[Field("until")]), message, "an event in one of the runs")
         }
         (TroubleKind::NoEvent, Beat::Label(label)) => {
-            let message = format!("no such event by solution {solution}: {}", label.event);
+            let message = format!("no such event with solution {solution}: {}", label.event);
             Problem::at(&at(&[Field("event")]), message, "an event that every run has")
         }
         (TroubleKind::Missing(what), Beat::Explain(_) | Beat::Quiz(_) | Beat::Compare(_)) => {
             let path = missing(lesson, trouble.beat, what).unwrap_or_else(|| at(&[Field("text")]));
-            let message = format!("{what} is not in the run by solution {solution}");
-            Problem::at(&path, message, "what every run of the lesson has")
+            let message = format!("{what} is not in the run with solution {solution}");
+            Problem::at(&path, message, "an event that every run of the lesson has")
         }
         (what, _) => {
-            let message = format!("the lesson cannot be played on: {what:?}");
-            Problem::at(&beat, message, "a beat that every run gets through")
+            let message = format!("the lesson cannot continue: {what:?}");
+            Problem::at(&beat, message, "a step that every run completes")
         }
     }
 }

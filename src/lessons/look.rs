@@ -216,7 +216,8 @@ impl Predicate {
                 fault_of(look, |fault, stage| fault.id == wanted && stage == is.stage())
             }
             Predicate::Fault { is, stage, on } => fault_of(look, |fault, now| {
-                crate::faults::variant(&fault.spec).name == is
+                let variant = crate::faults::variant(&fault.spec);
+(variant.name == is || variant.title() == is)
                     && stage.is_none_or(|stage| stage.stage() == now)
                     && (*on == Who::Anybody || look.is(on, target_of(look.session, fault)))
             }),
@@ -309,7 +310,7 @@ Predicate::All(parts) => {
                 look.is(who, record.who)
             }
             (Predicate::Contained { by, at }, What::Noted(Note::Contained { by: found, .. })) => {
-                by == found && look.is(at, record.who)
+                (by == found || by == crate::mechanisms::title(found)) && look.is(at, record.who)
             }
             (Predicate::GaveUp, What::Client(ClientNote::GaveUp { .. })) => true,
             (

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::faults::FAULTS;
+use crate::faults::{FAULTS, Variant};
 use crate::lab::Problem;
 use crate::lab::place::Step::{self, Field, Item};
 use crate::lab::wording::{a, did_you_mean, one_of};
-use crate::mechanisms;
+use crate::mechanisms::{self, Mechanism};
 use crate::oracles::ORACLES;
 use crate::sim::{Address, Span};
 
@@ -52,7 +52,7 @@ fn deep(
     let inside = |step| [path, &[step]].concat();
     if depth > DEPTH_MAX {
         let expected = format!("at most {DEPTH_MAX}");
-        problems.push(Problem::at(path, "this predicate lies too deep", expected));
+        problems.push(Problem::at(path, "this predicate is nested too deeply", expected));
         return;
     }
     match predicate {
@@ -90,13 +90,17 @@ fn single(predicate: &Predicate, path: &[Step], scope: &Scope, problems: &mut Pr
             problems.push(Problem::at(&path, "there is no fault 0", "a number from 1"));
         }
         Predicate::Fault { is, on, .. } => {
-            let names = FAULTS.iter().flat_map(|class| class.variants).map(|v| v.name);
-            known(is, "fault", names, &inside(Field("is")), problems);
+            let names = FAULTS.iter().flat_map(|class| class.variants);
+            if !names.clone().any(|variant| variant.name == is) {
+                known(is, "fault", names.map(Variant::title), &inside(Field("is")), problems);
+            }
             who(on, &inside(Field("on")), scope, problems);
         }
         Predicate::Contained { by, at } => {
-            let names = mechanisms::all().map(|mechanism| mechanism.name);
-            known(by, "mechanism", names, &inside(Field("by")), problems);
+            if mechanisms::find(by).is_none() {
+                let names = mechanisms::all().map(Mechanism::title);
+                known(by, "mechanism", names, &inside(Field("by")), problems);
+            }
             who(at, &inside(Field("at")), scope, problems);
         }
         Predicate::Judged { node, .. } => who(node, &inside(Field("node")), scope, problems),
@@ -108,11 +112,11 @@ fn single(predicate: &Predicate, path: &[Step], scope: &Scope, problems: &mut Pr
         | Predicate::Forgot(whose)
         | Predicate::Appended(whose) => who(whose, &inside(Item(0)), scope, problems),
         Predicate::Answered { times, .. } if *times == 0 => {
-            let message = "none were answered holds always";
+            let message = "`times: 0` is always true";
             problems.push(Problem::at(&inside(Field("times")), message, "a number from 1"));
         }
         Predicate::Passed(span) if *span == Span::ZERO => {
-            let message = "no time goes by at once";
+            let message = "a duration of 0 is always true";
             problems.push(Problem::at(&inside(Item(0)), message, "a duration such as \"2s\""));
         }
         Predicate::Heard { from, by } => {
@@ -121,7 +125,7 @@ fn single(predicate: &Predicate, path: &[Step], scope: &Scope, problems: &mut Pr
         }
         Predicate::Parts => {
             let expected = "an event; only the `until` of a Compare may be `Parts`";
-            problems.push(Problem::at(path, "one run alone parts from nothing", expected));
+            problems.push(Problem::at(path, "`Parts` needs two runs to compare", expected));
         }
         _ => {}
     }
@@ -129,7 +133,7 @@ fn single(predicate: &Predicate, path: &[Step], scope: &Scope, problems: &mut Pr
 
 fn parts(parts: &[Predicate], path: &[Step], scope: &Scope, depth: usize, problems: &mut Problems) {
     if parts.is_empty() || parts.len() > PARTS_MAX {
-        let message = format!("{} parts are out of range", parts.len());
+        let message = format!("the number of predicates, {}, is out of range", parts.len());
         let expected = format!("1 to {PARTS_MAX} predicates");
         problems.push(Problem::at(path, message, expected));
     }
@@ -161,18 +165,18 @@ pub(super) fn who(who: &Who, path: &[Step], scope: &Scope, problems: &mut Proble
 pub(super) fn event(name: &str, path: &[Step], scope: &Scope, problems: &mut Problems) {
     let names = scope.events.iter().map(String::as_str);
     let before = problems.len();
-    known(name, "event that an earlier beat named", names, path, problems);
+    known(name, "event that an earlier step named", names, path, problems);
     if scope.told.contains(name) && problems.len() > before {
         let problem = problems.last_mut().expect("it was just found");
-        problem.message = format!("`{name}` happened in another run than this one");
-        problem.help = Some(format!("In(\"{name}\", …) looks there"));
+        problem.message = format!("`{name}` happened in a different run");
+        problem.help = Some(format!("use In(\"{name}\", …) to refer to that run"));
     }
 }
 
 /// Checks that an event of any run has its name by then.
 pub(super) fn told(name: &str, path: &[Step], scope: &Scope, problems: &mut Problems) {
     let names = scope.told.iter().map(String::as_str);
-    known(name, "event that an earlier beat named", names, path, problems);
+    known(name, "event that an earlier step named", names, path, problems);
 }
 
 /// Checks a name against those that are known.

@@ -283,7 +283,7 @@ impl Block {
             Block::Said { rows, checked } => {
                 let row = |row: &Row| {
                     let Row { about, said, sure, was, .. } = row;
-                    format!("{about}: you said \"{said}\" ({sure}); it was: {was}")
+                    format!("{about}: you predicted \"{said}\" ({sure}); the result: {was}")
                 };
                 let checked = checked.map(|(right, of)| format!("Check: {right} of {of}"));
                 rows.iter().map(row).chain(checked).collect::<Vec<_>>().join("\n")
@@ -298,7 +298,7 @@ pub const FREE_PLAY: &str = "free play";
 /// The question that follows an answer.
 pub const HOW_SURE: &str = "How sure are you? 1 a guess, 2 fairly sure, 3 certain";
 /// The question that may follow that.
-pub const WHY: &str = "Why? One line of yours, or nothing.";
+pub const WHY: &str = "Why? Type one line, or leave it empty.";
 /// How the misconception behind an answer is named.
 pub const IDEA: &str = "You assumed:";
 /// What stands where a run lacks its event.

@@ -77,7 +77,7 @@ impl Tutor {
     ) -> Result<(), &'static str> {
         let probe = self.beat().probes().get(place).ok_or("there is nothing to try")?;
         if self.stage != Stage::Open {
-            return Err("try it before you answer: backspace takes the answer back");
+            return Err("try it before you answer: Backspace withdraws your answer");
         }
         let (run, found) = probe.on(self.start());
         *session = run;
@@ -111,7 +111,7 @@ impl Reader<'_> {
     /// Checks what may be tried before an answer.
     pub fn probes(&mut self, probes: &[Probe], path: &[Step]) {
         if probes.len() > PROBES_MAX {
-            let message = format!("{} probes are out of range", probes.len());
+            let message = format!("the number of probes, {}, is out of range", probes.len());
             self.wrong(path, "probes", message, format!("at most {PROBES_MAX}"));
         }
         for (k, probe) in probes.iter().enumerate() {

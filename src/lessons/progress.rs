@@ -181,13 +181,17 @@ impl fmt::Display for Damage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Damage::Broken { line, column, message } => {
-                write!(f, "progress is damaged at line {line}, column {column}: {message}")
+                write!(f, "the progress file is corrupt at line {line}, column {column}: {message}")
             }
             Damage::Newer(version) => {
-                write!(f, "progress is of version {version}; this program knows {VERSION}")
+                write!(
+                    f,
+                    "the progress file has format version {version}; this program reads version \
+                     {VERSION}"
+                )
             }
             Damage::TooLarge(bytes) => {
-                write!(f, "progress has {bytes} bytes; at most {BYTES_MAX} are read")
+                write!(f, "the progress file has {bytes} bytes; the limit is {BYTES_MAX}")
             }
         }
     }

@@ -82,7 +82,7 @@ impl Tutor {
     /// Goes back to where a beat began.
     pub(super) fn go_to(&mut self, session: &mut Session, at: usize) -> Result<(), &'static str> {
         let Some(start) = self.starts.get(at).cloned() else {
-            return Err("this step is still to come");
+            return Err("you haven't reached this step yet");
         };
         for beat in &self.lesson.beats[at..] {
             for name in beat.events().into_iter().chain([beat.name()]).chain(beat.runs()) {

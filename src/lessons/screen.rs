@@ -43,7 +43,7 @@ impl Tutor {
         let mut writer = Writer { tutor: self, session, names, blocks, missing };
         if self.away.is_some() {
             writer.words(
-                "Free play: do what you like to this run. The lesson waits where you left it.",
+                "Free play: change this run as you like. The lesson will resume where you left it.",
             );
         } else if self.over {
             writer.end();
@@ -78,11 +78,11 @@ impl Tutor {
                 offer(Input::Back, "backspace", "another answer");
             }
             (_, Stage::Reason) => offer(Input::Reason(String::new()), "enter", "done"),
-            (_, Stage::Ending) => offer(Input::Skip, "x", "go there at once"),
+            (_, Stage::Ending) => offer(Input::Skip, "x", "skip ahead"),
             _ if self.over => {}
-            (_, Stage::Closed) => offer(Input::Next, "enter", "go on"),
+            (_, Stage::Closed) => offer(Input::Next, "enter", "continue"),
             (_, Stage::Missed) => {
-                offer(Input::Next, "enter", "go on");
+                offer(Input::Next, "enter", "continue");
                 offer(Input::Restart, "r", "restart this step");
             }
             (beat, _) if beat.asked().is_some() && !self.plays() => {
@@ -91,7 +91,7 @@ impl Tutor {
                 if let Some(last) = beat.probes().len().checked_sub(1) {
                     offer(Input::Probe(last), &format!("a-{}", letter(last)), "try it");
                 }
-                offer(Input::Skip, "x", "go on without an answer");
+                offer(Input::Skip, "x", "skip the question");
             }
             (Beat::Label(_), _) => {
                 offer(Input::Digit(3), "1-3", "name it");
@@ -104,7 +104,7 @@ impl Tutor {
                 offer(Input::Skip, "x", "show how");
                 offer(Input::Restart, "r", "restart this step");
             }
-            (Beat::Watch(_) | Beat::Compare(_), _) => offer(Input::Skip, "x", "go there at once"),
+            (Beat::Watch(_) | Beat::Compare(_), _) => offer(Input::Skip, "x", "skip ahead"),
             _ => {}
         }
         if self.at > 0
@@ -288,7 +288,8 @@ impl Writer<'_> {
             Stage::Closed => self.mark(&watch.name),
             Stage::Missed => {
                 let text = format!(
-                    "It didn't happen within {}: this run went differently. Start again, or go on.",
+                    "It didn't happen within {}: this run went differently. Restart the step, or \
+                     continue.",
                     watch.limit
                 );
                 self.blocks.push(Block::Text(text));

@@ -55,7 +55,7 @@ impl Writer<'_> {
         let look = self.tutor.look(self.session);
         let nodes = self.session.scene().nodes;
         let Some(node) = nodes.iter().find(|node| look.is(who, Some(node.address))) else { return };
-        let calls = if node.inbox == 1 { "call waits" } else { "calls wait" };
+        let calls = if node.inbox == 1 { "request is waiting" } else { "requests are waiting" };
         let text = format!("**{} {calls}** in the queue of {}.", node.inbox, node.address);
         self.blocks.push(Block::Text(text));
     }

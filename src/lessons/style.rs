@@ -29,8 +29,8 @@ const PHRASES: [(&str, &str); 28] = [
     ("thick and fast", "rapid"),
     ("it bears", "it tolerates"),
     ("can be borne", "can handle"),
-    ("was given up", "got no answer"),
-    ("cannot be told from", "nobody can tell … from …"),
+    ("was given up", "timed out"),
+    ("cannot be told from", "is indistinguishable from"),
     ("keeps alike", "replicates"),
     ("takes hold of", "affects"),
     ("must needs", "must"),
@@ -50,7 +50,7 @@ pub fn advice(name: &str, text: &str) -> Vec<Report> {
     for (k, field, words) in measured(&lesson) {
         if words > STEP_WORDS_MAX {
             let path = [Field("beats"), Item(k), Field(field)];
-            let message = format!("{words} words are many for one step");
+            let message = format!("{words} words are too many for one step");
             let expected = format!("at most {STEP_WORDS_MAX} words, or two steps");
             problems.push(Problem::at(&path, message, expected));
         }
@@ -65,7 +65,7 @@ fn phrases<'a>(path: &'a [Step], text: &str) -> impl Iterator<Item = Problem> + 
     let text = text.to_lowercase();
     let found = PHRASES.iter().filter(move |(phrase, _)| text.contains(phrase));
     found.map(move |(phrase, better)| {
-        Problem::at(path, format!("`{phrase}` reads stiffly"), *better)
+        Problem::at(path, format!("avoid the phrase `{phrase}`"), format!("a rewrite: {better}"))
     })
 }
 

@@ -323,7 +323,7 @@ impl Tutor {
 
     fn reason(&mut self, session: &mut Session, text: &str) -> Result<(), &'static str> {
         if self.stage != Stage::Reason {
-            return Err("no reason is asked for here");
+            return Err("this step doesn't ask for a reason");
         }
         let plain = text.chars().filter(|c| !c.is_control()).take(REASON_CHARS_MAX);
         let reason = Some(plain.collect::<String>().trim().to_owned()).filter(|r| !r.is_empty());
@@ -355,11 +355,11 @@ impl Tutor {
     pub fn first(&self) -> &'static str {
         match (self.beat(), self.stage) {
             (_, Stage::Chosen(_)) => "first say how sure you are: press 1, 2 or 3",
-            (Beat::Do(_), _) if self.acted => "first let it happen; x goes there at once",
-            (Beat::Do(_), _) => "first do what the task says; i gives a hint, x shows how",
-            _ if self.runs() => "first see how this ends; x goes there at once",
+            (Beat::Do(_), _) if self.acted => "wait for it to happen, or press x to skip ahead",
+            (Beat::Do(_), _) => "complete the task first; i gives a hint, x shows how",
+            _ if self.runs() => "wait for the outcome, or press x to skip ahead",
             (Beat::Label(_), _) => "first name it: press 1, 2 or 3",
-            _ => "first press the number of an answer; x goes on without one",
+            _ => "first press the number of an answer; x skips the question",
         }
     }
 
@@ -413,7 +413,7 @@ impl Tutor {
                 Ok(())
             }
             Beat::Do(_) => Err("there are no more hints; x shows how"),
-            _ => Err("there is nothing to hint at"),
+            _ => Err("this step has no hints"),
         }
     }
 

@@ -6,9 +6,9 @@ use super::Mechanism;
 pub static AGREEMENTS: [Mechanism; 3] = [
     Mechanism {
         name: "hash chain",
-        contains: "A block that the disk has changed, or that follows the wrong block: its hash \
-                   doesn't match the one that was agreed on.",
-        misses: "Data that was wrong before it was hashed, and values in memory.",
+        contains: "A block that is corrupt on disk or has the wrong parent: its hash doesn't match \
+                   the agreed one.",
+        misses: "Data that was corrupt before it was hashed, and values in memory.",
         costs: "A hash for each block, and a check on each read.",
         source: "S. Haber and W. S. Stornetta, How to time-stamp a digital document, 1991",
         switch: None,
@@ -24,9 +24,9 @@ pub static AGREEMENTS: [Mechanism; 3] = [
     },
     Mechanism {
         name: "lock",
-        contains: "A second value after one may have been decided: a validator that helped to \
-                   decide the first votes for no other, unless it sees that a quorum did.",
-        misses: "Validators that forget their lock, if they are a third or more.",
+        contains: "A conflicting decision: a validator that is locked on a value votes for no \
+                   other, unless it sees a later quorum for one.",
+        misses: "Validators that lose or ignore their lock, if they are a third or more.",
         costs: "A value that was locked but not decided has to be proposed again.",
         source: "C. Dwork, N. Lynch and L. Stockmeyer, Consensus in the presence of partial \
                  synchrony, 1988",

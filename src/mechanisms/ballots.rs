@@ -8,39 +8,37 @@ const PAXOS: &str = "L. Lamport, Paxos Made Simple, 2001";
 pub static BALLOTS: [Mechanism; 4] = [
     Mechanism {
         name: "ballot check",
-        contains: "Late proposals: an acceptor refuses a ballot lower than the one it promised, \
-                   and answers to a finished round don't count.",
-        misses: "An acceptor that forgets its promise or lies about it.",
+        contains: "Stale proposals: an acceptor rejects a ballot lower than the one it promised, \
+                   and replies to a finished round are ignored.",
+        misses: "An acceptor that loses or misreports its promise.",
         costs: "One number in each message, and a disk write before each promise.",
         source: PAXOS,
         switch: None,
     },
     Mechanism {
         name: "adopted value",
-        contains: "A second decision: a proposer gives up its own value for the accepted value \
-                   with the highest ballot, since that one may already be chosen.",
-        misses: "A value that no acceptor in its quorum reports, because they forgot it or deny \
-                 it.",
-        costs: "A proposer may have to propose another's value.",
+        contains: "A conflicting decision: a proposer adopts the accepted value with the highest \
+                   ballot, since that value may already be chosen.",
+        misses: "A value that no acceptor in its quorum reports, because they lost it or deny it.",
+        costs: "A proposer may have to propose another node's value.",
         source: PAXOS,
         switch: None,
     },
     Mechanism {
         name: "learning quorum",
-        contains: "An acceptor that invents a value: a learner believes only what a quorum has \
+        contains: "An acceptor that fabricates a value: a learner learns only what a quorum has \
                    accepted.",
-        misses: "A proposer that lies about what was chosen, and a quorum of liars.",
+        misses: "A Byzantine proposer that misreports the chosen value, and a Byzantine quorum.",
         costs: "Learners wait for the slowest node of the quorum.",
         source: PAXOS,
         switch: Some("learn_by_quorum"),
     },
     Mechanism {
         name: "back-off",
-        contains: "Proposers that keep overtaking each other: the one that was overtaken waits for \
-                   a random time, longer each time.",
-        misses: "A network that delays messages depending on what they say: no wait is sure to \
-                 outlast it.",
-        costs: "Lost time if nobody else was about to propose.",
+        contains: "Duelling proposers: a preempted proposer waits for a random time, longer after \
+                   each attempt.",
+        misses: "An adversarial network that times its delays to keep the duel going.",
+        costs: "Added latency when there is no competing proposer.",
         source: PAXOS,
         switch: Some("back_off"),
     },

@@ -9,30 +9,29 @@ const PHI: &str = "N. Hayashibara, X. Défago, R. Yared and T. Katayama, The φ 
 pub static DETECTORS: [Mechanism; 3] = [
     Mechanism {
         name: "phi accrual",
-        contains: "False suspicion of a node with irregular heartbeats: the detector learns from \
-                   earlier gaps how long a silence is normal.",
+        contains: "False suspicion of a node with irregular heartbeats: the detector adapts its \
+                   timeout to the observed intervals.",
         misses: "A pause or a burst of loss that is longer than any before, and a node that sends \
                  heartbeats but does no work.",
-        costs: "A list of earlier gaps for each node, and a distribution that has to fit them.",
+        costs: "A window of past intervals for each node, and a distribution that has to fit them.",
         source: PHI,
         switch: None,
     },
     Mechanism {
         name: "monotonic clock",
-        contains: "Jumps of the observer's clock: it measures silence with a clock that nobody can \
-                   set.",
-        misses: "A clock that runs too fast or too slow: the detector learns that along with the \
-                 gaps.",
-        costs: "Nothing. But its readings aren't dates, and mean nothing to other nodes.",
+        contains: "Jumps of the observer's wall clock: intervals are measured with a clock that \
+                   cannot be set.",
+        misses: "Clock drift: the detector absorbs that into its interval estimate.",
+        costs: "Nothing, but its readings aren't dates and can't be compared between nodes.",
         source: "POSIX.1-2017, clock_gettime: CLOCK_MONOTONIC cannot be set",
         switch: Some("monotonic_clock"),
     },
     Mechanism {
         name: "inbox first",
-        contains: "Suspicions of a node that was held up itself: it reads the messages that wait \
-                   before it acts on a timeout that is over.",
-        misses: "Messages that are still on their way, or that found no room.",
-        costs: "Nothing, but an event loop has to be written for it: many run their timers first.",
+        contains: "False suspicions by a node that was itself delayed: it processes queued \
+                   messages before expired timers.",
+        misses: "Messages that are still in flight, or that overflowed the queue.",
+        costs: "Nothing, but the event loop has to support it: many run their timers first.",
         source: "A. Dadgar, J. Phillips and J. Currey, Lifeguard: local health awareness for more \
                  accurate failure detection, DSN 2018",
         switch: Some("inbox_first"),

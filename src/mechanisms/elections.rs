@@ -10,9 +10,10 @@ const THESIS: &str = "D. Ongaro, Consensus: bridging theory and practice, 2014, 
 pub static ELECTIONS: [Mechanism; 5] = [
     Mechanism {
         name: "term check",
-        contains: "Messages from a leader or candidate of an older term: nodes refuse them, and \
-                   the sender learns the newer term.",
-        misses: "A node that lies about its term, and a stale leader that gets no replies.",
+        contains: "Messages from a leader or candidate with a stale term: nodes reject them, and \
+                   the sender learns the current term.",
+        misses: "A Byzantine node that misreports its term, and a stale leader that receives no \
+                 replies.",
         costs: "One number in each message.",
         source: RAFT,
         switch: None,
@@ -21,8 +22,8 @@ pub static ELECTIONS: [Mechanism; 5] = [
         name: "one vote a term",
         contains: "Two leaders in one term: any two majorities share a voter, and it votes only \
                    once.",
-        misses: "A voter that lies, or that forgets its vote because its disk was wiped or not \
-                 synced.",
+        misses: "A Byzantine voter, or one that loses its vote because its disk was wiped or not \
+                 fsynced.",
         costs: "A disk write before each vote.",
         source: RAFT,
         switch: None,
@@ -38,10 +39,10 @@ pub static ELECTIONS: [Mechanism; 5] = [
     },
     Mechanism {
         name: "pre-vote",
-        contains: "Disruption by a node that was cut off: before it raises the term, it asks \
-                   whether it could win.",
-        misses: "A leader that can send but not receive: followers still hear it and refuse to \
-                 replace it.",
+        contains: "Disruption by a node that was partitioned: before it increments its term, it \
+                   checks whether it could win.",
+        misses: "A leader that can send but not receive: followers still get its heartbeats and \
+                 refuse to replace it.",
         costs: "One more round in each election.",
         source: THESIS,
         switch: Some("pre_vote"),
@@ -49,8 +50,8 @@ pub static ELECTIONS: [Mechanism; 5] = [
     Mechanism {
         name: "check quorum",
         contains: "A leader that can't reach a majority: it steps down after an election timeout, \
-                   so that its followers and clients can move on.",
-        misses: "Stale reads that it answers within that timeout, unless reads are checked too.",
+                   which allows a failover.",
+        misses: "Stale reads that it serves within that timeout, unless ReadIndex is on too.",
         costs: "A leader may step down during a burst of loss that it would have survived.",
         source: "D. Ongaro, Consensus: bridging theory and practice, 2014, section 6.2",
         switch: Some("check_quorum"),

@@ -12,19 +12,19 @@ const PBFT: &str = "M. Castro and B. Liskov, Practical Byzantine fault tolerance
 pub static LIARS: [Mechanism; 8] = [
     Mechanism {
         name: "majority of reports",
-        contains: "A commander that gives different orders: each lieutenant reports what it was \
-                   told, and the majority of the reports counts.",
-        misses: "Liars that are a third of all nodes or more: they outvote the truth.",
-        costs: "Very many messages (the number of nodes to the power of the liars), and rounds as \
-                long as the slowest message may take.",
+        contains: "A commander that equivocates: each lieutenant relays the order it received, and \
+                   the majority value wins.",
+        misses: "Traitors that are a third or more of all nodes.",
+        costs: "A number of messages that is exponential in the number of traitors, and rounds as \
+                long as the maximum message delay.",
         source: GENERALS,
         switch: None,
     },
     Mechanism {
         name: "signed orders",
-        contains: "False reports of what another node said: two contradicting signed orders prove \
-                   who lied.",
-        misses: "A lie about something that only the liar knows, and stolen keys.",
+        contains: "Forged relays of another node's order. Two conflicting signed orders also prove \
+                   who equivocated.",
+        misses: "A false claim that no other node can verify, and stolen keys.",
         costs: "Signing and checking each message.",
         source: GENERALS,
         switch: Some("signatures"),
@@ -32,45 +32,46 @@ pub static LIARS: [Mechanism; 8] = [
     Mechanism {
         name: "client signature",
         contains: "Requests that no client made: a primary can order or ignore a request, but not \
-                   invent one.",
-        misses: "A client that lies.",
+                   forge one.",
+        misses: "A Byzantine client.",
         costs: "Keys for all clients, which every replica must know.",
         source: PBFT,
         switch: None,
     },
     Mechanism {
         name: "one order a number",
-        contains: "A primary that gives one number to two requests: a backup accepts the first \
-                   that it hears of, and no other in that view.",
-        misses: "Two backups that heard of different requests first: the quorum has to catch that.",
-        costs: "Each replica remembers which request has which number until a checkpoint is \
+        contains: "A primary that assigns one sequence number to two requests: a backup accepts \
+                   only the first in each view.",
+        misses: "Two backups that received different requests first: the prepare quorum has to \
+                 catch that.",
+        costs: "Each replica stores the request for each sequence number until a checkpoint is \
                 stable.",
         source: PBFT,
         switch: None,
     },
     Mechanism {
         name: "prepare quorum",
-        contains: "A primary that tells replicas different orders: any two quorums share an honest \
-                   replica, which accepts only one of them.",
-        misses: "More than f liars: two quorums may then share only liars.",
-        costs: "A round of messages from everyone to everyone, and 3f + 1 replicas to tolerate f \
-                liars.",
+        contains: "A primary that equivocates: any two quorums share a correct replica, which \
+                   prepares only one request per sequence number.",
+        misses: "More than f Byzantine replicas: two quorums may then have no correct replica in \
+                 common.",
+        costs: "An all-to-all round of messages, and 3f + 1 replicas to tolerate f Byzantine ones.",
         source: PBFT,
         switch: None,
     },
     Mechanism {
         name: "commit quorum",
-        contains: "Requests that weren't really agreed on: a replica executes a request only once \
-                   a quorum has signed that it's prepared.",
-        misses: "More than f liars.",
-        costs: "A second round of messages from everyone to everyone.",
+        contains: "Executing a request too early: a replica waits until a quorum has signed that \
+                   the request is prepared.",
+        misses: "More than f Byzantine replicas.",
+        costs: "A second all-to-all round of messages.",
         source: PBFT,
         switch: None,
     },
     Mechanism {
         name: "prepared certificate",
-        contains: "Lies in a view change: signatures prove what was prepared, and every replica \
-                   computes for itself how the new view begins.",
+        contains: "False claims in a view change: signatures prove what was prepared, and every \
+                   replica verifies the new view itself.",
         misses: "More than f replicas that deny what they prepared.",
         costs: "Large messages whenever a primary is replaced.",
         source: PBFT,
@@ -78,8 +79,8 @@ pub static LIARS: [Mechanism; 8] = [
     },
     Mechanism {
         name: "checkpoint quorum",
-        contains: "A corrupt state, a replica's own or another's: a replica copies a state only if \
-                   a quorum signed its digest, and replaces its own if the digest differs.",
+        contains: "Corrupt state: a replica accepts a state transfer only if a quorum signed its \
+                   digest, and replaces its own state if its digest differs.",
         misses: "Errors between two checkpoints, until the next one.",
         costs: "A digest of the whole state at each checkpoint.",
         source: PBFT,

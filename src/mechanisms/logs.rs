@@ -9,8 +9,8 @@ const RAFT: &str = "D. Ongaro and J. Ousterhout, In search of an understandable 
 pub static LOGS: [Mechanism; 2] = [
     Mechanism {
         name: "log check",
-        contains: "Gaps and wrong entries: a follower accepts new entries only if the entry before \
-                   them has the same index and term, even if messages were lost, duplicated or \
+        contains: "Gaps and conflicting entries: a follower appends entries only if the preceding \
+                   entry matches in index and term, even if messages were lost, duplicated or \
                    reordered.",
         misses: "An entry whose content changed while its index and term stayed the same.",
         costs: "Two numbers in each message, and a round trip for each step back.",
@@ -19,8 +19,8 @@ pub static LOGS: [Mechanism; 2] = [
     },
     Mechanism {
         name: "log repair",
-        contains: "Logs that diverged: a follower replaces the entries that conflict with the \
-                   leader's log.",
+        contains: "Divergent logs: a follower replaces the entries that conflict with the leader's \
+                   log.",
         misses: "It deletes whatever the leader lacks, committed or not. It's safe only because of \
                  the election restriction.",
         costs: "Entries are sent again.",

@@ -8,27 +8,28 @@ const THESIS: &str = "D. Ongaro, Consensus: bridging theory and practice, 2014, 
 pub static MEMBERS: [Mechanism; 3] = [
     Mechanism {
         name: "commit before change",
-        contains: "Two changes of members that don't know of each other: a new leader commits an \
-                   entry of its own before it begins a change.",
-        misses: "Two clusters that were never one.",
+        contains: "Two concurrent membership changes: a new leader commits an entry in its own \
+                   term before it starts a change.",
+        misses: "Two clusters that were bootstrapped separately.",
         costs: "A change waits for one commit after each election.",
         source: "D. Ongaro, Bug in single-server membership changes, raft-dev, 10 July 2015",
         switch: Some("commit_before_change"),
     },
     Mechanism {
         name: "joint consensus",
-        contains: "Two majorities that don't meet while several members change at once: for a \
-                   while it takes a majority of the old members and one of the new.",
-        misses: "A list of members that never had a majority.",
+        contains: "Disjoint majorities while several members change at once: the transition needs \
+                   a majority of both the old and the new configuration.",
+        misses: "A configuration that never had a majority.",
         costs: "Two entries for each change, and no decision while either majority is missing.",
         source: THESIS,
         switch: Some("joint_consensus"),
     },
     Mechanism {
         name: "wait to join",
-        contains: "A second cluster beside the first: a new node leads nobody before it's added.",
-        misses: "A node that was started with the wrong list of members.",
-        costs: "Somebody has to add each new node.",
+        contains: "Split-brain at bootstrap: a new node starts no election until it has been added \
+                   to the cluster.",
+        misses: "A node that was started with the wrong configuration.",
+        costs: "An operator has to add each new node.",
         source: "D. Ongaro, Consensus: bridging theory and practice, 2014, section 4.4",
         switch: Some("waits_to_join"),
     },

@@ -29,7 +29,7 @@ pub(crate) fn title(name: &str) -> &str {
         "adopted value" => "value adoption",
         "learning quorum" => "learner quorum",
         "inbox first" => "messages before timers",
-        "death certificate" => "tombstone",
+        "death certificate" => "tombstones",
         "scrub" => "disk scrubbing",
         "majority of reports" => "majority vote",
         "one order a number" => "pre-prepare check",

@@ -10,28 +10,27 @@ const HUANG: &str =
 pub static OBSERVERS: [Mechanism; 4] = [
     Mechanism {
         name: "deep health check",
-        contains: "Gray failures on the path of client calls: the check is a call that takes the \
-                   same path.",
-        misses: "Occasional failures, if only several in a row count; broken links between clients \
-                 and the node; wrong content.",
-        costs: "A regular call to each node.",
+        contains: "Gray failures on the request path: the check is a request that takes the same \
+                   path.",
+        misses: "Intermittent failures, if only consecutive ones count; broken links between \
+                 clients and the node; wrong values.",
+        costs: "A periodic request to each node.",
         source: HUANG,
         switch: Some("deep_check"),
     },
     Mechanism {
         name: "synthetic transaction",
-        contains: "Gray failures, and lost or wrong data: the monitor writes a value through the \
+        contains: "Gray failures, and lost or corrupt data: the monitor writes a value through the \
                    node and reads it back.",
-        misses: "Problems that affect only other keys, or only the links of clients.",
-        costs: "A regular write and read at each node, in the same log and store as the data of \
-                clients.",
+        misses: "Problems that affect only other keys, or only the clients' links.",
+        costs: "A periodic write and read on each node, in the same log and store as client data.",
         source: HUANG,
         switch: Some("synthetic"),
     },
     Mechanism {
         name: "anomaly detection",
-        contains: "Anything that clients suffer from: their success rate and latency are compared \
-                   with what is usual.",
+        contains: "Any failure that clients see: their success rate and latency are compared with \
+                   a baseline.",
         misses: "Problems that were there from the start, that grow slowly, or that too few \
                  clients notice.",
         costs: "A report of each attempt, and false alarms when load or roles change.",
@@ -40,11 +39,11 @@ pub static OBSERVERS: [Mechanism; 4] = [
     },
     Mechanism {
         name: "ejection",
-        contains: "An unhealthy node: clients stop calling it.",
-        misses: "A leader that all other nodes send clients to, and everything that the monitor \
-                 doesn't see.",
-        costs: "Less capacity, and a false alarm takes a healthy node away. If more than half look \
-                unhealthy, clients avoid none.",
+        contains: "An unhealthy node: clients stop sending requests to it.",
+        misses: "A leader that all other nodes redirect clients to, and anything that the monitor \
+                 doesn't detect.",
+        costs: "Less capacity, and a false alarm removes a healthy node. If more than half look \
+                unhealthy, none is ejected.",
         source: "B. Beyer et al. (eds.), Site Reliability Engineering, 2016, on load balancing",
         switch: Some("ejection"),
     },

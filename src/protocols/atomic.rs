@@ -194,11 +194,11 @@ impl Records {
         let doubts = self.prepared.len();
         let waits = match doubts {
             0 => "the next transaction".to_owned(),
-            _ => "outcomes; it may neither commit nor abort alone".to_owned(),
+            _ => "the decision; it cannot commit or abort on its own".to_owned(),
         };
         let (locked, waiting) = locks.counts();
         vec![
-            ("waits for", waits),
+            ("waiting for", waits),
             ("in doubt", doubts.to_string()),
             ("locked keys", locked.to_string()),
             ("waiting reads", waiting.to_string()),

@@ -157,14 +157,14 @@ impl Outcome {
 impl fmt::Display for Outcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
-            Outcome::IN_PART => f.pad("ok, but not all of it"),
-            Outcome::OLD => f.pad("ok, but old"),
+            Outcome::IN_PART => f.pad("ok, incomplete"),
+            Outcome::OLD => f.pad("ok, stale"),
             Outcome::Read(Some(value)) => f.pad(&format!("= {value}")),
             Outcome::Read(None) => f.pad("= nothing"),
             Outcome::Written => f.pad("ok"),
-            Outcome::Refused => f.pad("refused"),
-            Outcome::Busy => f.pad("too busy"),
-            Outcome::Redirect(Some(to)) => f.pad(&format!("ask {to}")),
+            Outcome::Refused => f.pad("rejected"),
+            Outcome::Busy => f.pad("overloaded"),
+            Outcome::Redirect(Some(to)) => f.pad(&format!("redirect to {to}")),
             Outcome::Redirect(None) => f.pad("no leader known"),
         }
     }

@@ -62,7 +62,7 @@ impl Mood {
         match self {
             Mood::Durable => "durable",
             Mood::UnsyncedLost => "unsynced lost",
-            Mood::Wiped => "forgets",
+            Mood::Wiped => "wiped by a crash",
         }
     }
 }

@@ -36,14 +36,14 @@ impl Occasion {
     /// Says what happens, before how often it does.
     pub const fn words(self) -> &'static str {
         match self {
-            Occasion::Votes => "a vote",
-            Occasion::Leads => "a node takes the lead",
+            Occasion::Votes => "a node votes",
+            Occasion::Leads => "a node becomes leader",
             Occasion::Proposes => "the leader proposes",
             Occasion::Commits => "the leader commits",
             Occasion::Suspects => "a node suspects another",
             Occasion::Acknowledged => "a write is acknowledged",
-            Occasion::Retries => "a client tries again",
-            Occasion::Returns => "a node comes back",
+            Occasion::Retries => "a client retries",
+            Occasion::Returns => "a node restarts",
         }
     }
 }

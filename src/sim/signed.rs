@@ -49,9 +49,9 @@ impl Untruth {
     /// Returns the words for it, after a liar's name.
     pub const fn words(self) -> &'static str {
         match self {
-            Untruth::Contrary => "say the contrary",
-            Untruth::Value => "tell false values",
-            Untruth::Denial => "deny what was done",
+            Untruth::Contrary => "send inverted replies",
+            Untruth::Value => "send fabricated values",
+            Untruth::Denial => "misreport past actions",
         }
     }
 }

@@ -60,7 +60,7 @@ impl Span {
     /// Says what was found and what was expected where the text is no span.
     pub fn parse(text: &str) -> Result<Span, String> {
         let wrong = || {
-            let point = if text.contains(',') { ", with a point for the decimals" } else { "" };
+            let point = if text.contains(',') { ", with `.` as the decimal separator" } else { "" };
             format!(
                 "`{text}` isn't a duration; expected a number and a unit, such as \"150ms\" \
                  (us, ms, s, m, h){point}"
@@ -124,7 +124,7 @@ pub fn parse_range(text: &str) -> Result<RangeInclusive<Span>, String> {
     let low = Span::parse(&if has_unit { low.to_owned() } else { format!("{low}{unit}") })?;
     let high = Span::parse(high)?;
     if low > high {
-        return Err(format!("`{text}` runs backwards; expected the shorter duration first"));
+        return Err(format!("the range `{text}` is reversed; expected the shorter duration first"));
     }
     Ok(low..=high)
 }
@@ -155,7 +155,7 @@ impl Rate {
         } else {
             let meant = if (1.0..=100.0).contains(&share) { share } else { 5.0 };
             Err(format!(
-                "`{share}` isn't a share; expected a number from 0.0 to 1.0, such as {} for \
+                "`{share}` isn't a fraction; expected a number from 0.0 to 1.0, such as {} for \
                  {meant}%",
                 meant / 100.0
             ))
@@ -312,7 +312,7 @@ mod tests {
             assert_eq!(Span::parse(text), Ok(Span(micros)), "{text}");
         }
         let error = Span::parse("1,5s").expect_err("1.5s, or 15s, or 1500ms");
-        assert!(error.ends_with("with a point for the decimals"), "{error}");
+        assert!(error.ends_with("as the decimal separator"), "{error}");
     }
 
     #[test]

@@ -37,20 +37,20 @@ fn checked(talk: &Talk) -> Checked {
         let path = [Field("runs"), Item(k), Field("name")];
         says_something(&run.name, &path)?;
         let message = format!("two runs are called `{}`", run.name);
-        require(names.insert(&run.name), &path, message, "a name of its own")?;
+        require(names.insert(&run.name), &path, message, "a unique name")?;
         let path = [Field("runs"), Item(k), Field("scenario"), Item(0)];
         run.scenario().check().map_err(|problem| problem.under(&path))?;
     }
     let count = talk.beats.len();
-    let message = format!("{count} beats are out of range");
-    let range = format!("1 to {BEATS_MAX} beats");
+    let message = format!("the number of steps, {count}, is out of range");
+    let range = format!("1 to {BEATS_MAX} steps");
     require((1..=BEATS_MAX).contains(&count), &[Field("beats")], message, &range)?;
     let mut names = BTreeSet::new();
     for (k, beat) in talk.beats.iter().enumerate() {
         let path = [Field("beats"), Item(k)];
         let name = [path[0], path[1], Field("name")];
-        let message = format!("two beats are called `{}`", beat.name);
-        require(names.insert(&beat.name), &name, message, "a name of its own")?;
+        let message = format!("two steps are called `{}`", beat.name);
+        require(names.insert(&beat.name), &name, message, "a unique name")?;
         self::beat(talk, k, beat).map_err(|problem| problem.under(&path))?;
     }
     talk.homework.as_ref().map_or(Ok(()), |homework| {
@@ -60,7 +60,7 @@ fn checked(talk: &Talk) -> Checked {
 
 fn says_something(text: &str, path: &[Step]) -> Checked {
     let is_line = !text.trim().is_empty() && !text.chars().any(char::is_control);
-    require(is_line, path, "this says nothing", "one line of text")
+    require(is_line, path, "this text is empty", "one line of text")
 }
 
 fn beat(talk: &Talk, place: usize, beat: &Beat) -> Checked {
@@ -79,20 +79,20 @@ fn beat(talk: &Talk, place: usize, beat: &Beat) -> Checked {
     let before = talk.beats[..place].iter().rfind(|before| before.run == beat.run);
     let stood = before.map_or(Span::ZERO, Beat::stands);
     let message =
-        format!("`{}` lies before the beat `{}`", beat.at, before.map_or("", |b| &b.name));
-    let expected = format!("{stood} or later; or a run of its own");
+        format!("`{}` is earlier than the step `{}`", beat.at, before.map_or("", |b| &b.name));
+    let expected = format!("{stood} or later, or a separate run");
     require(beat.at >= stood, &[Field("at")], message, &expected)?;
     let least = if beat.does.is_empty() { beat.at } else { beat.at + Span::millis(1) };
     let message = match beat.until {
-        Some(until) => format!("`{until}` comes too early"),
-        None => "nothing is seen of what this beat does".to_owned(),
+        Some(until) => format!("`{until}` is too early"),
+        None => "this step ends before its actions take effect".to_owned(),
     };
     let field = if beat.until.is_some() { "until" } else { "does" };
     let expected = format!("`until` at {least} or later");
     require(beat.stands() >= least, &[Field(field)], message, &expected)?;
     for (k, (other, _)) in beat.compares.iter().enumerate() {
         let known: Vec<&str> = talk.beats[..place].iter().map(|beat| beat.name.as_str()).collect();
-        let message = format!("no beat `{other}` comes before this one");
+        let message = format!("there is no earlier step `{other}`");
         let path = [Field("compares"), Item(k)];
         require(known.contains(&other.as_str()), &path, message, &one_of(&known))?;
     }
@@ -101,7 +101,7 @@ fn beat(talk: &Talk, place: usize, beat: &Beat) -> Checked {
     }
     let message = format!("`{}` is out of range", beat.takes);
     let fits = beat.takes > Span::ZERO && beat.takes <= TAKES_MAX;
-    require(fits, &[Field("takes")], message, "such as `90s`, an hour at most")?;
+    require(fits, &[Field("takes")], message, "a duration such as `90s`, at most one hour")?;
     beat.asks.as_ref().map_or(Ok(()), |question| {
         self::question(question).map_err(|problem| problem.under(&[Field("asks")]))
     })
@@ -119,11 +119,16 @@ fn question(question: &Question) -> Checked {
     says_something(&question.question, &[Field("question")])?;
     let path = [Field("answers")];
     let count = question.answers.len();
-    let message = format!("{count} answers are out of range");
+    let message = format!("the number of answers, {count}, is out of range");
     let range = format!("2 to {ANSWERS_MAX} answers");
     require((2..=ANSWERS_MAX).contains(&count), &path, message, &range)?;
     let right = question.answers.iter().filter(|answer| answer.misconception().is_none()).count();
-    require(right == 1, &path, format!("{right} answers are right"), "exactly one `Right(…)`")?;
+    require(
+        right == 1,
+        &path,
+        format!("{right} answers are marked `Right`"),
+        "exactly one `Right(…)`",
+    )?;
     for (k, answer) in question.answers.iter().enumerate() {
         let texts = [Some(answer.text()), answer.misconception()];
         for (part, text) in texts.into_iter().flatten().enumerate() {
@@ -137,7 +142,7 @@ fn homework(homework: &Homework) -> Checked {
     says_something(&homework.task, &[Field("task")])?;
     let names: Vec<&str> = embedded::SCENARIOS.iter().map(|(name, _)| *name).collect();
     let Some(text) = embedded::find(&homework.scenario) else {
-        let message = format!("`{}` isn't a scenario of the program", homework.scenario);
+        let message = format!("`{}` isn't a built-in scenario", homework.scenario);
         let mut problem = Problem::at(&[Field("scenario")], message, one_of(&names));
         problem.help = did_you_mean(&homework.scenario, &names);
         return Err(problem);

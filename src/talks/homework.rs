@@ -39,15 +39,15 @@ pub fn mark(replay: &Replay, homework: Option<&Homework>) -> Result<Marked, Refu
     let broken = verdicts.iter().filter(|verdict| is_broken(verdict.grade, verdict.state));
     let broke: Vec<&'static str> = broken.map(|verdict| verdict.property).collect();
     let lacks = match homework {
-        None => broke.is_empty().then(|| "nothing broke".to_owned()),
+        None => broke.is_empty().then(|| "no failure".to_owned()),
         Some(homework) => {
             let text = embedded::find(&homework.scenario).unwrap_or_default();
             let asked = read_scenario(&homework.scenario, text);
             let unmet = homework.expect.iter().find(|expected| !expected.is_met(&verdicts));
             if asked.is_ok_and(|asked| asked != *session.scenario()) {
-                Some(format!("another scenario than {}", homework.scenario))
+                Some(format!("the scenario is not {}", homework.scenario))
             } else if how.len() > homework.faults as usize {
-                Some(format!("{} faults; {} are allowed", how.len(), homework.faults))
+                Some(format!("too many faults: {} (limit {})", how.len(), homework.faults))
             } else {
                 unmet.map(|expected| format!("not met: {expected}"))
             }

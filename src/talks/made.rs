@@ -21,7 +21,7 @@ const RUN: &str = "run";
 /// Where its scenario is gone or has changed.
 pub fn of_run(replay: &Replay) -> Result<Talk, Refusal> {
     let scenario = replay.scenario.scenario()?;
-    let goal = "See what was done in this run, and what that did.";
+    let goal = "Review the actions in this run and their effects.";
     Ok(made(&scenario.title.clone(), goal, scenario, replay.seed, &replay.acts, replay.clock))
 }
 
@@ -113,7 +113,7 @@ fn made(
     let mut beats = vec![beat("begin", begins, title)];
     for (k, (at, act)) in acts.iter().enumerate() {
         let until = acts.get(k + 1).map_or(Span(end.0), |(next, _)| before(*next));
-        let said = format!("Done by hand at {at}: {}.", tell(act));
+        let said = format!("User action at {at}: {}.", tell(act));
         let does = vec![act.clone()];
         let next = beat(&format!("act-{}", k + 1), before(*at), &said);
         beats.push(Beat { does, until: Some(until.max(Span(at.0))), ..next });

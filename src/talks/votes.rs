@@ -27,7 +27,7 @@ impl Votes {
         let hands = hands.filter(|hands| hands.len() == answers);
         let example = ["12", "7", "3", "1"][..answers.min(4)].join(" ");
         let hands = hands.ok_or_else(|| {
-            format!("`{text}` doesn't fit; expected {answers} numbers, such as {example}")
+            format!("`{text}` isn't a valid tally; expected {answers} numbers, such as {example}")
         })?;
         if self.first.is_empty() {
             self.first = hands;

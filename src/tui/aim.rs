@@ -232,7 +232,7 @@ mod tests {
         let mut lab = opened("steady");
         crash(&mut lab);
         assert!(
-            lab.news.text.contains("stop the leader for good. No leader yet"),
+            lab.news.text.contains("crash the leader permanently. No leader yet"),
             "{}",
             lab.news.text
         );

@@ -57,10 +57,10 @@ impl Probe {
     /// Says what it finds out.
     pub const fn says(self) -> &'static str {
         match self {
-            Probe::Ping => "does the process answer at all?",
-            Probe::Deep => "does it answer a call like those of clients?",
+            Probe::Ping => "does the process respond at all?",
+            Probe::Deep => "does it serve a real client request?",
             Probe::Synthetic => "does a read return what was written?",
-            Probe::Anomaly => "a ping, and are clients served worse than before?",
+            Probe::Anomaly => "a ping, plus: is client traffic worse than its baseline?",
         }
     }
 

@@ -10,6 +10,7 @@ mod cli {
 }
 
 mod formats {
+    mod aliases;
     mod files;
     mod stored;
 }

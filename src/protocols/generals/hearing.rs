@@ -95,7 +95,7 @@ impl Hearing {
         let oral = oral.into_iter().map(|(path, order)| {
             let names: Vec<String> =
                 path.iter().rev().map(|node| Address::Node(*node).to_string()).collect();
-            format!("{}: {}", names.join(" of "), in_words(*order))
+            format!("{}: {}", names.join(" via "), in_words(*order))
         });
         let signed = self.signed.iter().map(|vow| {
             let signed = in_words(vow.value().1);

@@ -126,14 +126,14 @@ impl Default for GeneralsSpec {
 pub static ENTRY: Entry = Entry {
     name: "generals",
     also: &["byzantine-generals", "om"],
-    title: "an order that all loyal lieutenants obey, even if others lie",
-    bears: "m traitors among more than 3m generals; any number if orders are signed",
-    breaks: "a third of traitors; a late message, since silence counts as an order; a commander \
-             who forgets which orders he gave; with signatures, a two-faced commander and a \
-             lieutenant who was away while the others settled his order; if the commander lies, \
-             the loyal may agree on something that nobody asked for",
-    ordinary: "The commander gives an order, the lieutenants tell each other what they heard, and \
-               then all loyal ones should obey the same order.",
+    title: "agreement on a commander's order despite Byzantine generals",
+    bears: "m traitors among at least 3m + 1 generals; any number with signed orders",
+    breaks: "a third or more traitors; a late message, since a missing order defaults to retreat; \
+             a commander that loses its record of orders; with signatures, an equivocating \
+             commander together with a lieutenant that was down for that round; with a Byzantine \
+             commander, the loyal generals may agree on an order that no client requested",
+    ordinary: "The commander sends an order and the lieutenants relay it to each other. All loyal \
+               lieutenants should then obey the same order.",
     words: Words {
         length: "orders",
         decided: "obeyed",
@@ -144,9 +144,9 @@ pub static ENTRY: Entry = Entry {
     source: "Lamport, Shostak and Pease, ACM TOPLAS 4(3), 1982",
     nodes: 2..=16,
     lies: [
-        "retreat for any order, and an order for retreat",
-        "an order that nobody gave",
-        "that it was told any order",
+        "retreat instead of the order, and an order instead of retreat",
+        "a fabricated order",
+        "that it received no order",
     ],
     judged: &["IC1", "IC2", "validity", "available", "on time", "progress"],
     messages: &[&ORDER, &REPORT, &SIGNED_ORDER, &SIGNED_REPORT],
@@ -161,7 +161,7 @@ impl GeneralsSpec {
     pub fn check(&self, nodes: u16) -> Result<(), Wrong> {
         super::timers("round", &self.round)?;
         if self.commander.node().is_none_or(|node| node > nodes) {
-            let message = format!("`{}` cannot command", self.commander);
+            let message = format!("`{}` cannot be the commander", self.commander);
             let expected = format!("a node from n1 to n{nodes}");
             return Err(Wrong { field: "commander", message, expected });
         }
@@ -173,13 +173,12 @@ impl GeneralsSpec {
         if depth <= all && fits(&depth) {
             return Ok(());
         }
-        let message =
-            format!("with {nodes} generals, `{depth}` rounds of reports are out of range");
+        let message = format!("a depth of `{depth}` is out of range for {nodes} generals");
         let most = (0..=all).rev().find(fits).unwrap_or(0);
         let expected = if most == all {
-            format!("at most {most}: after that nobody is left to be told")
+            format!("at most {most}: further rounds would have no recipients")
         } else {
-            format!("at most {most}: an order takes up to {MESSAGES_MAX} messages")
+            format!("at most {most}: an order may use at most {MESSAGES_MAX} messages")
         };
         Err(Wrong { field: "depth", message, expected })
     }
@@ -374,18 +373,18 @@ impl Protocol for Generals {
         let algorithm = if self.spec.signatures { "SM" } else { "OM" };
         let mut lines = vec![
             ("algorithm", format!("{algorithm}({depth}) with {} generals", self.nodes)),
-            ("bears", self.bears()),
+            ("tolerates", self.bears()),
         ];
         if state.me == self.commander() {
-            lines.push(("under way", state.given.len().to_string()));
-            lines.push(("waiting", state.waiting.len().to_string()));
+            lines.push(("in progress", state.given.len().to_string()));
+            lines.push(("queued", state.waiting.len().to_string()));
         }
         if state.sits_out {
-            lines.push(("sits out", "what was begun before it came back".to_owned()));
+            lines.push(("skipping", "orders that began before it restarted".to_owned()));
         }
         if let Some((slot, hearing)) = state.hearings.last_key_value() {
-            lines.push(("hears of", format!("order {slot}, in round {}", hearing.round)));
-            lines.extend(hearing.told_in_words(TOLD_LISTED).map(|text| ("told", text)));
+            lines.push(("deciding", format!("order {slot}, in round {}", hearing.round)));
+            lines.extend(hearing.told_in_words(TOLD_LISTED).map(|text| ("received", text)));
         }
         let skipped = state.last.len().saturating_sub(rows);
         let log = state.last.iter().skip(skipped).map(LogLine::row).collect();
@@ -449,7 +448,7 @@ impl Generals {
         if self.spec.signatures || self.nodes > 3 * depth {
             format!("{depth} {traitors}")
         } else {
-            format!("fewer than {depth} {traitors}: it would take {} generals", 3 * depth + 1)
+            format!("fewer than {depth} {traitors}: that would need {} generals", 3 * depth + 1)
         }
     }
 }

@@ -161,6 +161,7 @@ pub struct GossipSpec {
     /// until its end: what the paper's tables assume. Else each node has a phase of its own.
     pub synchronous: bool,
     /// Whether a delete leaves a death certificate (§2).
+    #[serde(alias = "tombstones")]
     pub death_certificates: bool,
     /// How long a death certificate is kept.
     pub certificate_life: Span,
@@ -212,22 +213,22 @@ impl GossipSpec {
 pub static ENTRY: Listed = Listed {
     name: "gossip",
     also: &["epidemic", "anti-entropy"],
-    title: "copies of a store that become equal by telling each other news at random",
-    bears: "crashes, omissions, delays and partitions that end: every node that can be reached \
-            finally hears of every update, as long as anti-entropy backs up the rumours",
-    breaks: "rumours alone miss some nodes; a partition that never heals keeps its sides apart; a \
-             false update with a higher version wins everywhere; without a death certificate, \
-             deleted items come back",
-    ordinary: "A client writes to any node. A node with news tells it to others at random, until \
-               every node has it.",
+    title: "eventually consistent replication by rumour mongering and anti-entropy",
+    bears: "crashes, omissions, delays and temporary partitions: with anti-entropy, every \
+            reachable node eventually receives every update",
+    breaks: "rumours alone miss some nodes; a permanent partition leaves the sides divergent; a \
+             forged update with a higher version wins everywhere; without tombstones, deleted \
+             items are resurrected",
+    ordinary: "A client writes to any node. Nodes forward new updates to random peers until every \
+               node has them.",
     words: Words::NONE,
     source: "Demers, Greene, Hauser, Irish, Larson, Shenker, Sturgis, Swinehart and Terry, \
              PODC 1987",
     nodes: 1..=1_000,
     lies: [
-        "that a key was deleted, in a version that wins",
-        "a value that nobody wrote, in a version that wins",
-        "that it has no news, and knew yours",
+        "a forged delete with a winning version",
+        "a fabricated value with a winning version",
+        "that it has no updates, and already had the sender's",
     ],
     judged: &["integrity", "resurrection", "available", "on time", "eventual delivery"],
     messages: &[&RUMOURS, &ASK, &FEEDBACK, &COMPARE, &UPDATES],

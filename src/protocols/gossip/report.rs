@@ -25,15 +25,15 @@ impl Gossip {
         let mut lines = vec![
             ("newest", newest(s.newest)),
             ("keys", s.items.len().to_string()),
-            ("hot", hot(s)),
-            ("told", format!("{} rumours, each telling counted", s.told)),
+            ("hot rumours", hot(s)),
+            ("rumours sent", s.told.to_string()),
             ("rumours", self.rumours()),
-            ("compares", self.exchanges()),
+            ("anti-entropy", self.exchanges()),
         ];
         if !s.certificates.is_empty() {
             let life = self.spec.certificate_life;
             let count = s.certificates.len();
-            lines.push(("certificates", format!("{count}, each kept for {life}")));
+            lines.push(("tombstones", format!("{count}, each kept for {life}")));
         }
         let held = s.items.keys().filter_map(|key| Some((*key, s.read(*key)?)));
         let store = held.take(rows).collect();
@@ -43,7 +43,7 @@ impl Gossip {
     fn rumours(&self) -> String {
         let spec = &self.spec;
         if !spec.rumours {
-            return "none".to_owned();
+            return "off".to_owned();
         }
         let feedback = if spec.feedback { "feedback" } else { "blind" };
         let counter = if spec.counter { "counter" } else { "coin" };
@@ -54,7 +54,7 @@ impl Gossip {
     fn exchanges(&self) -> String {
         let spec = &self.spec;
         if !spec.anti_entropy {
-            return "never".to_owned();
+            return "off".to_owned();
         }
         format!("{}, every {}", spec.exchange.word(), spec.exchange_period)
     }
@@ -62,19 +62,19 @@ impl Gossip {
 
 fn newest(version: Version) -> String {
     if version == Version::default() {
-        return "nothing yet".to_owned();
+        return "none".to_owned();
     }
     let (seconds, millis) = (version.stamp / 1_000_000, version.stamp / 1_000 % 1_000);
-    format!("of {seconds}.{millis:03}s by {}", Address::Node(version.by))
+    format!("written at {seconds}.{millis:03}s on {}", Address::Node(version.by))
 }
 
 fn hot(s: &State) -> String {
     if s.hot.is_empty() {
-        return "nothing".to_owned();
+        return "none".to_owned();
     }
     let name = |hot: &super::state::Hot| match hot.vain {
         0 => format!("k{}", hot.key),
-        vain => format!("k{} ({vain} knew it)", hot.key),
+        vain => format!("k{} ({vain} already had it)", hot.key),
     };
     let named: Vec<String> = s.hot.iter().take(HOT_NAMED).map(name).collect();
     let more = s.hot.len().saturating_sub(HOT_NAMED);

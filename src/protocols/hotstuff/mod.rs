@@ -118,13 +118,13 @@ impl HotStuffSpec {
 pub static ENTRY: Listed = Listed {
     name: "hotstuff",
     also: &[],
-    title: "a chain of blocks that a leader drives, with few messages for each block",
-    bears: "fewer than a third that lie, stop or forget; loss, delays and partitions, as long as \
-            messages finally arrive in time",
-    breaks: "a third that lies or forgets its votes can have two chains decided; a third that is \
-             silent stops the chain",
-    ordinary: "In each view a leader proposes a block and collects votes, phase by phase, until a \
-               quorum has made it final.",
+    title: "leader-based BFT consensus on a chain of blocks, with linear message cost",
+    bears: "fewer than a third of replicas Byzantine, crashed or amnesiac; loss, delays and \
+            partitions, as long as the network is eventually synchronous",
+    breaks: "if a third or more equivocate or lose their votes, conflicting blocks can commit; if \
+             a third or more are silent, the chain halts",
+    ordinary: "In each view a leader proposes a block and collects a quorum of votes in three \
+               phases, which commits it.",
     words: Words {
         epoch: "view",
         length: "log",
@@ -137,9 +137,9 @@ pub static ENTRY: Listed = Listed {
              and responsiveness, PODC 2019",
     nodes: 4..=100,
     lies: [
-        "another block than it proposes elsewhere; votes for a block that nobody proposed",
-        "as leader, requests that took effect before; else votes as with `Contrary`",
-        "that it knows of nothing prepared or decided",
+        "conflicting proposals; votes for a block that was never proposed",
+        "as leader, requests that were already executed; otherwise votes as with `Contrary`",
+        "that it knows of no prepared or committed block",
     ],
     judged: &[
         "agreement",

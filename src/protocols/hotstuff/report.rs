@@ -29,24 +29,24 @@ impl HotStuff {
         };
         let said = match (s.promise.view == s.view, s.promise.voted) {
             (true, Some(phase)) => phase.word(),
-            _ => "nothing yet",
+            _ => "none yet",
         };
         let mut lines = vec![
             ("view", format!("{}, leader {}", s.view, Address::Node(self.leader(s.view)))),
-            ("voted in it", said.to_owned()),
+            ("last vote", said.to_owned()),
             ("prepared", on(s.promise.prepared.as_ref())),
             ("locked on", on(s.promise.locked.as_ref())),
             ("height", s.height().to_string()),
             ("failed views", s.failures.to_string()),
-            ("pool", format!("{} requests", s.pool.len())),
+            ("mempool", format!("{} pending", s.pool.len())),
         ];
         if s.wished {
             let wishes = s.wishes.values().filter(|wish| wish.value().view == s.view).count();
-            lines.push(("to leave it", format!("{wishes} of {} wish", quorum(self.nodes))));
+            lines.push(("timeouts", format!("{wishes} of {} needed", quorum(self.nodes))));
         }
         if self.leader(s.view) == s.me {
             let here = s.new_views.values().filter(|(view, _)| *view == s.view).count();
-            lines.push(("new views", format!("{} of {}", here + 1, quorum(self.nodes))));
+            lines.push(("NewView", format!("{} of {}", here + 1, quorum(self.nodes))));
             for phase in [Phase::Prepare, Phase::PreCommit, Phase::Commit] {
                 let votes = s.votes.get(&phase).map_or(0, std::collections::BTreeMap::len);
                 if votes > 0 {

@@ -77,8 +77,9 @@ impl MeshSpec {
         if copies == nodes {
             return Ok(());
         }
-        let message = format!("the parts have {copies} copies, and there are {nodes} nodes");
-        Err(Wrong { field: "nodes", message, expected: format!("{copies}, or no `nodes` at all") })
+        let message =
+            format!("the services have {copies} instances in total, but `nodes` is {nodes}");
+        Err(Wrong { field: "nodes", message, expected: format!("{copies}, or omit `nodes`") })
     }
 
     /// Checks a description.
@@ -87,8 +88,8 @@ impl MeshSpec {
     /// Says what is wrong with it, and where.
     pub fn fits(&self) -> Checked {
         let calls = self.parts.iter().any(|(_, part)| part.calls.is_some());
-        let expected = "a part such as `\"users\": (calls: \"100/s\", needs: {\"web\": ()})`";
-        require(calls, &[], "nobody calls in this system", expected)?;
+        let expected = "a service such as `\"users\": (calls: \"100/s\", needs: {\"web\": ()})`";
+        require(calls, &[], "no service generates requests", expected)?;
         once(&self.parts)?;
         for (place, (name, part)) in self.parts.iter().enumerate() {
             let under = |mut misfit: Misfit| {
@@ -109,9 +110,14 @@ impl MeshSpec {
         number(&[Field("queue")], part.queue, 0..=1_000_000)?;
         span(&[Field("takes")], part.takes, Span::ZERO)?;
         let often = part.calls.is_none_or(|calls| calls.gap() >= GAP_MIN);
-        require(often, &[Field("calls")], "nobody calls as often as that", "at most \"10000/s\"")?;
+        require(often, &[Field("calls")], "the request rate is too high", "at most \"10000/s\"")?;
         let idle = part.calls.is_some() && part.needs.0.is_empty();
-        require(!idle, &[Field("calls")], "it calls, and needs nobody", "`needs: {…}` beside it")?;
+        require(
+            !idle,
+            &[Field("calls")],
+            "this service generates requests but has no dependencies",
+            "a `needs: {…}` field",
+        )?;
         once(&part.needs).map_err(|mut misfit| {
             misfit.path.insert(0, Field("needs"));
             misfit
@@ -126,10 +132,11 @@ impl MeshSpec {
             match outside {
                 Some(false) => {}
                 Some(true) => {
-                    let message = format!("`{name}` calls of itself, and nobody can ask it");
+                    let message =
+                        format!("`{name}` generates requests, so it cannot be a dependency");
                     return require(false, &path, message, listed(&known()));
                 }
-                None => return Err(unknown(&path, name, "part", &known())),
+                None => return Err(unknown(&path, name, "service", &known())),
             }
             how(need).map_err(|mut misfit| {
                 misfit.path.splice(0..0, path);
@@ -164,11 +171,16 @@ impl MeshSpec {
         once(&part.asks).map_err(under("asks"))?;
         once(&part.kinds).map_err(under("kinds"))?;
         let (asks, known) = ([Field("asks")], self.kinds());
-        let message = "only a part that calls of itself asks for something";
-        require(part.asks.is_empty() || part.calls.is_some(), &asks, message, "`calls` beside it")?;
+        let message = "`asks` applies only to a service that generates requests";
+        require(part.asks.is_empty() || part.calls.is_some(), &asks, message, "a `calls` field")?;
         let share: u64 = part.asks.iter().map(|(_, share)| u64::from(share.as_ppm())).sum();
-        require(share <= 1_000_000, &asks, "that is more than all calls", "shares up to 1.0")?;
-        let message = format!("{} kinds are too many", known.len());
+        require(
+            share <= 1_000_000,
+            &asks,
+            "the fractions add up to more than 1.0",
+            "fractions that add up to at most 1.0",
+        )?;
+        let message = format!("too many kinds of request: {}", known.len());
         require(known.len() <= KINDS_MAX, &asks, message, format!("at most {KINDS_MAX} kinds"))?;
         for (place, (name, kind)) in part.kinds.iter().enumerate() {
             let path = [Field("kinds"), Entry(place), Field("times")];
@@ -178,7 +190,12 @@ impl MeshSpec {
             for (place, (need, _)) in kind.times.iter().enumerate() {
                 if part.needs.place(need).is_none() {
                     let path = [&path[..], &[Entry(place)]].concat();
-                    return Err(unknown(&path, need, "part that it needs", &part.needs.names()));
+                    return Err(unknown(
+                        &path,
+                        need,
+                        "dependency of this service",
+                        &part.needs.names(),
+                    ));
                 }
             }
         }
@@ -192,31 +209,26 @@ impl MeshSpec {
         let known: Vec<&str> = inside.map(|(name, _)| name).collect();
         for (place, name) in part.guards.iter().enumerate() {
             if !known.contains(&name.as_str()) {
-                return Err(unknown(&[Field("guards"), Item(place)], name, "part", &known));
+                return Err(unknown(&[Field("guards"), Item(place)], name, "service", &known));
             }
         }
         span(&[Field("ramp")], part.ramp, Span::ZERO)?;
         if let Some(order) = &part.command {
             let path = |field| [Field("command"), Field(field)];
             if !known.contains(&order.stops.as_str()) {
-                return Err(unknown(&path("stops"), &order.stops, "part", &known));
+                return Err(unknown(&path("stops"), &order.stops, "service", &known));
             }
             span(&path("confirm"), order.confirm, Span::ZERO)?;
         }
         let Some(repairs) = &part.repairs else { return Ok(()) };
         let path = |field| [Field("repairs"), Field(field)];
-        let message = "these people see nobody by whom they could tell that something is wrong";
-        require(
-            !part.needs.0.is_empty(),
-            &path("repairs")[..1],
-            message,
-            "`needs: {…}` beside it",
-        )?;
+        let message = "`repairs` needs a service to monitor, or no outage is ever noticed";
+        require(!part.needs.0.is_empty(), &path("repairs")[..1], message, "a `needs: {…}` field")?;
         span(&path("after"), repairs.after, Span::ZERO)?;
         span(&path("by_hand"), *repairs.by_hand.0.end(), Span::ZERO)?;
         let watched = repairs.watches.as_ref().filter(|name| part.needs.place(name).is_none());
         let whom = |name: &String| {
-            unknown(&path("watches"), name, "part that they need", &part.needs.names())
+            unknown(&path("watches"), name, "dependency of these operators", &part.needs.names())
         };
         watched.map_or(Ok(()), |name| Err(whom(name)))
     }
@@ -249,9 +261,9 @@ impl MeshSpec {
         }
         let names = way.iter().rev().map(|place| self.parts.0[*place].0.as_str());
         let names: Vec<&str> = names.collect();
-        let message = format!("a request would go round for ever: {}", names.join(" → "));
+        let message = format!("the dependencies form a cycle: {}", names.join(" → "));
         let path = [Place::Field("needs"), Place::Entry(first)];
-        let expected = "a way that ends; `times: 0` where only the check asks";
+        let expected = "no cycle; use `times: 0` for a dependency that only the health check calls";
         require(came[start].is_none(), &path, message, expected)
     }
 }
@@ -260,7 +272,7 @@ impl MeshSpec {
 fn once<T>(named: &Named<T>) -> Checked {
     for (place, (name, _)) in named.iter().enumerate() {
         let fresh = named.place(name) == Some(place);
-        let message = format!("`{name}` is described twice");
+        let message = format!("`{name}` is defined twice");
         require(fresh, &[Place::Entry(place)], message, "each name once")?;
     }
     Ok(())
@@ -271,10 +283,10 @@ fn called(name: &str) -> Checked {
     let fits = name.starts_with(char::is_alphabetic)
         && name.chars().all(plain)
         && name.chars().count() <= NAME_CHARS_MAX;
-    let expected = "a letter, and then letters, digits, `-` or `_`, such as \"web\"";
-    require(fits, &[], format!("`{name}` is no name of a part"), expected)?;
+    let expected = "a letter followed by letters, digits, `-` or `_`, such as \"web\"";
+    require(fits, &[], format!("`{name}` isn't a valid service name"), expected)?;
     let taken = name.parse::<Address>().is_ok();
-    let message = format!("`{name}` is how the lab calls a node of its own");
+    let message = format!("`{name}` is reserved as a node address");
     require(!taken, &[], message, "another name, such as \"web\"")
 }
 
@@ -292,8 +304,8 @@ fn how(need: &NeedSpec) -> Checked {
 fn kept(part: &PartSpec) -> Checked {
     let Some(keeps) = &part.keeps else { return Ok(()) };
     let path = |field| [Place::Field("keeps"), Place::Field(field)];
-    let message = "it keeps answers, and needs nobody who gives any";
-    require(!part.needs.0.is_empty(), &path("keeps")[..1], message, "`needs: {…}` beside it")?;
+    let message = "this service has a cache but no dependency to fill it from";
+    require(!part.needs.0.is_empty(), &path("keeps")[..1], message, "a `needs: {…}` field")?;
     number(&path("keys"), keeps.keys, 1..=1_000_000_000)?;
     span(&path("fresh"), keeps.fresh, BEAT_MIN)
 }
@@ -304,7 +316,7 @@ fn checked(part: &PartSpec) -> Checked {
     for (place, asked) in part.check.asks.iter().enumerate() {
         if part.needs.place(asked).is_none() {
             let path = [Field("check"), Field("asks"), Item(place)];
-            return Err(unknown(&path, asked, "part that it needs", &part.needs.names()));
+            return Err(unknown(&path, asked, "dependency of this service", &part.needs.names()));
         }
     }
     span(&path("every"), part.check.every, BEAT_MIN)?;
@@ -314,7 +326,8 @@ fn checked(part: &PartSpec) -> Checked {
 
 fn unknown(path: &[Place], name: &str, what: &str, known: &[&str]) -> Misfit {
     let message = format!("there is no {what} called `{name}`");
-    let expected = if known.is_empty() { "one that is described".into() } else { listed(known) };
+    let expected =
+        if known.is_empty() { "a name that the scenario defines".into() } else { listed(known) };
     let known = known.iter().map(|name| (*name).to_owned()).collect();
     Misfit { path: path.to_vec(), message, expected, unknown: Some((name.to_owned(), known)) }
 }
@@ -324,7 +337,7 @@ fn listed(names: &[&str]) -> String {
     match quoted.split_last() {
         Some((last, rest)) if !rest.is_empty() => format!("{} or {last}", rest.join(", ")),
         Some((last, _)) => last.clone(),
-        None => "another part".to_owned(),
+        None => "another service".to_owned(),
     }
 }
 

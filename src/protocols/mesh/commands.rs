@@ -11,16 +11,10 @@ use super::message::{Answer, Message};
 use super::spec::CommandSpec;
 use super::state::Asker;
 use super::step::Step;
+use crate::sim::names::{GIVES_UP, REFUSES, STOPPED};
 use crate::sim::{Address, Event, Note, Span};
 
 use super::Mesh;
-
-/// What a copy says that was told to stop.
-const STOPPED: &str = "it was told to stop, and answers nobody";
-/// What a check says that refuses a command.
-const REFUSES: &str = "refuses a command that would stop the last copies";
-/// What a tool says whose command nobody agrees to.
-const GIVES_UP: &str = "doesn't give its command: the check refused it";
 
 impl Step<'_> {
     /// Asks whether the command may be given.

@@ -65,19 +65,20 @@ use crate::sim::{
 pub static ENTRY: Listed = Listed {
     name: "mesh",
     also: &["services", "your own system"],
-    title: "your own system: services that need each other, with pools, queues, retries and checks",
-    bears: "what its description allows for: spare copies, short queues, retries in one layer only",
-    breaks: "a part that is slow takes the connections of all that need it; retries multiply; a \
-             health check that depends on others removes healthy copies",
-    ordinary: "Users call a part, which asks those that it needs, and so on down. Each copy says \
-               now and then that it's healthy.",
-    words: Words { length: "at work", card: "connections", ..Words::NONE },
+    title: "your own system: services with dependencies, pools, queues, retries and health checks",
+    bears: "whatever its configuration allows for: spare instances, short queues, retries in one \
+            layer only",
+    breaks: "a slow service exhausts the connection pools of its callers; retries multiply across \
+             layers; a health check that depends on other services removes healthy instances",
+    ordinary: "Users send requests to a service, which calls its dependencies in turn. Each \
+               instance reports its health periodically.",
+    words: Words { length: "busy", card: "connections", ..Words::NONE },
     source: "Little 1961; Erlang 1917; Bronson et al., HotOS 2021",
     nodes: 1..=1_000,
     lies: [
-        "an error for an answer, to some of those that ask",
-        "an old answer for a new one",
-        "that it has no room",
+        "an error instead of a response, to some callers",
+        "a stale response",
+        "that its queue is full",
     ],
     judged: &[
         "served",

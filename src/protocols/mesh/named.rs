@@ -72,7 +72,7 @@ impl<'de, T: Deserialize<'de>> Visitor<'de> for Entries<T> {
     type Value = Named<T>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("names and what they stand for, in `{ }`")
+        f.write_str("a map of names to values, in `{ }`")
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Named<T>, A::Error> {
@@ -123,8 +123,8 @@ impl FromStr for PerTime {
     fn from_str(text: &str) -> Result<PerTime, String> {
         let wrong = || {
             format!(
-                "`{text}` does not say how often; expected a number and a time, such as \"100/s\" \
-                 (s, m, h)"
+                "`{text}` isn't a request rate; expected a count per unit of time, such as \
+                 \"100/s\" (s, m, h)"
             )
         };
         let (number, unit) = text.split_once('/').ok_or_else(wrong)?;
@@ -184,7 +184,8 @@ impl<'de> Deserialize<'de> for Times {
         if (0.0..=Times::MOST).contains(&found) {
             return Ok(Times(libm::round(found * 1e6) as u32));
         }
-        let message = format!("`{found}` is no number of calls; expected 0 to {}", Times::MOST);
+        let message =
+            format!("`{found}` isn't a valid number of calls; expected 0 to {}", Times::MOST);
         Err(de::Error::custom(message))
     }
 }

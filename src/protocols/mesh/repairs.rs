@@ -12,10 +12,8 @@ use super::message::Message;
 use super::state::Asker;
 use super::step::Step;
 use crate::sim::Note;
+use crate::sim::names::SEES;
 use crate::sim::note::LOCKED_OUT;
-
-/// What they say when they begin to look for the cause.
-const SEES: &str = "sees that something is wrong, and looks for the cause";
 
 impl Step<'_> {
     /// They look whether all is well.

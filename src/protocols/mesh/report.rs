@@ -33,7 +33,7 @@ pub(super) fn in_full(mesh: &Mesh, part: &Part, s: &State) -> Report {
         let (line, pool) = (&s.lines[at], spec.needs.0[at].1.pool);
         let waiting = match line.waiting.len() {
             0 => String::new(),
-            waiting => format!(" and {waiting} wait"),
+            waiting => format!(" ({waiting} waiting)"),
         };
         (line.open > 0).then(|| format!("{} of {pool} to {}{waiting}", line.open, part.name))
     });
@@ -41,15 +41,15 @@ pub(super) fn in_full(mesh: &Mesh, part: &Part, s: &State) -> Report {
         Some(format!("{} of {} {}", s.lines[at].copies.ready(), part.spec.copies, part.name))
     });
     let mut rows = vec![
-        ("part", part.name.clone()),
-        ("workers", format!("{} of {} taken", s.busy, spec.workers)),
-        ("queue", format!("{} of {} wait", s.queue.len(), spec.queue)),
+        ("service", part.name.clone()),
+        ("workers", format!("{} of {} busy", s.busy, spec.workers)),
+        ("queue", format!("{} of {}", s.queue.len(), spec.queue)),
     ];
     if !part.needs.is_empty() {
-        rows.extend([("connections", connections), ("sends to", well)]);
+        rows.extend([("connections", connections), ("in rotation", well)]);
     }
     if let Some(keeps) = &spec.keeps {
-        rows.push(("keeps", format!("{} of {} answers", s.kept.keys, keeps.keys)));
+        rows.push(("cache", format!("{} of {} keys", s.kept.keys, keeps.keys)));
     }
     Report { glance: in_brief(s), rows, ..Report::default() }
 }

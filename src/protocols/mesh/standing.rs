@@ -3,16 +3,13 @@
 use super::state::Asker;
 use super::step::Step;
 use crate::sim::chance::mix;
+use crate::sim::names::{RAMPING, WITHDRAWN};
 use crate::sim::{Instant, Note, Span};
 
 /// How many requests in a row have to fail until a copy has answered nobody.
 const FAILED_MIN: u32 = 5;
 /// One user in so many is let in at first.
 const FIRST: u64 = 30;
-/// What a copy says that takes itself out.
-const WITHDRAWN: &str = "it reaches none of those that its check asks, so it calls itself ill";
-/// What a copy says that was out for long.
-const RAMPING: &str = "it could answer nobody for long, and lets users back in step by step";
 
 /// What a copy says of itself to those who may call it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -7,15 +7,12 @@ use super::layout::{Kind, Part};
 use super::message::{Answer, Message};
 use super::spec::Stale;
 use super::state::{Asker, Job, State};
+use crate::sim::names::{COLD, OLD};
 use crate::sim::network::{TAIL_STEPS, tail};
 use crate::sim::{Address, Event, Note, Outbox, Span};
 
 /// How often the answers that a copy keeps are renewed within the time for which they are fresh.
 const RENEWALS: u64 = 3;
-/// What a copy says that came back without what it kept.
-const COLD: &str = "it has lost what it kept, and asks for everything anew";
-/// What a copy says whose answers are too old.
-const OLD: &str = "it hears no more of those whose answers it keeps";
 
 /// A step: the part as it is described, the copy that takes it, and what it wants done.
 pub(super) struct Step<'a> {

@@ -35,10 +35,13 @@ impl Quorums {
         if together > most || disjoint {
             return Ok(());
         }
-        let message =
-            format!("quorums of {} and {} of {nodes} may share nobody", self.prepare, self.accept);
-        let expected =
-            format!("more than {nodes} together; or `disjoint_quorums: true`, to see what happens");
+        let message = format!(
+            "quorums of {} and {} out of {nodes} nodes may not overlap",
+            self.prepare, self.accept
+        );
+        let expected = format!(
+            "sizes that add up to more than {nodes}, or `disjoint_quorums: true` to allow it"
+        );
         Err(Wrong { field: "prepare_quorum", message, expected })
     }
 }

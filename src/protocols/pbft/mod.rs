@@ -145,11 +145,11 @@ pub struct PbftSpec {
 pub static ENTRY: Listed = Listed {
     name: "pbft",
     also: &[],
-    title: "a replicated log that stays consistent though some replicas lie",
-    bears: "up to f replicas of 3f + 1 that crash, fall silent or lie in any way, even together; \
-            delays and partitions only cost time",
-    breaks: "f + 1 liars can make two honest replicas commit different requests, and a client \
-             believe a false answer; f + 1 silent replicas stop it",
+    title: "a replicated log that stays consistent with up to f Byzantine replicas of 3f + 1",
+    bears: "up to f of 3f + 1 replicas that crash or behave arbitrarily, even in collusion; delays \
+            and partitions affect only liveness",
+    breaks: "f + 1 Byzantine replicas can make two correct replicas commit different requests, or \
+             make a client accept a false result; f + 1 silent replicas halt it",
     ordinary: "The primary orders each request. Replicas prepare and commit it with quorums of \
                votes, and then execute it.",
     words: Words {
@@ -162,9 +162,9 @@ pub static ENTRY: Listed = Listed {
     source: "Castro and Liskov, Practical Byzantine fault tolerance, OSDI 1999",
     nodes: 1..=100,
     lies: [
-        "the order of another request under the same number, and votes for it; another state",
-        "requests that no client made, and certificates that its accomplices alone signed",
-        "that it has prepared nothing and holds nothing; and that it is prepared when it is not",
+        "a conflicting request for the same sequence number, and votes for it; a different state",
+        "requests that no client made, and certificates signed only by colluding replicas",
+        "that it has prepared and stored nothing; and that it is prepared when it is not",
     ],
     judged: &[
         "false suspicion",
@@ -205,7 +205,7 @@ impl PbftSpec {
             return Ok(());
         }
         let (found, timeout) = (self.complete_every, self.view_timeout);
-        let message = format!("`{found}` is no shorter than the view timeout");
+        let message = format!("`{found}` is not shorter than the view timeout");
         let expected = format!("less than the view timeout, {timeout}");
         Err(Wrong { field: "complete_every", message, expected })
     }

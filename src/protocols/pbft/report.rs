@@ -24,19 +24,19 @@ impl Pbft {
         let view = if s.active {
             format!("{}, primary {primary}", s.view)
         } else {
-            format!("{} is to begin, primary {primary}", s.view)
+            format!("changing to {}, primary {primary}", s.view)
         };
         let mut lines = vec![
             ("view", view),
             ("executed", format!("up to {}", s.executed)),
             ("watermarks", format!("{} to {}", s.low(), s.low() + self.window())),
-            ("stable checkpoint", s.low().to_string()),
-            ("waits for", self.waits_for(s)),
+            ("checkpoint", s.low().to_string()),
+            ("waiting for", self.waits_for(s)),
             ("requests", waiting(s)),
         ];
         let asked = s.changes.values().filter(|change| change.value().view >= s.view).count();
         if !s.active {
-            lines.push(("view changes", format!("{asked} of the {} it takes", self.quorum())));
+            lines.push(("view changes", format!("{asked} of {} needed", self.quorum())));
         }
         if s.diverged {
             lines.push(("state", "differs from the quorum's".to_owned()));
@@ -56,9 +56,9 @@ impl Pbft {
         let patience = crate::sim::Span(patience);
         match s.watch {
             Watch::Nothing if s.active => "nothing".to_owned(),
-            Watch::Nothing => "others to leave the view too".to_owned(),
-            Watch::Request(_) => format!("its oldest request, for {patience}"),
-            Watch::View(view) => format!("view {view} to begin, for {patience}"),
+            Watch::Nothing => "other replicas to join the view change".to_owned(),
+            Watch::Request(_) => format!("its oldest request; times out after {patience}"),
+            Watch::View(view) => format!("view {view} to start; times out after {patience}"),
         }
     }
 
@@ -68,8 +68,8 @@ impl Pbft {
             |phase| slot.phase(phase).filter(|(_, said)| said.value().view == s.view).count();
         let ordered = slot.order(self.primary(s.view), s.view).is_some();
         let (prepares, commits) = (count(Phase::Prepare), count(Phase::Commit));
-        let ordered = if ordered { "ordered" } else { "not ordered" };
-        format!("{seq} {ordered}, {prepares} prepares, {commits} commits")
+        let ordered = if ordered { "pre-prepared" } else { "not pre-prepared" };
+        format!("{seq} {ordered}, prepares: {prepares}, commits: {commits}")
     }
 
     fn row(s: &State, seq: u64, slot: &Slot) -> LogRow {
@@ -97,8 +97,8 @@ fn in_words(request: Option<Option<Request>>) -> String {
 fn waiting(s: &State) -> String {
     let unordered = s.waiting.values().filter(|waiting| !waiting.ordered).count();
     match (s.waiting.len(), unordered) {
-        (0, _) => "none waits".to_owned(),
-        (all, 0) => format!("{all} wait"),
-        (all, unordered) => format!("{all} wait, {unordered} without a number"),
+        (0, _) => "none pending".to_owned(),
+        (all, 0) => format!("{all} pending"),
+        (all, unordered) => format!("{all} pending, {unordered} without a sequence number"),
     }
 }

@@ -43,7 +43,7 @@ impl Level {
 impl fmt::Display for Level {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if *self == Level::HIGHEST {
-            return f.pad("beyond measure");
+            return f.pad("off the scale");
         }
         f.pad(&format!("{}.{:03}", self.0 / 1_000, self.0 % 1_000))
     }

@@ -135,23 +135,23 @@ impl Default for PhiSpec {
 pub static ENTRY: Entry = Entry {
     name: "phi-accrual",
     also: &["phi"],
-    title: "a failure detector that says how suspicious a silence is",
-    bears: "crashes, jitter, occasional loss, clocks that are off or drift",
-    breaks: "a pause or a burst of loss longer than it has learned to expect; a clock that is set \
-             while it measures; a node that sends heartbeats but does no work",
-    ordinary: "Nodes send heartbeats. An observer turns silence into a level, phi, and suspects a \
-               node above a threshold.",
+    title: "an adaptive failure detector that outputs a level of suspicion",
+    bears: "crashes, jitter, occasional loss, clock offset and drift",
+    breaks: "a pause or a burst of loss longer than its history predicts; a clock that jumps \
+             during a measurement; a node that sends heartbeats but does no work",
+    ordinary: "Nodes send heartbeats. An observer converts the time since the last one into a \
+               suspicion level, phi, and suspects the node above a threshold.",
     words: Words {
         card: "peer",
-        roles: &[(Role::Member, "watcher"), (Role::Participant, "watched")],
+        roles: &[(Role::Member, "observer"), (Role::Participant, "monitored")],
         ..Words::NONE
     },
     source: "Hayashibara, Défago, Yared and Katayama, SRDS 2004; Akka; Cassandra",
     nodes: 2..=200,
     lies: [
-        "nothing untrue: a heartbeat has no contrary",
-        "that a heartbeat is of far later, so that true ones seem old",
-        "that a heartbeat is of another life, so that nobody learns from it",
+        "nothing: a heartbeat cannot be inverted",
+        "a far higher sequence number, so that genuine heartbeats look stale",
+        "a different incarnation, so that observers discard its history",
     ],
     judged: &[
         "false suspicion",
@@ -190,7 +190,7 @@ impl PhiSpec {
         for monitor in &self.monitors {
             let is_node = monitor.node().is_some_and(|node| node <= nodes);
             if !is_node || !seen.insert(monitor) {
-                let message = format!("`{monitor}` cannot watch");
+                let message = format!("`{monitor}` cannot be an observer");
                 let expected = format!("nodes from n1 to n{nodes}, each once");
                 return Err(Wrong { field: "monitors", message, expected });
             }

@@ -121,6 +121,7 @@ pub struct PrimaryBackupSpec {
     /// Whether a write is copied first and answered then. Without this it is answered as soon as
     /// the primary has it, and copied later.
     #[serde(skip_serializing_if = "is_on")]
+    #[serde(alias = "synchronous_replication")]
     pub copy_first: bool,
     /// Whether a write that is answered first still waits for one backup.
     #[serde(skip_serializing_if = "is_off")]
@@ -129,8 +130,8 @@ pub struct PrimaryBackupSpec {
 
 /// The settings that a file need not have.
 pub(super) const FURTHER: &[(&str, &str)] = &[
-    ("copy_first: true", "a write is copied before it's answered"),
-    ("semi_sync: false", "a write that is answered first still waits for one backup"),
+    ("copy_first: true", "replicate each write before acknowledging it (synchronous replication)"),
+    ("semi_sync: false", "with asynchronous replication, still wait for one backup"),
 ];
 
 // What stands as it does where nobody says is left out of a file, so that old ones stay the same.
@@ -169,15 +170,15 @@ impl Default for PrimaryBackupSpec {
 pub static ENTRY: Entry = Entry {
     name: "primary-backup",
     also: &["primary-copy"],
-    title: "one copy takes the writes and the others follow it; a lease says which one",
-    bears: "copies that stop and restart, as long as a majority of them and the lock server are \
-            up; with fencing, also pauses, delays and wrong clocks",
-    breaks: "without fencing, a primary that slept past its lease overwrites what its successor \
-             wrote; without catch-up, a copy that was away takes over with old data; if writes are \
-             answered first and copied later, a failover loses the newest; reads under a lease are \
-             only as good as the clocks",
-    ordinary: "One node holds a lease and is the primary. It takes each write, and answers once \
-               its backups have it.",
+    title: "a primary that holds a lease takes all writes and replicates them to backups",
+    bears: "replica crashes and restarts, as long as a majority and the lock server are up; with \
+            fencing, also pauses, delays and clock errors",
+    breaks: "without fencing, a primary that paused past its lease overwrites its successor's \
+             writes; without catch-up, a stale replica becomes primary; with asynchronous \
+             replication, a failover loses the newest writes; lease reads depend on accurate \
+             clocks",
+    ordinary: "One node holds a lease and is the primary. It takes each write, and acknowledges it \
+               once the backups have it.",
     words: Words {
         epoch: "epoch",
         length: "writes",
@@ -188,9 +189,9 @@ pub static ENTRY: Entry = Entry {
     source: "Budhiraja, Marzullo, Schneider and Toueg 1993; Gray and Cheriton 1989; Burrows 2006",
     nodes: 2..=1_000,
     lies: [
-        "as primary, a state that it doesn't have",
-        "a state that it doesn't have, as primary and to nodes that ask for a copy",
-        "that it keeps nothing",
+        "as primary, a fabricated state",
+        "a fabricated state, as primary and in state transfers",
+        "that it has no data",
     ],
     judged: &[
         "two leaders",

@@ -23,24 +23,24 @@ impl PrimaryBackup {
 
     pub(super) fn in_full(&self, s: &State) -> Report {
         let glance = self.in_brief(s);
-        let name = |who: Option<Address>| who.map_or("nobody".to_owned(), |who| who.to_string());
+        let name = |who: Option<Address>| who.map_or("none".to_owned(), |who| who.to_string());
         if self.locks(s.me) {
             let waits = match (s.waits, s.holder) {
-                (true, _) => "the end of a lease that it may have forgotten".to_owned(),
-                (false, Some(holder)) => format!("{holder} to renew it"),
-                (false, None) => "somebody to ask".to_owned(),
+                (true, _) => "any lease granted before its restart to expire".to_owned(),
+                (false, Some(holder)) => format!("{holder} to renew its lease"),
+                (false, None) => "a lease request".to_owned(),
             };
             let rows = vec![
-                ("waits for", waits),
-                ("lease of", name(s.holder)),
+                ("waiting for", waits),
+                ("lease holder", name(s.holder)),
                 ("epoch", s.granted.to_string()),
             ];
             return Report { glance, rows, ..Report::default() };
         }
         let mut rows = vec![
             ("primary", name(s.primary)),
-            ("obeys epoch", s.fence.to_string()),
-            ("state", format!("{} of epoch {}", s.version.number, s.version.epoch)),
+            ("fencing token", s.fence.to_string()),
+            ("state", format!("version {}, epoch {}", s.version.number, s.version.epoch)),
         ];
         if let Some(lead) = &s.lead {
             rows.extend(self.lead_rows(lead));
@@ -50,15 +50,15 @@ impl PrimaryBackup {
 
     fn lead_rows(&self, lead: &Lead) -> Vec<(&'static str, String)> {
         let does = match &lead.copies {
-            Some(copies) => format!("catches up: {} of {}", copies.len() + 1, self.majority()),
-            None if lead.serves => "serves".to_owned(),
-            None => "spreads what it found".to_owned(),
+            Some(copies) => format!("catching up: {} of {}", copies.len() + 1, self.majority()),
+            None if lead.serves => "serving".to_owned(),
+            None => "replicating the recovered state".to_owned(),
         };
         vec![
-            ("lease", format!("until {} by its own clock", lead.until)),
+            ("lease", format!("until {} (local clock)", lead.until)),
             ("as primary", does),
-            ("writes waiting", lead.pending.len().to_string()),
-            ("reads waiting", lead.reads.len().to_string()),
+            ("open writes", lead.pending.len().to_string()),
+            ("open reads", lead.reads.len().to_string()),
         ]
     }
 }

@@ -108,10 +108,12 @@ pub struct QuorumSpec {
     /// What orders versions.
     pub stamps: Stamps,
     /// Whether a write asks R replicas for their version first, and goes above.
+    #[serde(alias = "version_query")]
     pub ask_first: bool,
     /// Whether a read that finds old copies sends the newer one back.
     pub read_repair: bool,
     /// Whether a read waits until W replicas hold what it returns.
+    #[serde(alias = "read_write_back")]
     pub wait_for_repair: bool,
     /// Whether a coordinator that runs out of patience answers with fewer than R or W.
     pub sloppy: bool,
@@ -147,21 +149,21 @@ impl Default for QuorumSpec {
 pub static ENTRY: Entry = Entry {
     name: "quorum-store",
     also: &["quorum", "dynamo"],
-    title: "a store where W of n replicas keep a write, R of n answer a read, and the newest \
-            version wins",
-    bears: "crashes and partitions that leave R and W replicas; if it's sloppy, all of them",
-    breaks: "two reads during a write may see the new value and then the old one; a clock that is \
-             ahead makes later writes lose; if R + W isn't more than n, reads are stale; a write \
-             that is retried at another node may take effect twice",
-    ordinary: "Any node takes a call and asks the others. W replicas must keep a write, R must \
-               answer a read, and the newest version wins.",
+    title: "leaderless replication: W of n replicas store a write, R of n serve a read",
+    bears: "crashes and partitions that leave R and W replicas reachable; with sloppy quorums, any \
+            number",
+    breaks: "two reads during a write may return the new value and then the old one; with a clock \
+             that is ahead, later writes are lost; if R + W is at most n, reads can be stale; a \
+             write that is retried on another node may execute twice",
+    ordinary: "Any node coordinates a request. W replicas must store a write, R must respond to a \
+               read, and the newest version wins.",
     words: Words { length: "writes", roles: &[(Role::Member, "replica")], ..Words::NONE },
     source: "Gifford, SOSP 1979; DeCandia and others, SOSP 2007; Attiya, Bar-Noy and Dolev, 1995",
     nodes: 1..=100,
     lies: [
-        "a value that nobody wrote, under the true version",
-        "a value that nobody wrote, as newer than all",
-        "that it holds anything",
+        "a fabricated value with the real version",
+        "a fabricated value with the newest version",
+        "that it has no data",
     ],
     judged: &[
         "regular",
@@ -338,20 +340,20 @@ impl Protocol for QuorumStore {
     fn report(&self, state: &State, _: usize) -> Report {
         let (nodes, spec) = (self.nodes, &self.spec);
         let (read, write) = (self.read_quorum(), self.write_quorum());
-        let meet = if read + write > usize::from(nodes) { "always" } else { "do not always" };
+        let meet = if read + write > usize::from(nodes) { "always" } else { "may not" };
         let stamps = match spec.stamps {
-            Stamps::Clock => "by its clock",
-            Stamps::Counter => "by its counter",
+            Stamps::Clock => "from its clock",
+            Stamps::Counter => "from its counter",
         };
         let mut rows = vec![
-            ("quorums", format!("R = {read}, W = {write} of {nodes}: they {meet} meet")),
+            ("quorums", format!("R = {read}, W = {write} of {nodes}: they {meet} overlap")),
             ("versions", stamps.to_owned()),
-            ("highest stamp", state.highest_stamp.to_string()),
+            ("max version", state.highest_stamp.to_string()),
             ("keys", state.shelf.len().to_string()),
-            ("coordinates", format!("{} calls", state.pending.len())),
+            ("open requests", state.pending.len().to_string()),
         ];
         if state.sloppy_answers > 0 {
-            rows.push(("answered alone", format!("{} calls", state.sloppy_answers)));
+            rows.push(("sloppy replies", state.sloppy_answers.to_string()));
         }
         let store = state.shelf.from(0).map(|(key, copy)| (key, copy.value)).collect();
         Report { glance: self.glance(state), rows, log: Vec::new(), store }

@@ -174,8 +174,8 @@ pub(super) fn outsider(raft: &Raft, s: &State) -> Option<&'static str> {
     let had_vote = |members: Members| members.all().contains(s.me);
     let was_member = had_vote(raft.first_list(s.me)) || s.log.lists().any(had_vote);
     Some(match (is_wanted, was_member) {
-        (true, _) => "learns, has no vote yet",
-        (false, true) => "was removed",
-        (false, false) => "waits to be added",
+        (true, _) => "learner, not voting yet",
+        (false, true) => "removed",
+        (false, false) => "waiting to be added",
     })
 }

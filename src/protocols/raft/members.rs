@@ -127,8 +127,8 @@ impl Members {
     /// Says who the members are, as a row of a report.
     pub fn in_words(self) -> String {
         match (self.now.is_empty(), self.is_joint()) {
-            (true, _) => "nobody that it knows of".to_owned(),
-            (_, true) => format!("{}; and those to come: {}", self.now.names(), self.next.names()),
+            (true, _) => "none known".to_owned(),
+            (_, true) => format!("{}; changing to {}", self.now.names(), self.next.names()),
             _ => self.now.names(),
         }
     }
@@ -199,8 +199,8 @@ impl Lists {
         let mut before = None;
         for (at, list) in &self.lists {
             if before.map_or(at.0 != 0, |before| *at <= before) {
-                let expected = "the first list at \"0s\", and each later one after it";
-                return wrong(format!("a list of members begins at `{at}`"), expected.to_owned());
+                let expected = "the first configuration at \"0s\", and the others in order of time";
+                return wrong(format!("a configuration starts at `{at}`"), expected.to_owned());
             }
             before = Some(*at);
             let most = nodes.min(MEMBERS_MAX);
@@ -210,8 +210,8 @@ impl Lists {
             }
             let group: Group = list.iter().filter_map(|who| who.node()).collect();
             if group.is_empty() || usize::from(group.len()) != list.len() {
-                let message = format!("the list of members from `{at}` on is no list of nodes");
-                return wrong(message, "at least one node, each of them once".to_owned());
+                let message = format!("the configuration at `{at}` isn't a valid list of nodes");
+                return wrong(message, "at least one node, and no duplicates".to_owned());
             }
         }
         Ok(())

@@ -175,6 +175,7 @@ pub struct RaftSpec {
     pub idempotency: bool,
     /// Whether votes and acknowledgements wait for the disk (figure 2). Without it a crash can
     /// unsay them.
+    #[serde(alias = "fsync_before_acknowledging")]
     pub sync_first: bool,
     /// Who the members are, from when on: `[("0s", ["n1", "n2"]), ("5s", ["n1", "n2", "n3"])]`.
     /// Whoever leads sees to it. Without a list, all nodes are members for good.
@@ -215,24 +216,24 @@ pub static ENTRY: Listed = Listed {
     also: &[],
     title: "a log replicated to a majority, with an elected leader",
     bears: "crashes, omissions, delays and partitions, as long as a majority is up and connected",
-    breaks: "a voter that lies or forgets can elect two leaders; wiped disks lose committed \
-             entries; broken links between running nodes can keep it from settling on a leader",
-    ordinary: "Every node is a follower and waits for a leader. The first one whose election \
-               timeout ends asks for votes.",
+    breaks: "a voter that is Byzantine or loses its vote can elect two leaders; wiped disks lose \
+             committed entries; partial and asymmetric partitions can prevent a stable leader",
+    ordinary: "Every node starts as a follower. The first whose election timer expires becomes a \
+               candidate and requests votes.",
     words: Words {
         epoch: "term",
         length: "log",
         decided: "committed",
         card: "membership",
-        roles: &[(Role::Listener, "no member")],
+        roles: &[(Role::Listener, "non-member")],
         ..Words::NONE
     },
     source: "Ongaro and Ousterhout, USENIX ATC 2014; Ongaro's dissertation, Stanford 2014",
     nodes: 1..=1_000,
     lies: [
-        "yes for no and no for yes, in votes and acknowledgements",
-        "as leader, another value than the client wrote",
-        "a second vote in one term, a log as new as any, entries kept that it threw away",
+        "inverted votes and acks",
+        "as leader, a different value from the one that the client wrote",
+        "a second vote in one term, a falsely up-to-date log, acks for entries that it discarded",
     ],
     judged: &[
         "false suspicion",
@@ -268,11 +269,17 @@ pub static ENTRY: Listed = Listed {
 
 /// The settings that a file need not have.
 pub(super) const FURTHER: &[(&str, &str)] = &[
-    ("members: []", "who the members are, from when on; without a list all nodes are, for good"),
-    ("joint_consensus: false", "members change all at once, by a majority of the old and the new"),
-    ("commit_before_change: true", "a new leader commits before it changes the members"),
-    ("waits_to_join: true", "who isn't on the first list waits, and begins no cluster of its own"),
-    ("first_leader: None", "who asks for votes first when the cluster begins"),
+    ("members: []", "the cluster's configurations over time; by default every node is a member"),
+    (
+        "joint_consensus: false",
+        "change several members at once, with a majority of both configurations",
+    ),
+    (
+        "commit_before_change: true",
+        "a new leader commits an entry before it changes the membership",
+    ),
+    ("waits_to_join: true", "a node outside the initial configuration waits to be added"),
+    ("first_leader: None", "the node that starts the first election"),
 ];
 
 impl RaftSpec {
@@ -288,8 +295,9 @@ impl RaftSpec {
         if heartbeat < shortest {
             return Ok(());
         }
-        let message =
-            format!("the heartbeat `{heartbeat}` is no shorter than the election timeout");
+        let message = format!(
+            "the heartbeat interval `{heartbeat}` is not shorter than the election timeout"
+        );
         let expected = format!("less than the shortest election timeout, {shortest}");
         Err(Wrong { field: "heartbeat", message, expected })
     }
@@ -307,8 +315,8 @@ impl RaftSpec {
         if first.node().is_some_and(is_member) {
             return Ok(());
         }
-        let message = format!("`{first}` can't lead first");
-        let expected = "one of the nodes with which the cluster begins".to_owned();
+        let message = format!("`{first}` can't be the first leader");
+        let expected = "a member of the initial configuration".to_owned();
         Err(Wrong { field: "first_leader", message, expected })
     }
 }

@@ -22,7 +22,7 @@ impl Raft {
     }
 
     pub(super) fn in_full(&self, s: &State, rows: usize) -> Report {
-        let nobody = || "nobody".to_owned();
+        let nobody = || "none".to_owned();
         let name = |node: Option<u16>| node.map_or_else(nobody, |k| Address::Node(k).to_string());
         let last = s.log_end();
         let mut lines = vec![
@@ -30,9 +30,9 @@ impl Raft {
             ("voted for", name(s.vote)),
             ("leader", name(s.leader)),
             ("commit index", s.commit.to_string()),
-            ("last entry", format!("{} of term {}", last.index, last.term)),
+            ("last entry", format!("index {}, term {}", last.index, last.term)),
             ("on disk", format!("up to {}", s.synced)),
-            ("waits for", self.waits_for(s)),
+            ("waiting for", self.waits_for(s)),
         ];
         if let Some(members) = self.members(s) {
             lines.push(("members", members.in_words()));
@@ -42,7 +42,7 @@ impl Raft {
             Role::PreCandidate | Role::Candidate => {
                 let quorum =
                     self.members(s).map_or(self.nodes, |members| members.now.len()) / 2 + 1;
-                lines.push(("votes", format!("{} of the {quorum} it needs", s.voters.count())));
+                lines.push(("votes", format!("{} of {quorum} needed", s.voters.count())));
             }
             Role::Leader => self.leader_rows(s, &mut lines),
             _ => {}
@@ -56,10 +56,10 @@ impl Raft {
     fn waits_for(&self, s: &State) -> String {
         let patience = &self.spec.election_timeout;
         match s.role {
-            Role::PreCandidate => format!("what others would vote, for {patience}"),
-            Role::Candidate => format!("votes, for {patience}, before it tries the next term"),
-            Role::Leader => format!("nobody; it sends a heartbeat every {}", self.spec.heartbeat),
-            _ => format!("its leader, for {patience}, before it stands for election"),
+            Role::PreCandidate => format!("pre-votes; retries after {patience}"),
+            Role::Candidate => format!("votes; starts a new term after {patience}"),
+            Role::Leader => format!("nothing; sends a heartbeat every {}", self.spec.heartbeat),
+            _ => format!("a heartbeat; starts an election after {patience}"),
         }
     }
 
@@ -68,12 +68,12 @@ impl Raft {
         if s.peers.len() > PEERS_LISTED {
             let last = s.log.last_index();
             let level = others().filter(|(_, peer)| peer.matched == last).count();
-            lines.push(("followers", format!("{level} of {} have all", self.nodes - 1)));
+            lines.push(("followers", format!("{level} of {} up to date", self.nodes - 1)));
         } else {
             for (node, peer) in others() {
                 let node = Address::Node(node);
-                let way = if peer.probing { ", looking for where they part" } else { "" };
-                let text = format!("{node} matches {}, next {}{way}", peer.matched, peer.next);
+                let way = if peer.probing { ", probing" } else { "" };
+                let text = format!("{node} match {}, next {}{way}", peer.matched, peer.next);
                 lines.push(("follower", text));
             }
         }

@@ -147,7 +147,7 @@ impl SwimSpec {
         if self.period.0 >= self.ping_timeout.0 * 3 {
             return Ok(());
         }
-        let message = format!("the period `{}` leaves no room for a second probe", self.period);
+        let message = format!("the period `{}` is too short for an indirect probe", self.period);
         let expected = format!("at least three times the ping timeout, {}", self.ping_timeout);
         Err(Wrong { field: "period", message, expected })
     }
@@ -157,20 +157,20 @@ impl SwimSpec {
 pub static ENTRY: Listed = Listed {
     name: "swim",
     also: &["membership"],
-    title: "who is in the group and who has failed: random probes find out, gossip tells",
-    bears: "crashes and lost messages; slow members and bad links, as long as they answer before a \
-            suspicion expires",
-    breaks: "a member that is frozen or cut off for longer than that is declared dead, although \
-             it's alive; a liar can evict anyone with a false incarnation",
-    ordinary: "Each node probes another at random. A node that answers nobody is suspected, and \
-               finally declared dead.",
+    title: "group membership and failure detection by random probes and gossip",
+    bears: "crashes and lost messages; slow members and bad links, as long as they respond within \
+            the suspicion timeout",
+    breaks: "a live member that is paused or partitioned for longer than that is declared dead; a \
+             Byzantine member can evict any other with a forged incarnation number",
+    ordinary: "Each node pings a random peer. A peer that responds neither directly nor indirectly \
+               is suspected, and then declared dead.",
     words: Words { epoch: "incarnation", ..Words::NONE },
     source: "Das, Gupta and Motivala, DSN 2002",
     nodes: 1..=1_000,
     lies: [
-        "to each peer, that its neighbour is suspect",
-        "that the member after it is dead, in an incarnation that nobody can outbid",
-        "that it has heard of no failure",
+        "to each peer, a false suspicion of its neighbour",
+        "that the next member is dead, with an incarnation number too high to refute",
+        "that it knows of no failure",
     ],
     judged: &["false suspicion", "accuracy", "completeness"],
     messages: &[&PING, &PING_REQUEST, &ACK],

@@ -22,13 +22,13 @@ impl Swim {
     pub(super) fn in_full(&self, s: &State) -> Report {
         let (all, dead) = (usize::from(self.nodes), s.dead.len());
         let probe = match s.probe {
-            None => "nobody".to_owned(),
+            None => "none".to_owned(),
             Some(probe) => {
-                let answered = if probe.answered { ", which answered" } else { "" };
+                let answered = if probe.answered { " (acked)" } else { "" };
                 format!("{}{answered}", Address::Node(probe.target))
             }
         };
-        let order = if self.spec.round_robin { "in turn" } else { "at random" };
+        let order = if self.spec.round_robin { "round-robin" } else { "random" };
         let rows = vec![
             ("incarnation", s.incarnation.to_string()),
             ("alive", format!("{} of {all}", all - dead)),
@@ -37,7 +37,7 @@ impl Swim {
             ("probes", format!("{probe}; {order}, every {}", self.spec.period)),
             ("unanswered", format!("{} of {}", s.unanswered, s.probes)),
             ("messages", messages(s.sent, s.period)),
-            ("news to tell", s.news.len().to_string()),
+            ("gossip queue", s.news.len().to_string()),
         ];
         Report { glance: self.in_brief(s), rows, ..Report::default() }
     }
@@ -46,12 +46,12 @@ impl Swim {
 /// Says how many messages a period took on average, to a tenth.
 fn messages(sent: u64, periods: u64) -> String {
     let tenths = (sent * 10).checked_div(periods).unwrap_or(0);
-    format!("{sent}, {}.{} a period", tenths / 10, tenths % 10)
+    format!("{sent}, {}.{} per period", tenths / 10, tenths % 10)
 }
 
 fn names(of: impl Iterator<Item = u16>, count: usize) -> String {
     match count {
-        0 => "nobody".to_owned(),
+        0 => "none".to_owned(),
         1..=NAMED_MAX => of.map(|of| Address::Node(of).to_string()).collect::<Vec<_>>().join(" "),
         many => format!("{many} members"),
     }

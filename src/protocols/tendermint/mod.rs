@@ -129,12 +129,12 @@ impl TendermintSpec {
 pub static ENTRY: Listed = Listed {
     name: "tendermint",
     also: &["cometbft"],
-    title: "a chain of blocks on which validators agree in two votes a round, though some lie",
-    bears: "fewer than a third that lie, stop or forget; loss, delays and partitions, as long as \
-            messages finally arrive in time",
-    breaks: "a third that lies or forgets its votes can fork the chain if honest validators hear \
-             each other late, and its own signatures name it; a third that is silent stops the \
-             chain",
+    title: "BFT consensus on a chain of blocks, with two votes per round",
+    bears: "fewer than a third of validators Byzantine, crashed or amnesiac; loss, delays and \
+            partitions, as long as the network is eventually synchronous",
+    breaks: "a third or more that equivocate or lose their votes can fork the chain if messages \
+             between correct validators are delayed, though their signatures identify them; if a \
+             third or more are silent, the chain halts",
     ordinary: "At each height a proposer sends a block, and validators vote on it twice. More than \
                two thirds commit it.",
     words: Words {
@@ -147,9 +147,9 @@ pub static ENTRY: Listed = Listed {
     source: "Buchman, Kwon and Milosevic, The latest gossip on BFT consensus, 2018",
     nodes: 4..=100,
     lies: [
-        "another block than it proposes or votes for elsewhere",
-        "votes for a block that does not exist; proposals of what was decided before",
-        "that it holds no lock and knows no decision: it votes for whatever is proposed",
+        "conflicting proposals and votes",
+        "votes for a block that does not exist; proposals of requests that were already committed",
+        "that it has no lock and knows of no commit: it votes for any proposal",
     ],
     judged: &[
         "proven culprit",

@@ -25,7 +25,7 @@ impl Tendermint {
         let proposer = Address::Node(self.proposer(s.height(), s.round));
         let on = |value: Option<(u64, BlockId)>| match value {
             Some((round, id)) => format!("{id} since round {round}"),
-            None => "nothing".to_owned(),
+            None => "none".to_owned(),
         };
         let valid = s.promise.valid.as_ref().map(|(round, block)| (*round, block.id()));
         let mut lines = vec![
@@ -36,11 +36,11 @@ impl Tendermint {
             ("valid", on(valid)),
             ("prevotes", self.tally(s, VoteKind::Prevote)),
             ("precommits", self.tally(s, VoteKind::Precommit)),
-            ("pool", format!("{} requests", s.pool.len())),
+            ("mempool", format!("{} pending", s.pool.len())),
         ];
         if !s.accused.is_empty() {
             let names = s.accused.iter().map(|node| Address::Node(*node).to_string());
-            lines.push(("accuses", names.collect::<Vec<_>>().join(" ")));
+            lines.push(("evidence on", names.collect::<Vec<_>>().join(" ")));
         }
         if let Some(height) = s.fork {
             lines.push(("fork", format!("at height {height}")));
@@ -51,11 +51,11 @@ impl Tendermint {
 
     fn step_of(&self, s: &State) -> String {
         if !s.begun {
-            return "waits for a request".to_owned();
+            return "waiting for a request".to_owned();
         }
         let wait = *self.wait(s.round).end();
         match s.phase {
-            Phase::Propose => format!("propose: waits {wait} for a proposal"),
+            Phase::Propose => format!("propose: waiting up to {wait} for a proposal"),
             phase => phase.word().to_owned(),
         }
     }

@@ -114,20 +114,20 @@ impl Default for ThreePhaseCommitSpec {
 pub static ENTRY: Entry = Entry {
     name: "three-phase-commit",
     also: &["3pc"],
-    title: "two-phase commit with one more round, so that nobody waits for a stopped coordinator",
-    bears: "any node that stops, even the coordinator, if messages arrive in time: the remaining \
-            nodes decide, and all the same",
-    breaks: "a partition, or a delay past its timeouts, while only some know that all voted YES: \
-             one side commits and the other aborts",
-    ordinary: "All vote. Then all hear that everyone voted YES. Only then does anyone commit, so \
-               nobody waits for a stopped node.",
-    words: Words { length: "asked", decided: "committed", card: "in doubt", ..Words::NONE },
+    title: "two-phase commit with a pre-commit round, so that a coordinator crash does not block",
+    bears: "any crash, including the coordinator's, if message delays are bounded: the surviving \
+            nodes reach the same decision",
+    breaks: "a partition, or a delay beyond its timeouts, while only some participants are \
+             pre-committed: one side commits and the other aborts",
+    ordinary: "Participants vote, then pre-commit, and only then commit. If the coordinator \
+               crashes, the survivors can decide without it.",
+    words: Words { length: "begun", decided: "committed", card: "in doubt", ..Words::NONE },
     source: "Skeen, SIGMOD 1981; Bernstein, Hadzilacos and Goodman 1987",
     nodes: 2..=1_000,
     lies: [
-        "commit for abort, YES for NO: this splits an outcome, and `Equivocate` does not",
-        "as coordinator, another value to be written",
-        "YES where it aborted, and that it knows no more than its vote",
+        "Abort for Commit and no for yes: this violates atomicity, which `Equivocate` does not",
+        "as coordinator, a different value to write",
+        "a yes vote after it aborted, and that it knows nothing beyond its vote",
     ],
     judged: super::two_phase_commit::ENTRY.judged,
     messages: &[
@@ -164,7 +164,7 @@ impl ThreePhaseCommitSpec {
         if decision > longest {
             return Ok(());
         }
-        let message = format!("a participant may take over after `{decision}`");
+        let message = format!("a participant may start termination after `{decision}`");
         let expected = format!("longer than the coordinator's own timeouts, up to {longest}");
         Err(Wrong { field: "decision_timeout", message, expected })
     }

@@ -27,10 +27,10 @@ impl ThreePhaseCommit {
         let mut lines = s.records.rows(&s.locks);
         lines.extend(s.leads.iter().take(LISTED).map(|(t, lead)| {
             let what = match &lead.spread {
-                None => format!("{} states of {}", lead.states.len(), self.count() - 1),
+                None => format!("{} of {} states collected", lead.states.len(), self.count() - 1),
                 Some(awaited) => format!("{} still to pre-commit", awaited.len()),
             };
-            ("drives", format!("{} in turn {}: {what}", name(*t), lead.ballot))
+            ("coordinating", format!("{} in round {}: {what}", name(*t), lead.ballot))
         }));
         lines.extend(recovering(s));
         Report { glance, rows: lines, log: s.records.log_rows(rows), store: values(&s.records) }
@@ -38,20 +38,20 @@ impl ThreePhaseCommit {
 
     fn coordinator_rows(&self, s: &State) -> Vec<(&'static str, String)> {
         let waits = match (s.drives.len(), s.telling.len()) {
-            (0, 0) => "calls".to_owned(),
-            (0, _) => format!("acknowledgements, {} at a time", self.spec.reply_timeout),
+            (0, 0) => "requests".to_owned(),
+            (0, _) => format!("acks; resends every {}", self.spec.reply_timeout),
             _ => format!(
-                "votes for {}, answers for {}",
+                "votes (timeout {}), replies (timeout {})",
                 self.spec.vote_timeout, self.spec.reply_timeout
             ),
         };
-        let mut lines = vec![("waits for", waits), ("undecided", s.drives.len().to_string())];
+        let mut lines = vec![("waiting for", waits), ("undecided", s.drives.len().to_string())];
         lines.extend(s.drives.iter().take(LISTED).map(|(t, drive)| {
             let (what, heard) = match drive {
                 Drive::Voting(voters) => ("voted yes", voters.len()),
                 Drive::PreCommitting(known) => ("pre-committed", known.len()),
             };
-            ("drives", format!("{}: {heard} of {} {what}", name(*t), self.count()))
+            ("coordinating", format!("{}: {heard} of {} {what}", name(*t), self.count()))
         }));
         lines.extend(recovering(s));
         lines.push(("outcomes", s.told.in_words()));
@@ -60,7 +60,7 @@ impl ThreePhaseCommit {
 }
 
 fn recovering(s: &State) -> impl Iterator<Item = (&'static str, String)> + '_ {
-    s.recovering.keys().take(LISTED).map(|t| ("asks about", name(*t)))
+    s.recovering.keys().take(LISTED).map(|t| ("recovering", name(*t)))
 }
 
 fn values(records: &Records) -> Vec<(u64, u64)> {

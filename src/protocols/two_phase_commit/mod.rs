@@ -137,21 +137,21 @@ impl Default for TwoPhaseCommitSpec {
 pub static ENTRY: Entry = Entry {
     name: "two-phase-commit",
     also: &["2pc"],
-    title: "all nodes commit or none does, and one coordinator decides",
-    bears: "participants and coordinators that stop and restart with their logs, lost messages, \
+    title: "atomic commit: one coordinator decides whether all nodes commit or all abort",
+    bears: "participants and coordinators that crash and restart with their logs, lost messages, \
             partitions: no two nodes decide differently",
-    breaks: "a coordinator that stops after the votes leaves participants blocked with their \
-             locks; a coordinator that loses its log or lies, or an operator's guess, splits the \
-             outcome",
-    ordinary: "For each write, the coordinator asks all to vote. If all say YES it commits and \
-               tells them, otherwise it aborts.",
-    words: Words { length: "asked", decided: "committed", card: "in doubt", ..Words::NONE },
+    breaks: "a coordinator that crashes after the votes leaves participants blocked, holding their \
+             locks; a coordinator that loses its log or is Byzantine, or a heuristic decision, \
+             violates atomicity",
+    ordinary: "For each write, the coordinator collects votes. It commits if all participants vote \
+               yes, and aborts otherwise.",
+    words: Words { length: "begun", decided: "committed", card: "in doubt", ..Words::NONE },
     source: "Gray 1978; Mohan, Lindsay and Obermarck 1986; Bernstein, Hadzilacos and Goodman 1987",
     nodes: 2..=1_000,
     lies: [
-        "commit for abort, YES for NO: this splits an outcome, and `Equivocate` does not",
-        "as coordinator, another value to be written",
-        "YES where it aborted, and abort where its YES binds it or it has committed",
+        "Abort for Commit and no for yes: this violates atomicity, which `Equivocate` does not",
+        "as coordinator, a different value to write",
+        "a yes vote after it aborted, and Abort after it voted yes or committed",
     ],
     judged: &[
         "false suspicion",

@@ -29,15 +29,15 @@ impl TwoPhaseCommit {
         if !self.coordinates(s.me) {
             let mut lines = s.records.rows(&s.locks);
             lines.extend(s.asked.iter().take(LISTED).map(|(t, times)| {
-                ("asked", format!("{} times what became of {}", times, atomic::name(*t)))
+                ("queries", format!("{} for the outcome of {}", times, atomic::name(*t)))
             }));
             let log = s.records.log_rows(rows);
             return Report { glance, rows: lines, log, store: s.records.store.values().collect() };
         }
         let mut lines = vec![
-            ("waits for", self.waits_for(s)),
+            ("waiting for", self.waits_for(s)),
             ("undecided", s.active.len().to_string()),
-            ("to be acked", s.committed.len().to_string()),
+            ("awaiting acks", s.committed.len().to_string()),
         ];
         lines.extend(s.active.iter().take(LISTED).map(|(t, active)| {
             let votes = format!("{} of {} yes", active.yes.len(), self.count());
@@ -49,9 +49,9 @@ impl TwoPhaseCommit {
 
     fn waits_for(&self, s: &State) -> String {
         match (s.active.len(), s.committed.len()) {
-            (0, 0) => "calls".to_owned(),
-            (0, _) => format!("acknowledgements, {} at a time", self.spec.ack_timeout),
-            _ => format!("votes, for {}, before it aborts", self.spec.vote_timeout),
+            (0, 0) => "requests".to_owned(),
+            (0, _) => format!("acks; resends every {}", self.spec.ack_timeout),
+            _ => format!("votes; aborts after {}", self.spec.vote_timeout),
         }
     }
 }

@@ -212,12 +212,12 @@ fn what_is_wrong_with_a_file_is_said_with_its_place() {
     let text = TALKS.iter().find(|(name, _)| *name == "silence").unwrap().1;
     for (right, wrong, said) in [
         ("run: \"gray\"", "run: \"grey\"", "the talk has no run `grey`"),
-        ("Named(\"steady\")", "Named(\"stedy\")", "`stedy` isn't a scenario of the program"),
-        ("Right(\"Never\"", "Wrong(\"Never\"", "0 answers are right"),
-        ("(\"patience\", ", "(\"patients\", ", "no beat `patients` comes before this one"),
-        ("until: \"1151ms\",", "", "nothing is seen of what this beat does"),
-        ("name: \"awake\"", "name: \"cut\"", "two beats are called `cut`"),
-        ("at: \"2010ms\"", "at: \"5ms\"", "`5ms` lies before the beat `freeze`"),
+        ("Named(\"steady\")", "Named(\"stedy\")", "`stedy` isn't a built-in scenario"),
+        ("Right(\"Never\"", "Wrong(\"Never\"", "0 answers are marked `Right`"),
+        ("(\"patience\", ", "(\"patients\", ", "there is no earlier step `patients`"),
+        ("until: \"1151ms\",", "", "ends before its actions take effect"),
+        ("name: \"awake\"", "name: \"cut\"", "two steps are called `cut`"),
+        ("at: \"2010ms\"", "at: \"5ms\"", "`5ms` is earlier than the step `freeze`"),
     ] {
         assert!(text.contains(right), "{right}");
         let report = read_talk("talk.ron", &text.replacen(right, wrong, 1)).unwrap_err();
@@ -350,7 +350,7 @@ fn a_list_of_words_becomes_a_table() {
     assert_eq!((code, rows.len()), (Some(1), 4), "{table}");
     assert!(rows[1].starts_with("Ada") && rows[1].contains("yes"), "{table}");
     assert!(rows[2].contains("the same run as Ada"), "{table}");
-    assert!(rows[3].contains("no") && rows[3].contains("cut short"), "{table}");
+    assert!(rows[3].contains("no") && rows[3].contains("truncated"), "{table}");
     let (_, csv) = faultlab(&data, &["grade", list, "--csv"]);
     assert!(csv.contains("\"Ada\",\"yes\",\"1\""), "{csv}");
 }

@@ -59,11 +59,11 @@ const SYNTAX: &[Bad] = &[
     Bad("nodes: 5,", "nodes: 5.5,", (4, 12), "5.5", "from 1 to 1000"),
     Bad("nodes: 5,", "nodes: -5,", (4, 12), "-5", "from 1 to 1000"),
     Bad("nodes: 5,", "nodes: 70000,", (4, 12), "70000", "from 1 to 1000"),
-    Bad("keys: 4", "keys: 99999999999999999999", (9, 48), "99999999999999999999", "fits"),
+    Bad("keys: 4", "keys: 99999999999999999999", (9, 48), "99999999999999999999", "range"),
     Bad("\"A good one\"", "A good one", (2, 12), "A", "text in quotes"),
     Bad("\"A good one\"", "\"A good one", (2, 12), "\"A good one,…", "a closing quote"),
     Bad("\"A good one\"", "\u{201c}A good one", (2, 12), "\u{201c}A good one,…", "a closing quote"),
-    Bad("\"A good one\"", "\"A \"good\" one\"", (2, 12), "\"A \"", "within a text"),
+    Bad("\"A good one\"", "\"A \"good\" one\"", (2, 12), "\"A \"", "inside a string"),
     Bad("[\"a\", \"b\"]", "[\"a, \"b\"]", (5, 35), "b\"]),…", "a closing quote"),
     Bad("\"A good one\"", "\"A \\q one\"", (2, 12), "\"A \\q one\"", "an escape"),
     Bad("until: \"20s\",\n)", "until: \"20s\",\n) more", (20, 3), "more", "the end of the file"),
@@ -129,7 +129,7 @@ const FAULTS_AND_EXPECTATIONS: &[Bad] = &[
     Bad(MECHANISMS, SWITCHED_HOPE, (12, 56), "\"retri\"", "`retry`"),
     Bad("from: Node(\"n1\")", "from: Node(\"m1\")", (15, 59), "\"m1\"", "no monitors"),
     Bad("from: Node(\"n1\")", "from: Node(\"c4\")", (15, 59), "\"c4\"", "from c1 to c3"),
-    Bad("id: \"slow\"", "id: \"cut\"", (15, 14), "\"cut\"", "no other fault"),
+    Bad("id: \"slow\"", "id: \"cut\"", (15, 14), "\"cut\"", "a unique id"),
     Bad("id: \"slow\"", "id: \"\"", (15, 14), "\"\"", "such as \"cut-1\""),
     Bad("at: \"5s\"", "at: \"20s\"", (14, 25), "\"20s\"", "before 20s"),
     Bad("until: \"8s\"", "until: \"5s\"", (14, 38), "\"5s\"", "after 5s"),
@@ -151,7 +151,7 @@ const FAULTS_AND_EXPECTATIONS: &[Bad] = &[
         "each node once",
     ),
     Bad(", isolate: Leader", "", (14, 75), ")", "`isolate: …`"),
-    Bad("to: Nodes([\"n2\"])", "to: Node(\"n1\")", (15, 70), "Node", "another node"),
+    Bad("to: Nodes([\"n2\"])", "to: Node(\"n1\")", (15, 70), "Node", "other than the sender"),
     Bad("by: \"9s\"", "by: \"0s\"", (15, 89), "\"0s\"", "more than 0s"),
     Bad("by: \"9s\"", "rate: 0.5", (15, 85), "rate", "`by` or `jitter`"),
     Bad("Held(\"linear", "Held(\"lineer", (17, 19), "\"lineerizable\"", "`linearizable`"),
@@ -374,7 +374,7 @@ fn scenarios() -> Vec<(String, Scenario)> {
         let scenario = read_scenario(&name, &text).unwrap_or_else(|report| panic!("{report}"));
         (name, scenario)
     };
-    paths.into_iter().map(read).collect()
+    paths.into_iter().filter(|path| path.is_file()).map(read).collect()
 }
 
 fn holds(expectation: &Expectation, verdicts: &[Verdict]) -> bool {

@@ -150,7 +150,10 @@ fn the_end_says_what_was_said_and_the_run_stands() {
     let page = tutor.screen(&run);
     let plain = page.plain();
     assert!(!tutor.runs() && tutor.make(&mut run, Act::Heal(faultlab::sim::FaultId(1))).is_err());
-    assert!(plain.contains("Which one crashed?: you said \"The left one\" (certain)"), "{plain}");
+    assert!(
+        plain.contains("Which one crashed?: you predicted \"The left one\" (certain)"),
+        "{plain}"
+    );
     assert!(plain.contains("there must be a sign") && plain.contains("You can now"), "{plain}");
     let replies = page.blocks.iter().filter(|b| matches!(b, Block::Reply { to: Reply::Wrong, .. }));
     assert_eq!(replies.count(), 0, "nothing is explained again");
@@ -186,7 +189,7 @@ fn lessons_that_ask_the_learners_question_read_well() {
 fn what_reads_stiffly_is_named_with_its_place() {
     let long = "word ".repeat(21);
     for (bad, said) in [
-        ("Whoever leads, leads.", "reads stiffly"),
+        ("Whoever leads, leads.", "avoid the phrase"),
         (&long, "has 21 words"),
         (&"Three short words. ".repeat(21), "many for one step"),
     ] {
@@ -205,6 +208,6 @@ fn a_fault_that_is_enough_for_its_task_is_not_done_twice() {
     };
     tutor.make(&mut run, slow.clone()).expect("it is asked for");
     let refused = tutor.make(&mut run, slow).expect_err("once is enough");
-    assert!(refused.contains("watch what comes of it"), "{refused}");
+    assert!(refused.contains("watch the result"), "{refused}");
     assert_eq!(run.faults().len(), 1);
 }

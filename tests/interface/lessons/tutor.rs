@@ -159,9 +159,9 @@ fn nothing_can_be_broken_before_it_is_predicted() {
     let (mut tutor, mut session) = until(&lesson, "guess");
     let digest = session.digest();
     let refused = tutor.make(&mut session, stop(3));
-    assert_eq!(refused, Err("predict first; then break it"));
+    assert_eq!(refused, Err("make a prediction before you inject a fault"));
     tutor.step(&mut session, Input::Digit(2)).expect("an answer");
-    assert_eq!(tutor.make(&mut session, stop(3)), Err("say how sure you are; then break it"));
+    assert_eq!(tutor.make(&mut session, stop(3)), Err("say how sure you are before you inject a fault"));
     assert_eq!(
         tutor.step(&mut session, Input::Next),
         Err("first say how sure you are: press 1, 2 or 3")
@@ -421,11 +421,11 @@ const BAD: &[(&str, &str, &str)] = &[
     ("nodes: 3,", "nodes: ▶0,", "`0` is out of range"),
     ("Say(name: \"hello\"", "Sing(name: \"hello\"", "`Sing` isn't a choice"),
     ("name: \"begin\"", "name: ▶\"hello\"", "given twice"),
-    ("{run.nodes} nodes", "{run.nodes nodes", "isn't a slot"),
+    ("{run.nodes} nodes", "{run.nodes nodes", "isn't a valid placeholder"),
     ("limit: \"5s\"),\n        Predict", "limit: ▶\"90s\"),\n        Predict", "out of range"),
     ("until: Leads(Anybody)", "until: Found(▶\"durabel\")", "isn't a property"),
     ("until: Leads(Anybody)", "until: Leads(Node(▶\"n9\"))", "there is no node `n9`"),
-    ("until: Leads(Anybody)", "until: ▶Found(\"durable\")", "does not come"),
+    ("until: Leads(Anybody)", "until: ▶Found(\"durable\")", "does not happen"),
     (
         "until: Answered(times: 9)",
         "until: After(▶\"nowhere\", Answered())",
@@ -434,9 +434,9 @@ const BAD: &[(&str, &str, &str)] = &[
     (
         "Right(text: \"Nothing\", reply: \"So it was.\", shown_by: Event(\"went-on\")),",
         "",
-        "0 answers are right",
+        "0 answers are marked",
     ),
-    ("misconception: \"every node is needed\"", "misconception: ▶\" \"", "no misconception"),
+    ("misconception: \"every node is needed\"", "misconception: ▶\" \"", "misconception is empty"),
     (
         "                    refuted_by: After(\"stopped\", Answered(what: Write)),\n",
         "",
@@ -449,19 +449,19 @@ const BAD: &[(&str, &str, &str)] = &[
     ),
     ("reply: \"At {seen.time} an", "reply: ▶\"At {seen.colour} an", "`colour` isn't a field"),
     ("text: \"{stopped.who} is", "text: ▶\"{answer.who} is", "`answer` isn't an event"),
-    ("text: \"{stopped.who} is", "text: ▶\"{stopped is", "isn't a slot"),
-    ("compares: \"guess\",", "", "nothing ever answers the prediction"),
-    ("compares: \"guess\",", "compares: ▶\"gess\",", "`gess` isn't a prediction"),
+    ("text: \"{stopped.who} is", "text: ▶\"{stopped is", "isn't a valid placeholder"),
+    ("compares: \"guess\",", "", "no later step resolves the prediction"),
+    ("compares: \"guess\",", "compares: ▶\"gess\",", "`gess` isn't an unresolved"),
     ("hints: [\"Crash-stop is key 1.\"]", "hints: ▶[]", "no hint"),
-    ("[Inject(CrashStop(node: Node(\"n3\")))],", "▶[Wait(\"1s\")],", "does not fulfil"),
+    ("[Inject(CrashStop(node: Node(\"n3\")))],", "▶[Wait(\"1s\")],", "does not complete"),
     ("[Inject(CrashStop(node: Node(\"n3\")))],", "[Inject(CrashStop(node: Node(▶\"n7\")))],", "n7"),
-    ("goal: All([Life(who: Follower, is: Down), Not(Fails)])", "goal: ▶Not(Fails)", "left to do"),
+    ("goal: All([Life(who: Follower, is: Down), Not(Fails)])", "goal: ▶Not(Fails)", "already met"),
     ("event: Event(\"stopped\")", "event: ▶GaveUp", "no such event"),
-    ("boundary: \"the node\"", "boundary: ▶\"\"", "no boundary"),
+    ("boundary: \"the node\"", "boundary: ▶\"\"", "boundary is empty"),
     ("answer: Failure", "answer: ▶Mishap", "`Mishap` isn't a choice"),
     ("is: After(\"stopped\", Answered())", "is: ▶After(\"stopped\", GaveUp)", "is not in the run"),
-    ("text: \"Let it begin.\"", "text: ▶\"WORDS\"", "too many for one beat"),
-    ("        ),\n    ],\n)\n", "", "ends too early"),
+    ("text: \"Let it begin.\"", "text: ▶\"WORDS\"", "too many for one step"),
+    ("        ),\n    ],\n)\n", "", "unexpected end of file"),
 ];
 
 #[test]

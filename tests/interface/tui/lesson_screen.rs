@@ -88,8 +88,8 @@ fn the_experiment_is_locked_until_the_prediction_is_made() {
     assert_eq!(guide(&state).page.kind, "predict");
     press(&mut state, KeyCode::Char('8'));
     let said = state.toast.as_ref().expect("a locked key says why").text.clone();
-    assert!(said.contains("predict first"), "{said}");
-    assert!(text(&mut state, 120, 36).contains("predict first"));
+    assert!(said.contains("make a prediction"), "{said}");
+    assert!(text(&mut state, 120, 36).contains("make a prediction"));
     assert!(state.lab.as_ref().is_some_and(|lab| lab.session.faults().is_empty()));
     // The digits choose the answer and then say how sure one is; only then do they break things.
     press(&mut state, KeyCode::Char('1'));

@@ -165,7 +165,7 @@ fn a_leader_that_stops_leaves_calls_waiting() {
     assert!(told.len() <= LINES_MAX, "{told:#?}");
     assert!(told[0].starts_with(&chain.finding.text), "{told:#?}");
     assert!(told[1].contains(" was sent to n1, which crashed at "), "{told:#?}");
-    assert!(told.contains(&"← F1: stop the leader for good (n1)".to_owned()), "{told:#?}");
+    assert!(told.contains(&"← F1: crash the leader permanently (n1)".to_owned()), "{told:#?}");
     let last = "Without F1 this does not happen (rerun with the same seed).";
     assert_eq!(told.last().map(String::as_str), Some(last));
 }

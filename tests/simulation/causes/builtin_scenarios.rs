@@ -48,11 +48,11 @@ fn where_too_few_are_up_it_is_all_the_same_whom_a_client_asks() {
 #[test]
 fn a_promise_that_an_algorithm_breaks_by_its_settings_names_them() {
     let session = played("paxos-disjoint-quorums", 7, 2);
-    assert_eq!(dormant(&session, "agreement"), ["quorums that need not share a node"]);
+    assert_eq!(dormant(&session, "agreement"), ["quorums that may not overlap"]);
     let session = played("paxos-v5-invented-value", 3, 2);
-    assert_eq!(dormant(&session, "validity"), ["no learning quorum"]);
+    assert_eq!(dormant(&session, "validity"), ["learner quorum disabled"]);
     let session = played("primary-backup-v3-clock-steps-back", 3, 4);
-    assert_eq!(dormant(&session, "linearizable"), ["lease reads is on"]);
+    assert_eq!(dormant(&session, "linearizable"), ["lease reads enabled"]);
 }
 
 #[test]
@@ -290,7 +290,7 @@ fn calls_that_fail_by_another_fault_have_a_chain_of_their_own() {
 #[test]
 fn a_heartbeat_that_is_late_by_a_hair_is_why_a_detector_errs() {
     let session = played("phi-accrual-v5-no-deviation", 3, 25);
-    expect(&session, "false suspicion", "← F1: link from n1 to n2 slower by 1ms");
+    expect(&session, "false suspicion", "← F1: link from n1 to n2 is delayed by 1ms");
 }
 
 #[test]

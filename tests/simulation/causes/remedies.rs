@@ -48,11 +48,11 @@ fn a_leader_that_hears_nobody_needs_check_quorum() {
     );
     let all = tried(&session);
     let of_chain = all.of(&chain);
-    assert_eq!(word(&of_chain, "check quorum"), "prevented");
-    assert_eq!(word(&of_chain, "pre-vote"), "no difference");
-    assert_eq!(all.dormant(&chain, &of_chain), ["no check quorum"]);
+    assert_eq!(word(&of_chain, "CheckQuorum"), "prevented");
+    assert_eq!(word(&of_chain, "PreVote"), "no difference");
+    assert_eq!(all.dormant(&chain, &of_chain), ["CheckQuorum disabled"]);
     let said = &remedies::tell(&of_chain)[0];
-    assert!(said.starts_with("With check quorum on, this would not have happened"), "{said}");
+    assert!(said.starts_with("With CheckQuorum on, this would not have happened"), "{said}");
 }
 
 #[test]

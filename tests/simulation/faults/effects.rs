@@ -292,7 +292,7 @@ fn a_fault_is_aimed_at_a_leader_only_where_somebody_leads() {
         let planned = PlannedFault { id: "f".to_owned(), at: Span::secs(1), until: None, fault };
         scenario.faults.push(planned);
         let refused = scenario.check().err().map(|problem| problem.message);
-        let message = (!led).then(|| format!("nobody leads in {}", entry.name));
+        let message = (!led).then(|| format!("{} has no leader", entry.name));
         assert_eq!(refused, message, "{}", entry.name);
     }
 }

@@ -228,8 +228,8 @@ fn what_is_wrong_with_a_description_is_said_with_its_place() {
         ("pool: 10", "pool: 0", "0", "a whole number from 1 to 1000000"),
         ("pool: 10", "pol: 10", "pol", "did you mean `pool`"),
         ("\"50/s\"", "\"often\"", "\"often\"", "such as \"100/s\""),
-        ("calls: \"50/s\", ", "", "{", "nobody calls in this system"),
-        ("\"db\": (takes", "\"api\": (takes", "\"api\"", "described twice"),
+        ("calls: \"50/s\", ", "", "{", "no service generates requests"),
+        ("\"db\": (takes", "\"api\": (takes", "\"api\"", "defined twice"),
         ("Node(\"db\")", "Node(\"api.3\")", "\"api.3\"", "there is no service called `api.3`"),
         (
             "\"db\": (takes: \"20ms\"",
@@ -237,7 +237,7 @@ fn what_is_wrong_with_a_description_is_said_with_its_place() {
             "\"api\"",
             "web → api → db → web",
         ),
-        ("title:", "nodes: 7, title:", "7", "the parts have 5 copies"),
+        ("title:", "nodes: 7, title:", "7", "the services have 5 instances"),
         ("\"20ms\"", "\"2h\"", "\"2h\"", "a duration from 0us to 1h"),
     ] {
         let (found, report) = found(from, to);

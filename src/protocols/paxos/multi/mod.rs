@@ -94,11 +94,13 @@ pub struct MultiPaxosSpec {
     pub disjoint_quorums: bool,
     /// Whether a proposer that was overtaken waits for an election timeout before it stands again
     /// (§2.4). Without it two of them may keep each other from leading for ever.
+    #[serde(alias = "proposer_backoff")]
     pub back_off: bool,
     /// Whether a call that was tried twice takes effect once.
     pub idempotency: bool,
     /// Whether promises and acceptances wait for the disk (§2.5). Without it a crash can unsay
     /// them.
+    #[serde(alias = "fsync_before_acknowledging")]
     pub sync_first: bool,
 }
 
@@ -106,28 +108,29 @@ pub struct MultiPaxosSpec {
 pub static ENTRY: Listed = Listed {
     name: "multi-paxos",
     also: &[],
-    title: "a log in which Paxos decides each slot, under one leader",
-    bears: "crashes and restarts with the disk kept, omissions, delays, duplicated messages and \
+    title: "a replicated log with one Paxos instance per slot and a stable leader",
+    bears: "crashes and restarts with the disk intact, omissions, delays, duplicated messages and \
             partitions, as long as a majority is up and connected",
-    breaks: "an acceptor that denies or forgets what it accepted can have a second value chosen in \
-             a slot; nothing is decided without a majority, or while the others hear a leader that \
-             can't hear them",
-    ordinary: "Every node is a follower. The first one whose election timeout ends asks for \
-               promises, and a quorum of them lets it lead.",
+    breaks: "an acceptor that denies or loses what it accepted can let a second value be chosen in \
+             a slot; there is no progress without a majority, or while the leader can send but not \
+             receive",
+    ordinary: "Every node starts as a follower. The first whose election timer expires sends \
+               Prepare, and becomes leader with promises from a quorum.",
     words: Words {
         epoch: "ballot",
         length: "log",
         decided: "decided",
         settles: "learns that slot # is decided",
-        votes: ["gives its promise to", "gave its promise to"],
+        votes: ["promises", "promised"],
         ..Words::NONE
     },
     source: "Lamport, Paxos Made Simple, 2001, section 3",
     nodes: 1..=1_000,
     lies: [
-        "commands that nobody asked for",
-        "commands that nobody asked for",
-        "as acceptor, that it accepted nothing; and it promises and accepts what it should refuse",
+        "commands that no client sent",
+        "commands that no client sent",
+        "as acceptor, that it accepted nothing; it also promises and accepts ballots that it \
+         should reject",
     ],
     judged: &[
         "false suspicion",
@@ -158,8 +161,9 @@ impl MultiPaxosSpec {
         if heartbeat < shortest {
             return Ok(());
         }
-        let message =
-            format!("the heartbeat `{heartbeat}` is no shorter than the election timeout");
+        let message = format!(
+            "the heartbeat interval `{heartbeat}` is not shorter than the election timeout"
+        );
         let expected = format!("less than the shortest election timeout, {shortest}");
         Err(Wrong { field: "heartbeat", message, expected })
     }

@@ -19,29 +19,29 @@ impl MultiPaxos {
     }
 
     pub(super) fn in_full(&self, s: &State, rows: usize) -> Report {
-        let leader = s.leader.map_or("nobody".to_owned(), |node| Address::Node(node).to_string());
+        let leader = s.leader.map_or("none".to_owned(), |node| Address::Node(node).to_string());
         let mut lines = vec![
             ("promised", self.name(s.promised)),
             ("leader", leader),
             ("decided", format!("up to slot {}", s.decided)),
             ("last accepted", format!("slot {}", s.last_slot())),
-            ("waits for", self.waits_for(s)),
+            ("waiting for", self.waits_for(s)),
         ];
         let quorums = self.quorums();
         match s.role {
             Role::Candidate => {
                 let (found, needed) = (s.promises.count(), quorums.prepare);
-                lines.push(("promises", format!("{found} of the {needed} it needs")));
+                lines.push(("promises", format!("{found} of {needed} needed")));
             }
             Role::Leader => {
                 lines.push(("next slot", s.next.to_string()));
                 lines.push(("open slots", s.open.len().to_string()));
-                lines.push(("chosen by", format!("{} of {}", quorums.accept, self.nodes)));
+                lines.push(("accept quorum", format!("{} of {}", quorums.accept, self.nodes)));
             }
             _ => {}
         }
         if let (Some(first), Some(last)) = (s.chosen.first(), s.chosen.last()) {
-            lines.push(("chosen beyond a gap", format!("slots {first} to {last}")));
+            lines.push(("after a gap", format!("slots {first} to {last} chosen")));
         }
         let skipped = s.log.len().saturating_sub(rows);
         let log = s.log.iter().skip(skipped);
@@ -54,17 +54,17 @@ impl MultiPaxos {
     /// Names a number and whose it is: `7 of n1`.
     fn name(&self, ballot: Ballot) -> String {
         match ballot.owner(self.nodes) {
-            Some(owner) => format!("{} of n{owner}", ballot.0),
-            None => "nothing".to_owned(),
+            Some(owner) => format!("{} (n{owner})", ballot.0),
+            None => "none".to_owned(),
         }
     }
 
     fn waits_for(&self, s: &State) -> String {
         let patience = &self.spec.election_timeout;
         match s.role {
-            Role::Candidate => format!("promises, for {patience}, before it tries a higher number"),
-            Role::Leader => format!("nobody; it sends a heartbeat every {}", self.spec.heartbeat),
-            _ => format!("its leader, for {patience}, before it stands itself"),
+            Role::Candidate => format!("promises; retries with a higher ballot after {patience}"),
+            Role::Leader => format!("nothing; sends a heartbeat every {}", self.spec.heartbeat),
+            _ => format!("a heartbeat; starts an election after {patience}"),
         }
     }
 }

@@ -64,12 +64,14 @@ pub struct PaxosSpec {
     pub disjoint_quorums: bool,
     /// Whether a proposer that was overtaken waits before it tries again (§2.4). Without it two of
     /// them may keep each other from deciding for ever.
+    #[serde(alias = "proposer_backoff")]
     pub back_off: bool,
     /// Whether a learner believes that a value is chosen only when a quorum of acceptors says so
     /// (§2.3). Without it the first acceptor that speaks is believed.
     pub learn_by_quorum: bool,
     /// Whether promises and acceptances wait for the disk (§2.5). Without it a crash can unsay
     /// them.
+    #[serde(alias = "fsync_before_acknowledging")]
     pub sync_first: bool,
 }
 
@@ -77,28 +79,28 @@ pub struct PaxosSpec {
 pub static ENTRY: Entry = Entry {
     name: "paxos",
     also: &["single-decree-paxos"],
-    title: "one value, chosen once by a quorum of acceptors",
-    bears: "crashes and restarts with the disk kept, omissions, delays, duplicated messages and \
+    title: "consensus on a single value, chosen by a quorum of acceptors",
+    bears: "crashes and restarts with the disk intact, omissions, delays, duplicated messages and \
             partitions, as long as a majority is up and connected",
-    breaks: "an acceptor that denies or forgets what it accepted can have a second value chosen; \
-             two proposers that never wait may never decide",
-    ordinary: "A proposer asks for promises, then asks acceptors to accept its value. What a \
-               quorum accepted is chosen for good.",
+    breaks: "an acceptor that denies or loses what it accepted can let a second value be chosen; \
+             duelling proposers without backoff may never decide",
+    ordinary: "A proposer collects promises, then asks the acceptors to accept its value. A value \
+               that a quorum has accepted is chosen permanently.",
     words: Words {
         epoch: "ballot",
-        length: "holds",
+        length: "accepted",
         decided: "chosen",
-        settles: "learns what was chosen",
+        settles: "learns the chosen value",
         card: "accepted",
-        votes: ["gives its promise to", "gave its promise to"],
+        votes: ["promises", "promised"],
         ..Words::NONE
     },
     source: "Lamport, Paxos Made Simple, 2001",
     nodes: 1..=1_000,
     lies: [
-        "a value that nobody proposed",
-        "a value that nobody proposed",
-        "as acceptor, that it accepted nothing; and it promises what it should refuse",
+        "a value that was never proposed",
+        "a value that was never proposed",
+        "as acceptor, that it accepted nothing; it also promises ballots that it should reject",
     ],
     judged: &["agreement", "validity", "linearizable", "available", "on time", "progress"],
     messages: &[&PREPARE, &PROMISE, &PROMISE_BOUND, &ACCEPT, &ACCEPTED, &REFUSAL, &LEARN],

@@ -20,16 +20,17 @@ impl Paxos {
     }
 
     pub(super) fn in_full(&self, s: &State, rows: usize) -> Report {
-        let nothing = || "nothing".to_owned();
-        let named =
-            |proposal: &Proposal| format!("{} in {}", text(proposal), self.name(proposal.ballot));
+        let nothing = || "none".to_owned();
+        let named = |proposal: &Proposal| {
+            format!("{} in ballot {}", text(proposal), self.name(proposal.ballot))
+        };
         let lines = vec![
             ("promised", self.name(s.promised)),
             ("accepted", s.accepted.as_ref().map_or_else(nothing, named)),
-            ("chosen", s.decided.as_ref().map_or_else(|| "not known".to_owned(), text)),
-            ("proposes", self.proposes(s)),
-            ("waits for", self.waits_for(s)),
-            ("waiting calls", s.waiting.len().to_string()),
+            ("chosen", s.decided.as_ref().map_or_else(|| "unknown".to_owned(), text)),
+            ("proposal", self.proposes(s)),
+            ("waiting for", self.waits_for(s)),
+            ("requests", s.waiting.len().to_string()),
         ];
         let known = s.decided.as_ref().or(s.accepted.as_ref()).filter(|_| rows > 0);
         let row = known.map(|proposal| LogRow {
@@ -46,13 +47,13 @@ impl Paxos {
     /// Names a number and whose it is: `7 of n1`.
     fn name(&self, ballot: Ballot) -> String {
         match ballot.owner(self.nodes) {
-            Some(owner) => format!("{} of n{owner}", ballot.0),
-            None => "nothing".to_owned(),
+            Some(owner) => format!("{} (n{owner})", ballot.0),
+            None => "none".to_owned(),
         }
     }
 
     fn proposes(&self, s: &State) -> String {
-        let Some(round) = &s.round else { return "nothing".to_owned() };
+        let Some(round) = &s.round else { return "none".to_owned() };
         let (number, quorums) = (self.name(round.ballot), self.quorums());
         match &round.phase {
             Phase::Prepare { promises, .. } => {
@@ -68,9 +69,9 @@ impl Paxos {
 
     fn waits_for(&self, s: &State) -> String {
         match &s.round {
-            Some(_) => format!("a quorum, for {}, before it tries again", self.spec.timeout),
-            None if s.backing_off => "its back-off to end, before it tries again".to_owned(),
-            None => "nobody".to_owned(),
+            Some(_) => format!("a quorum; retries after {}", self.spec.timeout),
+            None if s.backing_off => "its backoff to end, then retries".to_owned(),
+            None => "nothing".to_owned(),
         }
     }
 }
