@@ -155,8 +155,8 @@ impl Chain {
         let more = self.failures.iter().filter(|failure| !failure.same(&self.finding)).count();
         match more {
             0 => self.finding.text.clone(),
-            1 => format!("{} (and 1 more failure)", self.finding.text),
-            more => format!("{} (and {more} more failures)", self.finding.text),
+            1 => format!("{}, plus 1 more failure", self.finding.text),
+            more => format!("{}, plus {more} more failures", self.finding.text),
         }
     }
 

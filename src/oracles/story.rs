@@ -64,7 +64,7 @@ fn record(index: u32, line: &str, asked: &mut Asked) -> Record {
     let who = who.parse::<Address>().map_err(|_| number(&who[1..]) as u32);
     let what = match who {
         Err(fault) if *verb == "injected" => What::Injected(FaultId(fault)),
-        Err(fault) if *verb == "strikes" => {
+        Err(fault) if *verb == "targets" => {
             pulled(fault, rest[0], |node| Lever::Omit { node, way: Way::Send, rate: Rate::ALWAYS })
         }
         Err(fault) if *verb == "turns" => pulled(fault, rest[0], |node| Lever::Lie {

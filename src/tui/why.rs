@@ -378,6 +378,6 @@ mod tests {
         app::input(&mut state, crate::tui::input::Code::Enter);
         let lab = state.lab.as_ref().expect("another run is open");
         assert!(lab.running && lab.session.clock() == crate::sim::Instant::ZERO);
-        assert_eq!(lab.session.scenario().faults.len(), 1, "the same fault strikes it");
+        assert_eq!(lab.session.scenario().faults.len(), 1, "the rerun has the same fault");
     }
 }

@@ -90,8 +90,8 @@ mod tests {
     fn a_fault_that_is_masked_is_no_false_alarm() {
         for story in [
             "0 m1 watches ping 700; 50 n1 down; 200 m1 judges n1 ill",
-            "0 m1 watches ping 700; 50 f1 strikes n1; 200 m1 judges n1 ill",
-            "0 m1 watches ping 700; 50 f1 strikes n1; 150 f1 healed; 200 m1 judges n1 ill",
+            "0 m1 watches ping 700; 50 f1 targets n1; 200 m1 judges n1 ill",
+            "0 m1 watches ping 700; 50 f1 targets n1; 150 f1 healed; 200 m1 judges n1 ill",
             "0 m1 watches ping 700; 50 c1 missed n1; 60 c1 missed n1; 200 m1 judges n1 ill",
         ] {
             assert_eq!(signals("false alarm", 3, story), Vec::<String>::new(), "{story}");
@@ -108,7 +108,7 @@ mod tests {
 
     #[test]
     fn a_fault_that_ended_before_the_node_was_asked_explains_nothing() {
-        let late = "0 m1 watches ping 700; 50 f1 strikes n1; 150 f1 healed; 900 m1 judges n1 ill";
+        let late = "0 m1 watches ping 700; 50 f1 targets n1; 150 f1 healed; 900 m1 judges n1 ill";
         assert_eq!(signals("false alarm", 3, late).len(), 1);
     }
 }
