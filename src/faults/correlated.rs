@@ -25,11 +25,11 @@ pub static CORRELATED: Class = Class {
 pub const RACK: Variant = Variant {
     letter: 'r',
     name: "rack",
-    summary: "The selected node's rack loses power: every node in it goes down at once.",
-    lost: "The memory of all of them, and every write that their disks didn't have yet.",
-    kept: "Every synced write, and every node elsewhere.",
-    observed: "Several nodes fall silent at the same instant.",
-    heals: "When you heal it, the power is back, and all of them restart from their disks.",
+    summary: "The selected node's rack loses power: every node in it crashes at once.",
+    lost: "Their memory, and every write that was not yet fsynced.",
+    kept: "Every fsynced write, and every node outside the failure domain.",
+    observed: "Several nodes crash at the same instant.",
+    heals: "When you heal it, power returns and they restart from their disks.",
     takes: &[Aim::Node, Aim::Group],
     source: SOURCE,
     make: |target, _| make(target, Domain::Rack, Effect::PowerLoss),
@@ -39,7 +39,7 @@ pub const RACK: Variant = Variant {
 pub const ZONE: Variant = Variant {
     letter: 'z',
     name: "zone",
-    summary: "The selected node's zone loses power: every node in it goes down at once.",
+    summary: "The selected node's zone loses power: every node in it crashes at once.",
     make: |target, _| make(target, Domain::Zone, Effect::PowerLoss),
     ..RACK
 };
@@ -48,11 +48,11 @@ pub const ZONE: Variant = Variant {
 pub const REGION: Variant = Variant {
     letter: 'g',
     name: "region",
-    summary: "The selected node's region is cut off from all others. Every node keeps running.",
+    summary: "The selected node's region is partitioned from the others. No node crashes.",
     lost: "Every message between the region and the rest.",
-    kept: "Every node with all that it knows, and the links within the region.",
-    observed: "Each side sees the other fall silent, as if it had crashed.",
-    heals: "When you heal it. Messages sent in the meantime stay lost.",
+    kept: "Every node with its state, and the links within the region.",
+    observed: "To each side, the other side looks crashed.",
+    heals: "When you heal it. Messages dropped in the meantime are not recovered.",
     make: |target, _| make(target, Domain::Region, Effect::CutOff),
     ..RACK
 };
@@ -61,11 +61,11 @@ pub const REGION: Variant = Variant {
 pub const VERSION: Variant = Variant {
     letter: 'v',
     name: "version",
-    summary: "Nodes with the selected node's software version crash on any input.",
-    lost: "Their memory, again and again: they restart and crash on the next input.",
-    kept: "Their disks, and every node with another version, wherever it is.",
-    observed: "Crash loops that no rack and no zone explains.",
-    heals: "When you heal it, as with a fixed version: they restart and keep running.",
+    summary: "Every node that runs the selected node's software version crashes on any input.",
+    lost: "Their memory, repeatedly: they restart and crash on the next input.",
+    kept: "Their disks, and every node that runs another version.",
+    observed: "Crash loops that follow the software version, not the rack or zone.",
+    heals: "When you heal it, the bug is fixed: they restart and stay up.",
     make: |target, _| make(target, Domain::Version, Effect::Poison),
     ..RACK
 };
@@ -98,8 +98,8 @@ pub(super) fn label(
     };
     match effect {
         Effect::PowerLoss => format!("{whom} loses power"),
-        Effect::CutOff => format!("{whom} is cut off"),
-        Effect::Slow(by) => format!("{whom} is slow: {by} for each event"),
+        Effect::CutOff => format!("{whom} is partitioned"),
+        Effect::Slow(by) => format!("{whom} slows down by {by} per event"),
         Effect::Poison => format!("{whom} crashes on any input"),
     }
 }

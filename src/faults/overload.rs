@@ -28,12 +28,12 @@ pub static OVERLOAD: Class = Class {
 pub const SURGE: Variant = Variant {
     letter: 's',
     name: "surge",
-    summary: "All clients call many times as often as usual.",
-    lost: "Calls that find the queue full, and the time of all that wait in it.",
-    kept: "Every node, every disk and every link. Clients still make their usual calls.",
-    observed: "Late answers, or none. From outside it looks like a slow cluster.",
-    heals: "When you heal it, the load is back to normal. Whether the queues get shorter again \
-            depends on how often clients retry.",
+    summary: "All clients send requests at many times their usual rate.",
+    lost: "Requests that find the queue full, and the latency of those that wait in it.",
+    kept: "Every node, every disk and every link. Clients still send their usual requests.",
+    observed: "Slow responses and timeouts, as from a slow cluster.",
+    heals: "When you heal it, the load returns to normal. Whether the queues drain depends on how \
+            often clients retry.",
     takes: &[Aim::Clients],
     source: SOURCE,
     make: |_, _| FaultSpec::Surge { factor: FACTOR },
@@ -43,11 +43,12 @@ pub const SURGE: Variant = Variant {
 pub const BURSTS: Variant = Variant {
     letter: 'b',
     name: "burst",
-    summary: "Many calls come at the same instant, as when a cache is lost or a link comes back.",
-    lost: "Calls that find the queue full.",
+    summary: "Many requests arrive at the same instant, as after a cache is lost or a link \
+              recovers.",
+    lost: "Requests that find the queue full.",
     kept: "Every node, every disk and every link, and the load before and after.",
-    observed: "One wave of late answers, or one that doesn't end.",
-    heals: "It's over at once.",
+    observed: "A latency spike, or a metastable failure if retries sustain the overload.",
+    heals: "The burst itself is over at once.",
     takes: &[Aim::Clients],
     source: SOURCE,
     make: |_, _| FaultSpec::Burst { calls: BURST },

@@ -304,6 +304,6 @@ mod tests {
         }
         let benign = super::super::FAULTS.iter().filter(|class| BENIGN.contains(&class.name));
         let all = benign.map(|class| class.variants.len()).sum::<usize>();
-        assert!(classes.len() + 4 >= all, "nearly every variant strikes: {classes:?} of {all}");
+        assert!(classes.len() + 4 >= all, "nearly every variant is used: {classes:?} of {all}");
     }
 }

@@ -147,7 +147,7 @@ mod tests {
 
     #[test]
     fn a_second_of_the_run_is_a_minute_of_the_day() {
-        let facebook = Incident::find("facebook-2021").expect("it comes along");
+        let facebook = Incident::find("facebook-2021").expect("it is built in");
         assert_eq!(facebook.clock(Instant(60_000_000)), "16:30");
         let known = |at| facebook.known(Instant(at)).map(|entry| entry.at.as_str());
         assert_eq!([known(0), known(28_500_000)], [Some("15:30"), Some("15:58")]);

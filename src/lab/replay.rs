@@ -405,7 +405,7 @@ mod tests {
     #[test]
     fn a_run_opens_where_it_was_left() {
         let mut odd = steady();
-        odd.title = "One that does not come with the program".to_owned();
+        odd.title = "Not a built-in scenario".to_owned();
         for (scenario, named) in [(steady(), true), (odd, false)] {
             let mut session = played(scenario);
             let replay = Replay::of(&session);

@@ -214,7 +214,7 @@ impl Kernel {
             return Some(call);
         }
         call.left_by = Some(node.incarnation);
-        let pulled = call.delayed.expect("what is late was made late by a lever");
+        let pulled = call.delayed.expect("a delayed request records its fault");
         self.queue.push(self.now + wait, Pending::Deliver(call));
         self.lack(from, pulled, to);
         None

@@ -148,6 +148,6 @@ fn homework(homework: &Homework) -> Checked {
         return Err(problem);
     };
     let scenario = read_scenario(&homework.scenario, text);
-    let scenario = scenario.expect("a test reads every scenario that comes along");
+    let scenario = scenario.expect("a test reads every built-in scenario");
     Scenario { expect: homework.expect.clone(), ..scenario }.check()
 }

@@ -170,7 +170,7 @@ mod tests {
         feed(&mut anomaly, 5_000..9_000, |k| (20, !k.is_multiple_of(10)));
         assert!(anomaly.finds_ill(0) && !anomaly.finds_ill(1));
         feed(&mut anomaly, 9_000..40_000, |k| (20, !k.is_multiple_of(10)));
-        assert!(anomaly.finds_ill(0), "what is ill is not learnt");
+        assert!(anomaly.finds_ill(0), "unhealthy samples leave the baseline alone");
         feed(&mut anomaly, 40_000..45_000, |_| (20, true));
         assert!(!anomaly.finds_ill(0));
     }

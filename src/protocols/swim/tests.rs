@@ -138,7 +138,7 @@ fn in_turn_everybody_is_probed_once_a_round_in_an_order_that_changes() {
     let mut round = || -> Vec<u16> {
         let probed = (0..19).map(|_| {
             bench.step(Event::Timeout(Timer::Period));
-            let probe = bench.state.probe.as_mut().expect("somebody is left");
+            let probe = bench.state.probe.as_mut().expect("a probe is in progress");
             probe.answered = true;
             probe.target
         });
@@ -159,7 +159,7 @@ fn helpers_are_others_who_are_not_dead_and_are_asked_once() {
             bench.hear(nodes, 0, Health::Dead);
         }
         bench.step(Event::Timeout(Timer::Period));
-        let target = bench.state.probe.expect("somebody is left").target;
+        let target = bench.state.probe.expect("a probe is in progress").target;
         let effects = bench.step(Event::Timeout(Timer::Ack));
         let asked: Vec<u16> = sends(&effects).iter().map(|(to, _)| *to).collect();
         let fit = nodes - 2 - u16::from(nodes > 3);

@@ -63,7 +63,7 @@ impl Tendermint {
     /// Writes how many voted for what in this round: `#17 2, nil 1 of 3`.
     fn tally(&self, s: &State, kind: VoteKind) -> String {
         let needed = quorum(self.nodes);
-        let Some(heard) = s.rounds.get(s.round) else { return format!("none of {needed}") };
+        let Some(heard) = s.rounds.get(s.round) else { return format!("0 of {needed}") };
         let mut tally: BTreeMap<Option<BlockId>, u16> = BTreeMap::new();
         for vote in heard.ballots(kind).values().flatten() {
             *tally.entry(vote.value().block).or_default() += 1;

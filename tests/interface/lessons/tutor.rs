@@ -161,7 +161,10 @@ fn nothing_can_be_broken_before_it_is_predicted() {
     let refused = tutor.make(&mut session, stop(3));
     assert_eq!(refused, Err("make a prediction before you inject a fault"));
     tutor.step(&mut session, Input::Digit(2)).expect("an answer");
-    assert_eq!(tutor.make(&mut session, stop(3)), Err("say how sure you are before you inject a fault"));
+    assert_eq!(
+        tutor.make(&mut session, stop(3)),
+        Err("say how sure you are before you inject a fault")
+    );
     assert_eq!(
         tutor.step(&mut session, Input::Next),
         Err("first say how sure you are: press 1, 2 or 3")
