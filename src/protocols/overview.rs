@@ -92,7 +92,7 @@ const OVERVIEWS: [(&str, &str, &str); 15] = [
         "two-phase commit",
         "The coordinator sends Prepare, and each participant logs its vote and replies yes or no. \
          The coordinator logs Commit if all voted yes, otherwise Abort, and broadcasts the \
-         decision. A participant that voted yes is in doubt and holds its locks until it learns \
+         decision. A participant that voted yes is in doubt and keeps its locks until it learns \
          the decision, so a coordinator crash can block it.",
     ),
     (
