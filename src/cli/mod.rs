@@ -13,6 +13,7 @@ mod chain;
 mod check;
 mod completions;
 mod experiment;
+mod glossary;
 mod grade;
 mod handout;
 mod help;
@@ -84,6 +85,8 @@ enum Command {
     Learn(learn::Args),
     /// Answer again what is due: five minutes, your surest mistakes first
     Review(review::Args),
+    /// Define a term, or print the whole glossary
+    Glossary(glossary::Args),
     /// Give a talk: each beat is a place to which every way leads back
     Present(present::Args),
     /// Show the speaker's notes of the talk that is given in another window
@@ -219,6 +222,7 @@ fn dispatch(cli: Cli) -> Result<ExitCode> {
         }
         Some(Command::Review(args)) => screen::open(Start::Review, own, args.look.or(cli.look)),
         Some(Command::Present(args)) => present::run(&args, own, args.look.clone().or(cli.look)),
+        Some(Command::Glossary(args)) => glossary::run(&args),
         Some(Command::Notes(args)) => notes::run(&args),
         Some(Command::Handout(args)) => handout::run(&args),
         Some(Command::Grade(args)) => grade::run(&args),

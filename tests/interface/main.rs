@@ -5,6 +5,7 @@ mod pty;
 
 mod cli {
     mod commands;
+    mod glossary;
     mod talks;
     mod terminal;
 }

@@ -1,0 +1,71 @@
+//! The glossary: technical terms, each with a definition and a lesson or scenario that shows it.
+
+use std::sync::OnceLock;
+
+use serde::Deserialize;
+
+use crate::lab::wording::same_name;
+
+/// A group of related terms.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Section {
+    pub(crate) title: String,
+    pub(crate) terms: Vec<Term>,
+}
+
+/// One entry of the glossary.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Term {
+    pub(crate) name: String,
+    /// Synonyms, and related terms that the definition covers.
+    #[serde(default)]
+    pub(crate) aliases: Vec<String>,
+    pub(crate) definition: String,
+    pub(crate) see: See,
+}
+
+/// The built-in lesson or scenario that shows a term.
+#[derive(Debug, Deserialize)]
+pub(crate) enum See {
+    Lesson(String),
+    Scenario(String),
+}
+
+impl Term {
+    /// Iterates over the name and the aliases.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+        std::iter::once(&self.name).chain(&self.aliases).map(String::as_str)
+    }
+
+    /// Returns whether the name or an alias contains every word of the query.
+    pub(crate) fn matches(&self, query: &str) -> bool {
+        self.names().any(|name| contains_words(name, query))
+    }
+}
+
+/// Returns whether a name contains every word of the query, ignoring case.
+pub(crate) fn contains_words(name: &str, query: &str) -> bool {
+    let name = name.to_lowercase();
+    query.to_lowercase().split_whitespace().all(|word| name.contains(word))
+}
+
+/// Returns the sections in reading order.
+pub(crate) fn sections() -> &'static [Section] {
+    static SECTIONS: OnceLock<Vec<Section>> = OnceLock::new();
+    SECTIONS.get_or_init(|| {
+        ron::from_str(include_str!("../../assets/glossary.ron")).expect("a test reads the glossary")
+    })
+}
+
+/// Iterates over all terms in reading order.
+pub(crate) fn terms() -> impl Iterator<Item = &'static Term> {
+    sections().iter().flat_map(|section| &section.terms)
+}
+
+/// Finds a term by its name or an alias, ignoring case, punctuation and a plural `s`.
+pub(crate) fn find(query: &str) -> Option<&'static Term> {
+    let named = |query: &str| terms().find(|term| term.names().any(|name| same_name(name, query)));
+    named(query).or_else(|| named(query.trim().strip_suffix('s')?))
+}
