@@ -45,7 +45,7 @@ const tap = (page, key) => page.locator(`#keys button:text-is("${key}")`).first(
 const wordOf = (page) => page.evaluate(() => location.hash.slice(1));
 
 async function theFirstMinute(page) {
-  await sees(page, "screen", /Your first minute/);
+  await sees(page, "screen", /LESSONS/);
   const took = await page.evaluate(() => Math.round(performance.now()));
   console.log(`the first screen is there after at most ${took} ms`);
   await page.keyboard.press("Enter");
@@ -61,7 +61,7 @@ async function theFirstMinute(page) {
   await page.keyboard.press("c");
   await sees(page, "screen", /who told whom what/);
   await page.keyboard.press("?");
-  await sees(page, "screen", /A fault is what goes wrong in a part/);
+  await sees(page, "screen", /A fault is a defect/);
   await page.keyboard.press("Escape");
   // A finger, or a mouse, presses the buttons.
   await tap(page, "Space");
@@ -98,7 +98,7 @@ async function aLesson(page, address) {
     await way.click();
   }
   await page.goto(`${address}?again`);
-  await sees(page, "screen", /fault-error-failure +done/);
+  await sees(page, "screen", /Fault, error, failure +✓/);
 }
 
 // Writes a file into the page: one with a mistake, which is told, and then a good one.
@@ -113,7 +113,7 @@ async function aFile(page) {
   await page.click("text=Open it");
   await sees(page, "screen", /Raft, 3 nodes/);
   await page.keyboard.press("q");
-  await sees(page, "screen", /Your first minute/);
+  await sees(page, "screen", /LESSONS/);
 }
 
 // Opens each run that the program has played: it has to come to the same digest here.

@@ -118,6 +118,8 @@ pub enum Action {
     Quit,
     /// Shows the taxonomy of failure classes.
     Taxonomy,
+    /// Opens the lesson or scenario that shows the glossary term with this index.
+    Term(usize),
 }
 
 /// Where an action belongs in help.
@@ -140,10 +142,10 @@ impl Group {
     /// Returns the heading in help.
     pub const fn title(self) -> &'static str {
         match self {
-            Group::Faults => "Break and heal",
+            Group::Faults => "Inject and heal faults",
             Group::Time => "Virtual time",
-            Group::Looking => "Look and move",
-            Group::Program => "The program",
+            Group::Looking => "Views and navigation",
+            Group::Program => "General",
         }
     }
 }
@@ -182,108 +184,116 @@ use Group::{Faults, Looking, Program, Time};
 /// Every action that has a name; the footer takes them in this order.
 #[rustfmt::skip]
 pub static ACTIONS: &[Entry] = &[
-    entry(Action::Class('1'), "crash-stop", "crash-stop", Some("break"), Faults,
-        "The selected node stops and does not come back."),
-    entry(Action::Class('2'), "crash-recovery", "crash-recovery", Some("break"), Faults,
-        "The selected node crashes and comes back; its disk kept all, some or nothing."),
-    entry(Action::Class('3'), "omission", "omission", Some("break"), Faults,
-        "The selected node or link loses messages that should have been sent or received."),
-    entry(Action::Class('4'), "timing", "timing", Some("break"), Faults,
-        "The selected node is slow or paused, or its clock is wrong."),
-    entry(Action::Class('5'), "gray", "gray", Some("break"), Faults,
-        "The selected node passes its health check, but fails its clients."),
-    entry(Action::Class('6'), "byzantine", "byzantine or silent corruption", Some("break"), Faults,
-        "The selected node lies, or its bits flip silently."),
-    entry(Action::Class('7'), "correlated", "correlated", Some("break"), Faults,
-        "One cause strikes a whole rack, zone, region or version."),
-    entry(Action::Class('8'), "partition", "partition", Some("break"), Faults,
-        "The selected node is cut off from the others."),
-    entry(Action::Class('9'), "overload", "overload and configuration", Some("break"), Faults,
-        "Too much work, or a wrong setting."),
-    entry(Action::Heal, "heal", "heal the selected", Some("heal"), Faults,
-        "Removes the selected node's faults; twice in a row removes all."),
+    entry(Action::Class('1'), "crash-stop", "crash-stop", Some("inject"), Faults,
+        "Crashes the node. It does not restart."),
+    entry(Action::Class('2'), "crash-recovery", "crash-recovery", Some("inject"), Faults,
+        "Crashes the node and restarts it with all, some or none of its disk."),
+    entry(Action::Class('3'), "omission", "omission", Some("inject"), Faults,
+        "Makes the node or link drop messages."),
+    entry(Action::Class('4'), "timing", "timing", Some("inject"), Faults,
+        "Slows or pauses the node, or makes its clock wrong."),
+    entry(Action::Class('5'), "gray", "gray", Some("inject"), Faults,
+        "Makes the node fail client requests while it passes health checks."),
+    entry(Action::Class('6'), "byzantine", "Byzantine or silent corruption", Some("inject"), Faults,
+        "Makes the node send false messages, or corrupts its data."),
+    entry(Action::Class('7'), "correlated", "correlated", Some("inject"), Faults,
+        "Takes down every node in a rack, zone or region, or with one software version."),
+    entry(Action::Class('8'), "partition", "partition", Some("inject"), Faults,
+        "Partitions the node from the others."),
+    entry(Action::Class('9'), "overload", "overload and configuration", Some("inject"), Faults,
+        "Overloads the cluster, or applies a bad configuration change."),
+    entry(Action::Heal, "heal", "heal", Some("heal"), Faults,
+        "Removes the selected node's faults. Press it twice to remove all faults."),
     entry(Action::HealAll, "heal-all", "heal all", None, Faults, "Removes all faults."),
-    entry(Action::Run, "run", "run or pause", Some("run"), Time,
-        "Runs virtual time, or pauses it."),
+    entry(Action::Run, "run", "run or pause", Some("run"), Time, "Runs or pauses the simulation."),
     entry(Action::Why, "why", "why", Some("why"), Looking,
-        "Shows the chain of the newest failure or error: which fault led to it."),
-    entry(Action::Remedy, "remedy", "try what would have helped", None, Looking,
-        "Plays the run again with the change that `why` found to help most."),
+        "Traces the latest failure or error back to the fault that caused it."),
+    entry(Action::Remedy, "remedy", "try the suggested fix", None, Looking,
+        "Reruns the scenario with the change that `why` found most effective."),
     entry(Action::Compare, "compare", "compare", Some("compare"), Looking,
-        "Sets another run beside this one: without a fault, or with one thing changed."),
+        "Shows a second run side by side, without a fault or with one setting changed."),
     entry(Action::Previous, "previous", "previous event", Some("step"), Time,
-        "Goes one event back."),
-    entry(Action::Next, "next", "next event", Some("step"), Time, "Goes one event forwards."),
-    entry(Action::Help, "help", "help", Some("help"), Program, "Shows every key."),
+        "Steps back by one event."),
+    entry(Action::Next, "next", "next event", Some("step"), Time, "Steps forward by one event."),
+    entry(Action::Help, "help", "help", Some("help"), Program, "Lists all keys."),
     entry(Action::PreviousMilestone, "previous-milestone", "previous milestone",
-        Some("milestone"), Time, "Goes back to the last election, fault, error or failure."),
+        Some("milestone"), Time, "Jumps to the previous election, fault, error or failure."),
     entry(Action::NextMilestone, "next-milestone", "next milestone", Some("milestone"), Time,
-        "Goes on to the next election, fault, error or failure."),
+        "Jumps to the next election, fault, error or failure."),
     entry(Action::Slower, "slower", "slower", Some("speed"), Time,
-        "Lets virtual time run slower, down to 1/100 of real time."),
+        "Lowers the speed, down to 1/100 of real time."),
     entry(Action::Faster, "faster", "faster", Some("speed"), Time,
-        "Lets virtual time run faster, up to as fast as the machine can."),
+        "Raises the speed, up to the limit of your computer."),
     entry(Action::Follow, "follow", "automatic speed", None, Time,
-        "Lets time slow down by itself where something happens, and hurry through silence."),
+        "Slows down for important events and speeds up between them."),
     entry(Action::Beginning, "beginning", "beginning", None, Time,
-        "Goes to the beginning of the run."),
-    entry(Action::Frontier, "frontier", "newest moment", None, Time,
-        "Goes to the newest moment that was reached."),
-    entry(Action::GoTo, "go-to", "go to an instant", None, Time,
-        "Goes to an instant of virtual time that is typed."),
+        "Jumps to the start of the run."),
+    entry(Action::Frontier, "frontier", "latest event", None, Time,
+        "Jumps to the latest event simulated so far."),
+    entry(Action::GoTo, "go-to", "go to time", None, Time,
+        "Jumps to a virtual time that you enter."),
     entry(Action::Open, "open", "open", Some("open"), Looking,
-        "Opens what is selected: a node, an event, a line of a list."),
+        "Opens the selected node, event or list entry."),
     entry(Action::NextPane, "next-pane", "next pane", Some("pane"), Looking,
-        "Moves to the next pane."),
+        "Focuses the next pane."),
     entry(Action::PreviousPane, "previous-pane", "previous pane", None, Looking,
-        "Moves to the previous pane."),
-    entry(Action::Zoom, "view", "view", Some("view"), Looking,
-        "Zooms the focused pane, or shows all panes again."),
-    entry(Action::Details, "details", "details", Some("stage"), Looking,
-        "Shows every pane: events, clients, inspector, log, timeline. Again: back to the stage."),
-    entry(Action::Picture, "space-time", "space-time", None, Looking,
-        "Shows who told whom what, as time runs down. Again: back to the cluster."),
-    entry(Action::Observe, "observe", "another's view", None, Looking,
-        "Shows only what one member can know: each node, a client, the monitor; then the truth."),
+        "Focuses the previous pane."),
+    entry(Action::Zoom, "view", "zoom", Some("zoom"), Looking,
+        "Maximizes the focused pane, or shows all panes again."),
+    entry(Action::Details, "details", "details", Some("overview"), Looking,
+        "Switches between the overview and the details: events, clients, inspector and log."),
+    entry(Action::Picture, "space-time", "sequence diagram", None, Looking,
+        "Switches between the cluster and a sequence diagram of its messages."),
+    entry(Action::Observe, "observe", "point of view", None, Looking,
+        "Shows only what one node, client or monitor can observe. Press it again for the next."),
     entry(Action::Move(Way::Left), "left", "left", None, Looking, "Moves the selection left."),
     entry(Action::Move(Way::Down), "down", "down", None, Looking, "Moves the selection down."),
     entry(Action::Move(Way::Up), "up", "up", None, Looking, "Moves the selection up."),
     entry(Action::Move(Way::Right), "right", "right", None, Looking,
         "Moves the selection right."),
-    entry(Action::Page(Way::Up), "page-up", "page up", None, Looking, "Scrolls a page up."),
+    entry(Action::Page(Way::Up), "page-up", "page up", None, Looking, "Scrolls up one page."),
     entry(Action::Page(Way::Down), "page-down", "page down", None, Looking,
-        "Scrolls a page down."),
+        "Scrolls down one page."),
     entry(Action::SwitchBranch, "switch-branch", "switch branch", None, Time,
-        "Switches to another future of this run."),
+        "Switches to another branch of this run."),
     entry(Action::Share, "share", "share", None, Program,
-        "Keeps this run as a file, and shows it as one word that opens it anywhere."),
+        "Saves this run to a file and shows its replay token."),
     entry(Action::Again, "again", "run again", None, Program,
-        "Begins the run again, with the same seed."),
+        "Restarts the run with the same seed."),
     entry(Action::NewSeed, "new-seed", "another seed", None, Program,
-        "Begins the run again with a seed that is typed."),
+        "Restarts the run with a seed that you enter."),
     entry(Action::Switches, "mechanisms", "mechanisms", None, Looking,
-        "Shows what contains errors here, what it costs, and turns it on and off."),
+        "Lists the fault-tolerance mechanisms of this run and turns them on or off."),
     entry(Action::Taxonomy, "taxonomy", "taxonomy", Some("taxonomy"), Looking,
-        "Shows the nine failure classes and which algorithms tolerate them."),
+        "Shows the nine failure classes, how they relate, and which algorithms tolerate them."),
     entry(Action::Table, "table", "table of algorithms", Some("table"), Looking,
-        "Plays every algorithm against every class of failure; Enter opens a cell's run."),
+        "Runs the algorithms against the failure classes and shows which guarantees hold."),
     entry(Action::Lattice, "lattice", "lattice of failures", None, Looking,
-        "Shows which class of failure can imitate which, each arrow played."),
+        "Shows which failure classes can simulate which others, with a run as evidence for each."),
     entry(Action::Remedies, "remedies", "table of remedies", None, Looking,
-        "Tries each mechanism against each class of failure, on and off."),
-    entry(Action::Palette, "palette", "palette", Some("palette"), Program,
-        "Finds any action, lesson or scenario by a part of its name."),
+        "Measures each mechanism against each failure class, with the mechanism on and off."),
+    entry(Action::Palette, "palette", "search", Some("search"), Program,
+        "Searches glossary terms, actions, lessons and scenarios."),
     entry(Action::Home, "home", "home screen", None, Program,
-        "Goes to the home screen; the run is kept."),
-    entry(Action::Theme, "theme", "next theme", None, Program, "Changes to the next theme."),
+        "Goes to the home screen. The run stays open."),
+    entry(Action::Theme, "theme", "next theme", None, Program, "Switches to the next theme."),
     entry(Action::Mouse, "mouse", "mouse", None, Program,
-        "Gives the mouse to the terminal, so that you can select text; or takes it back."),
+        "Turns mouse capture off, so that you can select text, or on again."),
     entry(Action::Motion, "motion", "motion", None, Program,
-        "Lets messages slide from node to node, or jump."),
-    entry(Action::Back, "back", "back", None, Program, "Goes back one level; never quits."),
+        "Turns the animation of messages on or off."),
+    entry(Action::Back, "back", "back", None, Program, "Goes back one level. It never quits."),
     entry(Action::Suspend, "suspend", "suspend", None, Program,
-        "Suspends the program; `fg` brings it back."),
+        "Suspends the program. Run `fg` to resume it."),
     entry(Action::Quit, "quit", "quit", Some("quit"), Program, "Quits."),
+];
+
+/// Names that actions had in earlier releases, with their ids. Keymaps may still use them.
+const FORMER_NAMES: [(&str, &str); 5] = [
+    ("heal the selected", "heal"),
+    ("try what would have helped", "remedy"),
+    ("newest moment", "frontier"),
+    ("go to an instant", "go-to"),
+    ("another's view", "observe"),
 ];
 
 /// Finds an action's line by its name in a keymap, or by the one on the screen, with blanks or
@@ -291,6 +301,8 @@ pub static ACTIONS: &[Entry] = &[
 pub fn find(name: &str) -> Option<&'static Entry> {
     let plain = |name: &str| name.trim().to_lowercase().replace([' ', '_'], "-");
     let wanted = plain(name);
+    let former = FORMER_NAMES.iter().find(|(former, _)| plain(former) == wanted);
+    let wanted = former.map_or(wanted.as_str(), |(_, id)| *id);
     ACTIONS.iter().find(|entry| entry.id == wanted || plain(entry.name) == wanted)
 }
 
@@ -328,6 +340,7 @@ impl Action {
             Action::Move(_)
             | Action::Page(_)
             | Action::Listed(_)
+            | Action::Term(_)
             | Action::Theme
             | Action::Themed(_)
             | Action::Mouse
@@ -341,11 +354,11 @@ impl Action {
             | Action::Back
             | Action::Suspend
             | Action::Quit => None,
-            Action::Home => {
-                (state.place == Place::Home).then_some("this is the home screen already")
-            }
+            Action::Home => (state.place == Place::Home).then_some("This is the home screen."),
             Action::Beginning | Action::Frontier if state.place == Place::Home => None,
-            _ if state.place == Place::Home => Some("that works in the lab: press Enter first"),
+            _ if state.place == Place::Home => {
+                Some("This works only in the lab. Open the lab first.")
+            }
             _ => self.unavailable_in_lab(state),
         }
     }
@@ -358,58 +371,64 @@ impl Action {
             Action::Class(_) | Action::Inject(..) | Action::Heal | Action::HealAll => {
                 guide.locked()
             }
-            Action::Run if !guide.runs() => Some("time waits for the lesson; Enter goes on"),
+            Action::Run if !guide.runs() => {
+                Some("The lesson has paused the run. Press Enter to continue.")
+            }
             Action::Next if !guide.runs() && !in_past => {
-                Some("time waits for the lesson; Enter goes on")
+                Some("The lesson has paused the run. Press Enter to continue.")
             }
             // Enter goes on in a lesson: pressed too early, it opens nothing.
             Action::Open if guide.leads() && !lab.details => Some(guide.first()),
-            Action::NextMilestone if !in_past => Some("in a lesson, let time run: Space"),
+            Action::NextMilestone if !in_past => Some("In a lesson, press Space to run."),
             Action::Again
             | Action::NewSeed
             | Action::SwitchBranch
             | Action::Remedy
-            | Action::Compare => Some("not in a lesson: backspace goes back in it"),
+            | Action::Compare => {
+                Some("This does not work in a lesson. Press Backspace to go back a step.")
+            }
             _ => None,
         }
     }
 
     fn unavailable_in_lab(self, state: &State) -> Option<&'static str> {
-        let Some(lab) = &state.lab else { return Some("no run is open") };
+        let Some(lab) = &state.lab else { return Some("No run is open.") };
         if let Some(reason) = self.held_by_lesson(lab) {
             return Some(reason);
         }
         match self {
             Action::Class(digit) | Action::Inject(digit, _) => match (digit, lab.aim) {
                 (digit, _) if classes(digit).next().is_none() => {
-                    Some("there is no such class of faults")
+                    Some("There is no such fault class.")
                 }
                 (_, Selection::Member(who)) if !who.is_node() => {
-                    Some("a client is selected; faults strike nodes: select one")
+                    Some("Faults apply to nodes, not clients. Select a node.")
                 }
                 _ => None,
             },
-            Action::Heal | Action::HealAll if !lab.has_fault() => Some("no fault to heal"),
+            Action::Heal | Action::HealAll if !lab.has_fault() => {
+                Some("There is no fault to heal.")
+            }
             Action::Previous | Action::PreviousMilestone | Action::Beginning
                 if lab.session.position().moves == 0 =>
             {
-                Some("this is the beginning")
+                Some("This is the start of the run.")
             }
             Action::Run if lab.is_over() => {
-                Some("a run ends after an hour of its own time; r starts it again")
+                Some("A run ends after one hour of virtual time. Press r to restart.")
             }
-            Action::Frontier if !lab.session.in_past() => Some("this is the newest moment"),
-            Action::Follow if !lab.pace.is_by_hand() => Some("the speed follows what happens"),
-            Action::Faster if !lab.pace.clone().faster() => Some("this is full speed"),
-            Action::Slower if !lab.pace.clone().slower() => Some("it does not go slower"),
+            Action::Frontier if !lab.session.in_past() => Some("This is the latest event."),
+            Action::Follow if !lab.pace.is_by_hand() => Some("The speed is already automatic."),
+            Action::Faster if !lab.pace.clone().faster() => Some("This is the highest speed."),
+            Action::Slower if !lab.pace.clone().slower() => Some("This is the lowest speed."),
             Action::Why if lab.session.signals().next().is_none() && lab.faults.is_empty() => {
-                Some("nothing has gone wrong yet")
+                Some("There is no fault, error or failure to explain yet.")
             }
             Action::Remedy if lab.helps.as_ref().is_none_or(|helps| helps.best.is_none()) => {
-                Some("nothing is known that would have helped; w asks why")
+                Some("No fix has been suggested. Press w to look for one.")
             }
             Action::SwitchBranch if lab.session.branches().is_empty() => {
-                Some("there is one future so far; break something in the past to make another")
+                Some("There is only one branch. Step back and inject a fault to create another.")
             }
             _ => None,
         }
@@ -430,13 +449,16 @@ mod tests {
             assert_eq!(listed, 1, "{}", entry.id);
             assert!(entry.says.ends_with('.'), "{}", entry.says);
         }
+        for (former, id) in FORMER_NAMES {
+            assert_eq!(find(former).map(|found| found.id), Some(id), "{former}");
+        }
     }
 
     #[test]
     fn every_class_of_the_lab_has_its_digit_under_its_own_name() {
         for class in FAULTS {
             let entry = Action::Class(class.digit).entry().expect("a digit for each class");
-            assert!(entry.name.contains(class.name), "{}", class.name);
+            assert!(entry.name.contains(class.title()), "{}", class.name);
         }
     }
 }

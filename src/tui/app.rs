@@ -2,6 +2,7 @@
 
 use crate::causes::Otherwise;
 use crate::lab::{Replay, Seek};
+use crate::lessons::glossary;
 
 use super::action::{self, Action, Way};
 use super::boards::Board;
@@ -16,7 +17,7 @@ use super::stage::Picture;
 use super::start::Shared;
 use super::state::{Over, Place, State};
 use super::theme::THEMES;
-use super::{boards, guide, help, home, mouse, show, why};
+use super::{boards, guide, help, home, listing, mouse, show, why};
 
 /// How many rows a page is.
 const PAGE: isize = 10;
@@ -45,7 +46,7 @@ pub fn input(state: &mut State, event: impl Into<Event>) -> bool {
 /// Types what was pasted, as one line, where one types; elsewhere each of its letters would act.
 fn paste(state: &mut State, text: &str) {
     if !state.is_typed_into() {
-        return state.say("what was pasted is ignored: keys act at once here");
+        return state.say("Pasted text is ignored here, because each key is a command.");
     }
     let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
     for c in line.chars().filter(|c| !c.is_control()) {
@@ -67,13 +68,13 @@ fn key(state: &mut State, key: Key) {
             Some(Over::Palette(_)) => palette::key(state, key),
             Some(Over::Prompt(_)) => prompt::key(state, key),
             Some(Over::Board(_)) => boards::key(state, key),
-            Some(Over::Help(_) | Over::Why | Over::Share(_)) | None => match state
-                .keymap
-                .action(key)
-            {
-                Some(action) => update(state, action),
-                None => state.say(format!("that key does nothing; {} shows all", help_key(state))),
-            },
+            Some(Over::Help(_) | Over::Why | Over::Share(_)) | None => {
+                match state.keymap.action(key) {
+                    Some(action) => update(state, action),
+                    None => state
+                        .say(format!("That key does nothing. Press {} for help.", help_key(state))),
+                }
+            }
         },
     }
 }
@@ -118,7 +119,7 @@ pub fn update(state: &mut State, action: Action) {
     if let Some(reason) = action.unavailable(state) {
         // The first 0 of 00 may have healed the last fault already.
         let done = healed_before && action == Action::Heal;
-        return state.say(if done { "all faults are healed" } else { reason });
+        return state.say(if done { "All faults are healed." } else { reason });
     }
     match action {
         Action::Palette => {
@@ -126,10 +127,14 @@ pub fn update(state: &mut State, action: Action) {
             state.over = Some(Over::Palette(palette));
         }
         Action::Help => state.over = Some(Over::Help(0)),
-        Action::Switches | Action::Table | Action::Lattice | Action::Remedies => {
+        Action::Taxonomy
+        | Action::Switches
+        | Action::Table
+        | Action::Lattice
+        | Action::Remedies => {
             boards::show(state, action);
         }
-        Action::Taxonomy => boards::show(state, Action::Table),
+        Action::Term(index) => open_term(state, index),
         Action::Suspend => state.suspend = true,
         Action::Quit => state.quit = true,
         Action::Home => state.place = Place::Home,
@@ -158,6 +163,13 @@ pub fn update(state: &mut State, action: Action) {
     }
 }
 
+/// Opens the lesson or scenario that shows a glossary term.
+fn open_term(state: &mut State, index: usize) {
+    if let Some(term) = glossary::terms().nth(index) {
+        state.open_or_say(listing::see(&term.see));
+    }
+}
+
 /// Changes how the screen looks, or who has the mouse.
 fn set(state: &mut State, action: Action) {
     let options = &mut state.options;
@@ -168,13 +180,13 @@ fn set(state: &mut State, action: Action) {
         }
         Action::Mouse => {
             options.no_mouse = !options.no_mouse;
-            let whose = if options.no_mouse { "marks text" } else { "selects nodes" };
-            state.say(format!("the mouse {whose} now"));
+            let whose = if options.no_mouse { "text" } else { "nodes" };
+            state.say(format!("The mouse now selects {whose}."));
         }
         Action::Motion => {
             options.reduced_motion = !options.reduced_motion;
-            let how = if options.reduced_motion { "jump" } else { "slide" };
-            state.say(format!("messages {how} now"));
+            let how = if options.reduced_motion { "off" } else { "on" };
+            state.say(format!("Message animation is {how}."));
         }
         _ => next_theme(state),
     }
@@ -209,7 +221,7 @@ fn in_list(state: &mut State, way: Way, by: isize) {
     match way {
         Way::Up => home::step(state, -by),
         Way::Down => home::step(state, by),
-        Way::Left | Way::Right => {}
+        Way::Left | Way::Right => home::sideways(state, way),
     }
 }
 
@@ -240,16 +252,19 @@ fn next_theme(state: &mut State) {
     let here = THEMES.iter().position(|(name, _)| *name == state.theme.name).unwrap_or(0);
     let (name, _) = THEMES[(here + 1) % THEMES.len()];
     state.take_theme(name);
-    state.say(format!("theme: {name}"));
+    state.say(format!("Theme: {name}"));
 }
 
 /// Goes back one level: from a pane alone to all, from a selection to none, from the lab home.
 fn back(state: &mut State) {
     let Some(lab) = state.shown_lab() else {
+        if home::back(state) {
+            return;
+        }
         if state.lab.is_some() {
             state.place = Place::Lab;
         } else {
-            state.say("this is the first screen; q quits");
+            state.say("This is the home screen. Press q to quit.");
         }
         return;
     };
@@ -269,7 +284,7 @@ fn back(state: &mut State) {
     } else {
         state.place = Place::Home;
         state.home.selected = 0;
-        state.say("the run waits; Esc or Enter goes back to it");
+        state.say("The run is paused. Press Esc or Enter to return to it.");
     }
 }
 
@@ -325,11 +340,11 @@ fn on_lab(lab: &mut Lab, action: Action) -> Option<String> {
                 lab.scroll = 0;
             }
         }
-        Action::Next => said = (!lab.forwards()).then_some("nothing is left that could happen"),
-        Action::Previous => said = (!lab.backwards()).then_some("this is the beginning"),
+        Action::Next => said = (!lab.forwards()).then_some("There are no more events."),
+        Action::Previous => said = (!lab.backwards()).then_some("This is the start of the run."),
         Action::NextMilestone => {
             let found = lab.next_milestone();
-            said = (!found).then_some("nothing worth a stop so far; the same key goes on");
+            said = (!found).then_some("No milestone yet. Press the key again to search further.");
         }
         Action::PreviousMilestone => {
             lab.seek(Seek::Previous(None));
@@ -428,10 +443,7 @@ fn begin_fault(state: &mut State, digit: char) {
 /// Lets real time go by; `out_of_time` says when the frame must be drawn.
 pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
     state.age_toast();
-    if matches!(
-        state.over,
-        Some(Over::Board(Board::Table(_) | Board::Lattice(_) | Board::Remedies(_)))
-    ) {
+    if matches!(&state.over, Some(Over::Board(board)) if !matches!(board, Board::Switches(_))) {
         return boards::tick(state, out_of_time);
     }
     let asks = matches!(state.over, Some(Over::Why));

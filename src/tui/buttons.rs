@@ -5,7 +5,7 @@ use super::input::Key;
 use super::keys::parse;
 use super::prompt::Prompt;
 use super::state::{Over, Place, State};
-use super::{frame, hand};
+use super::{frame, hand, home};
 
 /// A key that works now.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,7 +31,7 @@ impl Button {
 const LIST: [(&str, &str); 3] = [("up", "move"), ("down", "move"), ("enter", "choose")];
 
 /// What no footer names, and whoever has no keyboard needs all the same.
-const BESIDES: [(Action, &str); 2] = [(Action::Share, "share"), (Action::Palette, "find")];
+const BESIDES: [(Action, &str); 2] = [(Action::Share, "share"), (Action::Palette, "search")];
 
 /// Lists the keys that work now.
 pub fn of(state: &State) -> Vec<Button> {
@@ -43,7 +43,7 @@ pub fn of(state: &State) -> Vec<Button> {
         None => in_sight(state),
         Some(Over::Board(board)) => {
             let ways = ["up", "down", "left", "right"].map(|way| (way, "move"));
-            [named(&ways), named(&[("enter", board.enter())])].concat()
+            [named(&ways), named(&[("enter", board.enter())]), named(&board.keys())].concat()
         }
         Some(Over::Help(_)) => named(&[("pageup", "scroll"), ("pagedown", "scroll")]),
         Some(Over::Why) => vec![does(Action::Remedy, "fix")],
@@ -51,16 +51,16 @@ pub fn of(state: &State) -> Vec<Button> {
         Some(Over::Palette(_)) => named(&LIST),
         Some(Over::Prompt(prompt)) => match prompt {
             Prompt::Branch { .. } | Prompt::Other { .. } => named(&LIST),
-            Prompt::Text { .. } => named(&[("enter", "answer")]),
-            Prompt::Leave(wanted) => vec![does(*wanted, "go on"), does(Action::Share, "keep")],
+            Prompt::Text { .. } => named(&[("enter", "confirm")]),
+            Prompt::Leave(wanted) => vec![does(*wanted, "confirm"), does(Action::Share, "save")],
             Prompt::Variant(digit) => {
                 let variants = action::variants(*digit);
-                variants.map(|variant| Button::new(variant.letter, variant.name)).collect()
+                variants.map(|variant| Button::new(variant.letter, variant.title())).collect()
             }
         },
     };
     if state.over.is_some() {
-        buttons.push(Button::new("esc", "leave"));
+        buttons.push(Button::new("esc", "back"));
     }
     buttons.retain(|button| !button.key.is_empty());
     buttons
@@ -73,6 +73,13 @@ fn in_sight(state: &State) -> Vec<Button> {
     let offers = guide.iter().flat_map(|guide| &guide.page.offers);
     let offers = offers.flat_map(|offer| all(&offer.key, offer.does));
     let named: Vec<Button> = match lab.filter(|lab| !lab.details) {
+        None if state.place == Place::Home => {
+            let button = |(action, word)| match action {
+                Action::Move(way) => Button::new(format!("{way:?}").to_lowercase(), word),
+                _ => Button::new(state.keymap.key(action), word),
+            };
+            home::footer(state).into_iter().map(button).collect()
+        }
         Some(lab) => {
             let mut keys = hand::of(state, lab).keys;
             if !keys.is_empty() {
@@ -82,9 +89,7 @@ fn in_sight(state: &State) -> Vec<Button> {
         }
         None => frame::hints(state).iter().flat_map(|(key, word)| all(key, word)).collect(),
     };
-    let moves = LIST.iter().filter(|_| state.place == Place::Home).take(2);
-    let moves = moves.map(|(key, does)| Button::new(*key, *does));
-    offers.chain(named).chain(moves).collect()
+    offers.chain(named).collect()
 }
 
 /// Makes a button of each key that is named with a word.
@@ -109,7 +114,7 @@ mod tests {
     #[test]
     fn every_key_that_is_shown_has_a_button_and_every_button_is_a_key() {
         let mut state = State::new(Start::Home, Options::default()).expect("the standard keys");
-        for key in ["", "enter", "8", "esc", "t", "esc", "?", "esc", ":", "esc"] {
+        for key in ["", "enter", "8", "esc", "t", "T", "esc", "?", "esc", ":", "esc"] {
             if let Some(key) = Button::pressed(key) {
                 app::input(&mut state, key);
             }

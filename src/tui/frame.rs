@@ -14,10 +14,14 @@ use super::lab::Lab;
 use super::layout::HEIGHT_MIN;
 use super::moment::{Eyes, Moment, Pace};
 use super::prompt::{Ask, Prompt};
+use super::prose::{Prose, first_visible, hidden_rows, split};
 use super::stage::lanes;
 use super::state::{Drawn, Over, Place, State};
+use super::text::clip;
 use super::theme::{Ink, Theme};
-use super::{abreast, boards, hand, help, home, layout, palette, share, stage, views, why};
+use super::{
+    abreast, boards, hand, help, home, layout, palette, share, stage, variant_menu, views, why,
+};
 
 /// From which width one row is enough for what is said, and from which height there are two.
 const ROOMY: (u16, u16) = (110, 20);
@@ -42,22 +46,28 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
     let main = Rect { height: area.height - spare, ..area };
     let rows = spare.max(1);
     let bottom = Rect { y: area.bottom() - rows, height: rows, ..area };
-    match (state.place, &state.lab) {
-        (Place::Lab, Some(lab)) if is_staged(lab, state, area) => {
+    // The home screen and the boards use every row but the footer; a toast is drawn over them.
+    let page = Rect { height: area.height - spare.min(1), ..area };
+    match (&state.over, state.place, &state.lab) {
+        (Some(Over::Board(board)), ..) => {
+            boards::draw(state, board, page, buf, &mut drawn);
+            draw_bottom(state, bottom, buf);
+        }
+        (_, Place::Lab, Some(lab)) if is_staged(lab, state, area) => {
             draw_lab(state, lab, area, buf, &mut drawn);
         }
-        (Place::Lab, Some(lab)) => {
+        (_, Place::Lab, Some(lab)) => {
             draw_lab(state, lab, main, buf, &mut drawn);
             wipe(state, bottom, buf);
             draw_bottom(state, bottom, buf);
         }
         _ => {
-            home::draw(state, main, buf, &mut drawn);
+            home::draw(state, page, buf, &mut drawn);
             draw_bottom(state, bottom, buf);
         }
     }
     match &state.over {
-        None => {}
+        None | Some(Over::Board(_)) => {}
         Some(Over::Help(scroll)) => help::draw(state, *scroll, area, buf),
         Some(Over::Palette(palette)) => {
             drawn = Drawn::default();
@@ -65,11 +75,7 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
         }
         Some(Over::Why) => why::draw(state, area, buf),
         Some(Over::Share(shared)) => share::draw(state, shared, area, buf),
-        Some(Over::Board(board)) => boards::draw(state, board, main, buf, &mut drawn),
-        Some(Over::Prompt(prompt)) => {
-            let bottom = Rect { y: area.bottom() - 2, height: 2, ..area };
-            draw_prompt(state, prompt, area, bottom, buf, &mut drawn);
-        }
+        Some(Over::Prompt(prompt)) => draw_prompt(state, prompt, area, buf, &mut drawn),
     }
     state.theme.finish(area, buf);
     drawn
@@ -126,8 +132,7 @@ fn is_staged(lab: &Lab, state: &State, area: Rect) -> bool {
         Some(guide) => beside_lesson(guide, lab.running, &state.theme, area).1,
         None => area,
     };
-    let is_covered = matches!(state.over, Some(Over::Board(_)));
-    !is_covered && takes_stage(lab, rest)
+    takes_stage(lab, rest)
 }
 
 /// Returns whether an area has room for the stage. Runs that a lesson compares need less.
@@ -190,26 +195,24 @@ fn draw_lab(state: &State, lab: &Lab, area: Rect, buf: &mut Buffer, drawn: &mut 
 /// Draws what is said, and the keys that work now.
 fn draw_bottom(state: &State, area: Rect, buf: &mut Buffer) {
     let theme = &state.theme;
-    let (text, ink) = match (&state.toast, &state.lab) {
-        (Some(toast), _) => (toast.text.as_str(), Ink::Accent),
-        // Below a board nothing is told of the run that it covers.
-        _ if matches!(state.over, Some(Over::Board(_))) || led(state) => ("", Ink::Text),
-        (None, Some(lab)) if state.place == Place::Lab => (lab.news.text.as_str(), lab.news.ink),
-        _ => (home::says(state), Ink::Text),
-    };
     let rows = area.height.saturating_sub(1).max(1);
-    let mut said = wrapped(&theme.tell(text), usize::from(area.width));
-    if said.len() > usize::from(rows) {
-        said.truncate(usize::from(rows));
-        let last = said.last_mut().map(|line| (line.width() + 2 > usize::from(area.width), line));
-        if let Some((is_full, line)) = last {
-            // The mark takes the place of the last word where there is no other.
-            let end = line.rfind(' ').filter(|_| is_full).unwrap_or(line.len());
-            line.replace_range(end.., " …");
+    let is_page = state.place == Place::Home || matches!(state.over, Some(Over::Board(_)));
+    let said = match (&state.toast, &state.lab) {
+        (Some(toast), _) => Some((toast.text.as_str(), Ink::Accent)),
+        (None, Some(lab)) if !is_page && !led(state) => {
+            Some((lab.news.text.as_str(), lab.news.ink))
         }
-    }
-    for (row, line) in (0..rows).zip(&said) {
-        put(buf, area, row, line, theme.ink(ink));
+        _ => None,
+    };
+    if let Some((text, ink)) = said {
+        wipe(state, area, buf);
+        let width = usize::from(area.width);
+        let mut lines = wrapped(&theme.tell(text), width);
+        let last = lines.split_off(lines.len().min(usize::from(rows) - 1)).join(" ");
+        lines.push(clip(&last, width).into_owned());
+        for (row, line) in (0..rows).zip(&lines) {
+            put(buf, area, row, line, theme.ink(ink));
+        }
     }
     if area.height < 2 {
         return;
@@ -217,7 +220,7 @@ fn draw_bottom(state: &State, area: Rect, buf: &mut Buffer) {
     let area = Rect { y: area.bottom() - 1, height: 1, ..area };
     let mut x = area.x;
     for (keys, word) in footer(state) {
-        let wide = (keys.width() + word.width() + 4) as u16;
+        let wide = (keys.width() + word.width() + 3) as u16;
         if x + wide > area.x + area.width {
             break;
         }
@@ -244,12 +247,13 @@ pub fn footer(state: &State) -> Vec<(String, &'static str)> {
 /// Lists the keys that work now one by one, each with its word.
 pub(super) fn hints(state: &State) -> Vec<(String, &'static str)> {
     if let Some(Over::Board(board)) = &state.over {
-        let keys = [("↑ ↓ ← →", "move"), ("Enter", board.enter()), ("Esc", "leave")];
-        return keys.map(|(key, word)| (key.to_owned(), word)).to_vec();
+        let keys = [("↑↓←→", "move"), ("Enter", board.enter()), ("Esc", "back")];
+        let keys = keys.into_iter().chain(board.keys());
+        return keys.map(|(key, word)| (key.to_owned(), word)).collect();
     }
     if state.place == Place::Home {
         let key = |(action, word)| (state.keymap.key(action), word);
-        return home::FOOTER.map(key).to_vec();
+        return home::footer(state).into_iter().map(key).collect();
     }
     let guide = state.lab.as_ref().and_then(|lab| lab.guide.as_ref());
     if guide.is_some_and(|guide| guide.leads() && guide.waits()) {
@@ -290,49 +294,21 @@ fn together(keys: &[String]) -> String {
     words.collect::<Vec<_>>().join(" ")
 }
 
-/// Asks which variant of the classes with a digit is meant, and says whom it will strike.
-fn draw_variants(state: &State, digit: char, area: Rect, buf: &mut Buffer) {
-    let classes = super::action::classes(digit).map(|class| {
-        let words = class.variants.iter().map(|v| format!("{} {}", v.letter, v.name));
-        let words = words.collect::<Vec<_>>().join(" · ");
-        let whom = state.lab.as_ref().map(|lab| lab.target_words(class));
-        format!("{} of {}: {words}", class.name, whom.unwrap_or_default())
-    });
-    let text = classes.collect::<Vec<_>>().join(" | ");
-    let said = state.toast.as_ref().map(|toast| format!(" ({})", toast.text));
-    let how = format!(
-        "A letter chooses · {} takes the first · Esc leaves{}",
-        digit,
-        said.unwrap_or_default()
-    );
-    let lines = wrapped(&state.theme.tell(text), usize::from(area.width));
-    let rows = (lines.len() as u16 + 1).min(area.height);
-    let place = Rect { y: area.bottom() - rows, height: rows, ..area };
-    wipe(state, place, buf);
-    for (row, line) in (0..rows - 1).zip(&lines) {
-        put(buf, place, row, line, state.theme.ink(Ink::Active));
-    }
-    put(buf, place, rows - 1, &how, state.theme.ink(Ink::Muted));
-}
-
-fn draw_prompt(
-    state: &State,
-    prompt: &Prompt,
-    area: Rect,
-    bottom: Rect,
-    buf: &mut Buffer,
-    drawn: &mut Drawn,
-) {
+fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
     let theme = &state.theme;
+    let mut prose = Prose::new(theme, area.width);
     match prompt {
-        Prompt::Variant(digit) => draw_variants(state, *digit, area, buf),
+        Prompt::Variant(digit) => {
+            let above = split(area, area.height.saturating_sub(3)).0;
+            variant_menu::draw(state, *digit, above, buf, drawn);
+        }
         Prompt::Text { ask, input, wrong } => {
-            wipe(state, bottom, buf);
-            let question = wrong.clone().unwrap_or_else(|| ask.question().to_owned());
             let ink = if wrong.is_some() { Ink::Error } else { Ink::Accent };
-            put(buf, bottom, 0, &question, theme.ink(ink));
-            put(buf, bottom, 1, ">", theme.ink(Ink::Accent));
-            let line = Rect { x: bottom.x + 2, width: bottom.width - 2, ..bottom };
+            prose.text(0, ink, wrong.as_deref().unwrap_or(ask.question()));
+            prose.text(0, Ink::Accent, ">");
+            draw_at_bottom(state, prose, area, buf);
+            let line =
+                Rect { x: area.x + 2, y: area.bottom() - 1, width: area.width - 2, height: 1 };
             let width = usize::from(line.width) - 1;
             let scroll = input.visual_scroll(width);
             let typed = input.value().chars().skip(scroll);
@@ -341,35 +317,46 @@ fn draw_prompt(
                 Ask::Hands => typed.map(|c| if c == ' ' { c } else { '•' }).collect(),
                 _ => typed.collect(),
             };
-            put(buf, line, 1, &typed, theme.ink(Ink::Text));
+            put(buf, line, 0, &typed, theme.ink(Ink::Text));
             let cursor = input.visual_cursor().saturating_sub(scroll).min(width) as u16;
-            drawn.cursor = Some(Position::new(line.x + cursor, line.y + 1));
+            drawn.cursor = Some(Position::new(line.x + cursor, line.y));
         }
         Prompt::Leave(action) => {
-            wipe(state, bottom, buf);
             let keys = [*action, Action::Share].map(|action| state.keymap.key(action));
-            let does = if *action == Action::Quit { "leaves" } else { "starts again" };
+            let does = if *action == Action::Quit { "quit" } else { "discard it and continue" };
             let of_talk = state.show.is_some() && *action == Action::Quit;
             let asks = if of_talk { "End the talk?" } else { "This run isn't saved yet." };
-            let how = format!("{} {does} · {} keeps it as a file · Esc goes on", keys[0], keys[1]);
-            put(buf, bottom, 0, asks, theme.ink(Ink::Accent));
-            put(buf, bottom, 1, &how, theme.ink(Ink::Text));
+            prose.text(0, Ink::Accent, asks);
+            let how = format!("{} {does} · {} save the run · Esc cancel", keys[0], keys[1]);
+            prose.text(0, Ink::Text, &how);
+            draw_at_bottom(state, prose, area, buf);
         }
         Prompt::Branch { .. } | Prompt::Other { .. } => {
             let Some((title, items, selected)) = prompt.list() else { return };
             let height = (items.len() as u16).saturating_add(2).min(area.height);
-            let inner = boxed(state, area, 70, height, title, buf);
+            let inner = boxed(state, area, 80, height, title, buf);
             *drawn = Drawn::default();
             let room = usize::from(inner.height);
-            let first = (selected + 1).saturating_sub(room);
+            let room = (room - usize::from(items.len() > room)).min(items.len());
+            let first = first_visible(selected, items.len(), room);
             let shown = items.iter().enumerate().skip(first).take(room);
             for (row, (place, item)) in (0..).zip(shown) {
                 let ink = if place == selected { Ink::Selection } else { Ink::Text };
-                put(buf, inner, row, &theme.tell(item), theme.ink(ink));
+                let item = theme.tell(item);
+                put(buf, inner, row, &clip(&item, usize::from(inner.width)), theme.ink(ink));
                 drawn.rows.push((Rect { y: inner.y + row, height: 1, ..inner }, place));
             }
+            let hidden = hidden_rows(first, items.len() - first - room);
+            put(buf, inner, room as u16, &hidden, theme.ink(Ink::Muted));
         }
     }
+}
+
+/// Draws text over the last rows of an area.
+fn draw_at_bottom(state: &State, prose: Prose<'_>, area: Rect, buf: &mut Buffer) {
+    let place = split(area, area.height.saturating_sub(prose.height())).1;
+    wipe(state, place, buf);
+    prose.draw(place, buf);
 }
 
 /// Draws an empty box in the middle of an area; returns what is inside.

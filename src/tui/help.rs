@@ -5,7 +5,9 @@ use ratatui::layout::Rect;
 
 use super::action::{ACTIONS, Group};
 use super::frame::{boxed, put, wrapped};
+use super::prose::hidden_rows;
 use super::state::State;
+use super::text::Row;
 use super::theme::Ink;
 
 /// How wide help is at most, in columns.
@@ -13,26 +15,28 @@ const WIDTH_MAX: u16 = 100;
 /// How many columns the keys have.
 const KEYS_WIDTH: usize = 14;
 
-/// What is true of the whole program, for who opens help first.
-const INTRODUCTION: [&str; 6] = [
-    "A fault is what goes wrong in a part; an error is what it makes wrong inside;",
-    "a failure is what a client sees. You cause the faults, the lab shows the rest.",
-    "A digit breaks what is selected; else the leader, or the first node where nobody leads.",
-    "Where a class has variants, a letter chooses; the same digit takes the first.",
-    "Break something in the past, and a new future begins; the old one is kept.",
-    "The mouse selects, scrolls and drags the timeline. Ctrl-c always quits.",
+/// The paragraphs above the list of keys.
+const INTRODUCTION: [&str; 4] = [
+    "A fault is a defect. An error is the incorrect internal state that it causes. A failure is \
+     what clients see. You inject faults, and the lab shows the errors and failures.",
+    "Keys 1-9 inject a fault into the selected node, or into the leader if no node is selected. \
+     Then press a letter to choose a variant, or the same digit for the first one.",
+    "If you step back and inject a fault, the run branches. The original branch is kept.",
+    "The mouse selects nodes, scrolls, and drags the timeline. Ctrl-c always quits.",
 ];
 
-/// What is true of keyboards that write no digits in the digit row.
-const OTHER_KEYBOARDS: &str = "Where the digit row writes é or ě, the key itself is enough; one \
-     with a use of its own, such as -, wants Shift. The palette has every class by name.";
+/// Advice for keyboard layouts whose number row does not produce digits.
+const OTHER_KEYBOARDS: &str = "If your number row produces letters such as é or ě, you can press \
+     those keys without Shift, unless the character is bound to an action, such as -. You can also \
+     search for a class by name.";
 
-/// Says how keys are changed, where there is a folder for that.
+/// Explains how to change keys, if there is a configuration folder.
 fn own_keys(state: &State) -> Option<String> {
     let (file, _) = state.options.keys.as_ref()?;
     Some(format!(
-        "{file} changes keys. {{ \"run\": [\"r\", \"ctrl-r\"], \"next milestone\": [] }} gives two \
-         keys to the one and none to the other; the names are those before the colons above."
+        "To change keys, edit {file}. For example, {{ \"run\": [\"r\", \"ctrl-r\"], \"next \
+         milestone\": [] }} binds two keys to one action and unbinds another. Use the action names \
+         listed above."
     ))
 }
 
@@ -47,11 +51,10 @@ pub fn lines(state: &State, width: usize) -> Vec<(Ink, String)> {
         lines.push((Ink::Title, group.title().to_owned()));
         for entry in ACTIONS.iter().filter(|entry| entry.group == group) {
             let keys = state.keymap.keys(entry.action).join(" ");
-            let keys = if keys.is_empty() { "palette".to_owned() } else { keys };
-            let reason = entry.action.unavailable(state);
-            let ink = if reason.is_some() { Ink::Muted } else { Ink::Text };
-            let not_now = reason.map(|reason| format!(" (Not now: {reason}.)"));
-            let says = format!("{}: {}{}", entry.name, entry.says, not_now.unwrap_or_default());
+            let keys = if keys.is_empty() { "(search)".to_owned() } else { keys };
+            let is_available = entry.action.unavailable(state).is_none();
+            let ink = if is_available { Ink::Text } else { Ink::Muted };
+            let says = format!("{}: {}", entry.name, entry.says);
             let rows = wrapped(&says, width.saturating_sub(KEYS_WIDTH).max(1));
             for (row, text) in rows.into_iter().enumerate() {
                 let keys = if row == 0 { keys.as_str() } else { "" };
@@ -60,7 +63,7 @@ pub fn lines(state: &State, width: usize) -> Vec<(Ink, String)> {
         }
     }
     lines.push((Ink::Text, String::new()));
-    lines.push((Ink::Title, "Your keyboard".to_owned()));
+    lines.push((Ink::Title, "Keyboard".to_owned()));
     for text in [OTHER_KEYBOARDS.to_owned()].into_iter().chain(own_keys(state)) {
         lines.extend(wrapped(&text, width).into_iter().map(|row| (Ink::Text, row)));
     }
@@ -81,10 +84,15 @@ pub fn scroll_max(state: &State) -> usize {
 
 /// Draws help.
 pub(super) fn draw(state: &State, scroll: usize, area: Rect, buf: &mut Buffer) {
-    let title = " Help: arrows scroll, Esc closes ";
-    let inner = boxed(state, area, WIDTH_MAX, area.height, title, buf);
+    let inner = boxed(state, area, WIDTH_MAX, area.height, " Help (Esc closes) ", buf);
     let lines = lines(state, usize::from(inner.width));
     let scroll = scroll.min(lines.len().saturating_sub(usize::from(inner.height)));
+    let hidden =
+        hidden_rows(scroll, lines.len().saturating_sub(scroll + usize::from(inner.height)));
+    if !hidden.is_empty() {
+        let border = Rect { y: inner.bottom(), height: 1, ..inner };
+        Row::new(&state.theme).say(Ink::Accent, format!(" {hidden} ")).draw_right(border, 0, buf);
+    }
     for (row, (ink, line)) in (0..inner.height).zip(lines.into_iter().skip(scroll)) {
         put(buf, inner, row, &line, state.theme.ink(ink));
     }
@@ -114,7 +122,7 @@ mod tests {
         };
         let state = State::new(Start::Home, options).expect("an empty keymap");
         let said = own_keys(&state).expect("there is a file");
-        assert!(said.starts_with("/my/keys.ron changes keys"), "{said}");
+        assert!(said.starts_with("To change keys, edit /my/keys.ron."), "{said}");
         let example = &said[said.find('{').expect("it begins")..=said.find('}').expect("it ends")];
         assert_eq!(crate::tui::keys::Keymap::default().take("help", example), []);
     }

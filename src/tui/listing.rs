@@ -4,42 +4,124 @@ use std::collections::BTreeMap;
 
 use crate::lab::given::SEED;
 use crate::lab::replay::Refusal;
-use crate::lab::{Given, Reopened, Replay, embedded, named, token};
-use crate::lessons::{self, LESSONS, LessonProgress};
+use crate::lab::{Given, Incident, Reopened, Replay, embedded, named, read_scenario, token};
+use crate::lessons::glossary::See;
+use crate::lessons::{self, COURSE, LESSONS, LessonProgress};
+use crate::talks;
 
+use super::show::Show;
 use super::start::{Listed, Room, Start};
+use super::text::count;
 
-/// The line that asks again what is due.
-const REVIEW: &str = "review";
+/// The name of the entry that reviews the questions that are due.
+pub(super) const REVIEW: &str = "review";
+
+/// The user's progress in a lesson.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Status {
+    Done,
+    Started,
+    /// The first lesson that has not been started.
+    Next,
+    Open,
+}
+
+impl Status {
+    /// Builds the entry of a built-in lesson that has this status.
+    fn listed(self, name: &str, text: &str) -> Option<Listed> {
+        let (question, minutes) = lessons::heading(text)?;
+        let status = match self {
+            Status::Done => ", done",
+            Status::Started => ", started",
+            Status::Next => ", up next",
+            Status::Open => "",
+        };
+        Some(lesson_entry(name, format!("{question} ({minutes} min{status})")))
+    }
+
+    /// Returns the status that an entry was built from. `Listed` is public and has no field for it.
+    pub(super) fn of(listed: &Listed, text: &str) -> Status {
+        let built = |status: &Status| status.listed(&listed.name, text).as_ref() == Some(listed);
+        [Status::Done, Status::Started, Status::Next]
+            .into_iter()
+            .find(built)
+            .unwrap_or(Status::Open)
+    }
+}
+
+fn lesson_entry(name: &str, line: String) -> Listed {
+    Listed { room: Room::Lesson, name: name.to_owned(), protocol: "", line }
+}
 
 /// Lists the lessons as a map of the course: what is due, what is done, and what comes next.
 pub fn course(known: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<Listed> {
-    let listed = |name: &str, line: String| Listed {
-        room: Room::Lesson,
-        name: name.to_owned(),
-        protocol: "",
-        line,
-    };
-    let due = lessons::review::due(known, today);
     let mut is_next = true;
     let lessons = LESSONS.iter().filter_map(|(name, text)| {
-        let (asks, minutes) = lessons::heading(text)?;
-        let kept = known.get(*name);
-        let is_done = kept.is_some_and(|kept| kept.finished > 0);
-        let state = match kept {
-            _ if is_done => "done",
-            Some(kept) if kept.reached > 0 => "begun",
-            _ if std::mem::take(&mut is_next) => "next",
-            _ => "",
+        let status = match known.get(*name) {
+            Some(kept) if kept.finished > 0 => Status::Done,
+            Some(kept) if kept.reached > 0 => Status::Started,
+            _ if std::mem::take(&mut is_next) => Status::Next,
+            _ => Status::Open,
         };
-        Some(listed(name, format!("{state:<6}{minutes:>2} min  {asks}")))
+        status.listed(name, text)
     });
-    let review = (!due.is_empty()).then(|| {
-        let count = due.len().min(lessons::review::CARDS_MAX);
-        let questions = if count == 1 { "question" } else { "questions" };
-        listed(REVIEW, format!("{:<14}{count} {questions} again, with other runs", "due"))
-    });
+    let due = lessons::review::due(known, today).len().min(lessons::review::CARDS_MAX);
+    let review = (due > 0).then(|| lesson_entry(REVIEW, format!("{} due", count(due, "question"))));
     review.into_iter().chain(lessons).collect()
+}
+
+/// Names a built-in lesson: `lesson 1: Fault, error, failure`.
+pub(super) fn lesson_label(name: &str) -> String {
+    let found = LESSONS.iter().enumerate().find(|(_, (known, _))| *known == name);
+    let Some((index, (_, text))) = found else { return format!("lesson {name}") };
+    let title = embedded::field(text, "title").unwrap_or(name);
+    if index < COURSE {
+        format!("lesson {}: {title}", index + 1)
+    } else {
+        format!("exercise: {title}")
+    }
+}
+
+/// Names the lesson or scenario that shows a term.
+pub(super) fn see_label(see: &See) -> String {
+    match see {
+        See::Lesson(name) => lesson_label(name),
+        See::Scenario(name) => format!("scenario {name}"),
+    }
+}
+
+/// Opens the lesson or scenario that shows a term.
+pub(super) fn see(see: &See) -> Result<Start, String> {
+    match see {
+        See::Lesson(name) => Ok(Start::Lesson(name.clone())),
+        See::Scenario(name) => named(name),
+    }
+}
+
+/// Opens a built-in incident, with the seed that matches its documented timeline.
+pub(super) fn incident(name: &str) -> Result<Start, String> {
+    let incident = Incident::find(name).ok_or_else(|| format!("There is no incident `{name}`."))?;
+    let text = embedded::find(&incident.scenario).unwrap_or_default();
+    let scenario = read_scenario(name, text).map_err(|report| report.to_string())?;
+    Ok(Start::lab(scenario, incident.seed, name))
+}
+
+/// Returns the title of an incident: `Facebook 2021` for `facebook-2021`.
+pub(super) fn incident_title(name: &str) -> String {
+    capitalized(&name.replace('-', " "))
+}
+
+/// Returns a text with its first letter in upper case.
+pub(super) fn capitalized(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
+}
+
+/// Opens a built-in talk at its start.
+pub(super) fn talk(name: &str) -> Result<Start, String> {
+    let talk = talks::find(name).ok_or_else(|| format!("There is no talk `{name}`."))?;
+    let talk = talk.map_err(|report| report.to_string())?;
+    Ok(Start::Talk(Box::new(Show::new(name.to_owned(), talk))))
 }
 
 /// Lists the scenarios by algorithm, and of each the run in which nothing is wrong first.
@@ -67,7 +149,7 @@ pub fn named(word: &str) -> Result<Start, String> {
     } else {
         Given::find(word, true).ok_or_else(|| {
             let names: Vec<&str> = embedded::SCENARIOS.iter().map(|(name, _)| *name).collect();
-            named::unknown("run", word, "the name of a scenario, or the word of a run", &names)
+            named::unknown("run", word, "a scenario name or a replay token", &names)
         })?
     };
     given.and_then(|given| Start::of(given, None)).map_err(|refusal| refusal.to_string())

@@ -10,7 +10,7 @@ use super::input::Mouse;
 use super::moment::{Hit, Pane, Selection};
 use super::state::{Over, Place, State};
 use super::views::timeline;
-use super::{app, home, palette, prompt};
+use super::{app, boards, home, palette, prompt};
 
 /// How many rows one turn of the wheel scrolls.
 const WHEEL: isize = 3;
@@ -45,6 +45,7 @@ fn press(state: &mut State, at: Position) {
     match (&state.over, row) {
         (Some(Over::Palette(_)), Some(row)) => palette::choose(state, row),
         (Some(Over::Prompt(_)), Some(row)) => prompt::choose(state, row),
+        (Some(Over::Board(_)), row) => boards::click(state, row),
         (Some(_), _) => state.over = None,
         (None, Some(row)) if state.place == Place::Home => {
             state.home.selected = row;
@@ -97,7 +98,8 @@ fn wheel(state: &mut State, at: Position, up: bool) {
         Some(Over::Palette(palette)) => {
             palette.selected = turn(palette.selected).min(palette.found.len().saturating_sub(1));
         }
-        Some(Over::Prompt(_) | Over::Why | Over::Share(_) | Over::Board(_)) => {}
+        Some(Over::Board(_)) => boards::step(state, if up { Way::Up } else { Way::Down }),
+        Some(Over::Prompt(_) | Over::Why | Over::Share(_)) => {}
         None if state.place == Place::Home => home::step(state, if up { -1 } else { 1 }),
         None => {
             if select_row(state, up, WHEEL as usize) {

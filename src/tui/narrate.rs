@@ -34,12 +34,12 @@ pub fn aloud(state: &State) -> String {
     let guide = state.lab.as_ref().and_then(|lab| lab.guide.as_ref());
     let text = match (&state.toast, &state.lab) {
         (Some(toast), _) => toast.text.clone(),
-        (None, Some(_)) if state.place == Place::Home => home::says(state).to_owned(),
+        (None, Some(_)) if state.place == Place::Home => home::says(state),
         (None, Some(lab)) => match guide.filter(|guide| guide.leads()) {
             Some(guide) => guide.page.plain(),
             None => lab.news.text.clone(),
         },
-        (None, None) => home::says(state).to_owned(),
+        (None, None) => home::says(state),
     };
     state.theme.tell(text).into_owned()
 }

@@ -1,28 +1,36 @@
-//! The palette: every action, every variant of a fault, every lesson and every scenario, found by a
-//! part of its name.
+//! The search palette: glossary terms, actions, fault variants, themes, lessons and scenarios.
 
 use nucleo_matcher::pattern::{CaseMatching, Normalization, Pattern};
 use nucleo_matcher::{Config, Matcher};
 use ratatui::buffer::Buffer;
-use ratatui::layout::{Position, Rect};
+use ratatui::layout::{Margin, Position, Rect};
 use tui_input::Input;
 
 use crate::faults::FAULTS;
+use crate::lab::wording::same_name;
+use crate::lessons::glossary::{self, Term, contains_words};
 
-use super::action::{ACTIONS, Action};
-use super::app;
+use super::action::{self, ACTIONS, Action};
 use super::frame::{boxed, put};
 use super::input::{Code, Key, type_into};
+use super::prose::{Prose, first_visible, hidden_rows, split};
 use super::start::Room;
 use super::state::{Drawn, Over, State};
+use super::text::{Row, clip};
 use super::theme::{Ink, THEMES};
+use super::{app, listing};
 
 /// How long what is typed may be, in characters.
 const QUERY_MAX: usize = 64;
 /// How wide the palette is at most, in columns.
-const WIDTH_MAX: u16 = 76;
+const WIDTH_MAX: u16 = 120;
 /// How high the palette is at most, in rows.
-const HEIGHT_MAX: u16 = 20;
+const HEIGHT_MAX: u16 = 28;
+/// Minimum number of rows for the description of the selected item.
+const ABOUT_ROWS: u16 = 6;
+/// Minimum width at which each row of the list also has a summary.
+const SUMMARY_FROM: u16 = 92;
+const NO_MATCH: &str = "No matches.";
 
 /// Something that the palette offers.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -59,6 +67,19 @@ impl Palette {
     pub fn new(state: &State) -> Palette {
         Palette { input: Input::default(), found: find(state, ""), selected: 0 }
     }
+
+    /// Opens the palette with the glossary's terms in it.
+    pub(super) fn of_terms(state: &State) -> Palette {
+        let mut palette = Palette::new(state);
+        palette.found.retain(|item| item.term().is_some());
+        palette
+    }
+}
+
+impl Item {
+    fn term(&self) -> Option<&'static Term> {
+        if let Action::Term(index) = self.action { glossary::terms().nth(index) } else { None }
+    }
 }
 
 /// Lists all that can be asked for.
@@ -75,7 +96,7 @@ pub fn items(state: &State) -> Vec<Item> {
             let digit = state.keymap.key(Action::Class(class.digit));
             Item {
                 action,
-                name: format!("{}: {}", class.name, variant.name),
+                name: format!("{}: {}", class.title(), variant.title()),
                 key: format!("{digit} {}", variant.letter),
                 reason: action.unavailable(state),
             }
@@ -98,23 +119,43 @@ pub fn items(state: &State) -> Vec<Item> {
         key: String::new(),
         reason: None,
     });
-    actions.chain(variants).chain(themes).chain(listed).collect()
+    let terms = glossary::terms().enumerate().map(|(index, term)| Item {
+        action: Action::Term(index),
+        name: term.name.clone(),
+        key: String::new(),
+        reason: None,
+    });
+    actions.chain(variants).chain(themes).chain(terms).chain(listed).collect()
 }
 
-/// Finds what fits, the best first: what has each typed word in its name comes before what only has
-/// their letters, and what can be had before what cannot.
+/// Finds the matching items, best first: an available action of exactly that name, the term of
+/// that name, names that contain each word, and then names that only contain the letters.
 pub fn find(state: &State, query: &str) -> Vec<Item> {
     let mut matcher = Matcher::new(Config::DEFAULT);
     let pattern = Pattern::parse(query, CaseMatching::Ignore, Normalization::Smart);
-    let found = pattern.match_list(items(state), &mut matcher);
-    let mut found: Vec<Item> = found.into_iter().map(|(item, _)| item).collect();
-    let typed = query.to_lowercase();
-    let scattered = |item: &Item| {
-        let name = item.name.to_lowercase();
-        !typed.split_whitespace().all(|word| name.contains(word))
-    };
-    found.sort_by_key(|item| {
-        (scattered(item), item.reason.is_some(), matches!(item.action, Action::Listed(_)))
+    let all = items(state);
+    let found = pattern.match_list(&all, &mut matcher);
+    let mut found: Vec<Item> = found.into_iter().map(|(item, _)| item.clone()).collect();
+    let exact = glossary::find(query);
+    let is_exact = |term: &Term| exact.is_some_and(|exact| exact.name == term.name);
+    for item in all {
+        let has_alias = item.term().is_some_and(|term| is_exact(term) || term.matches(query));
+        if has_alias && !found.contains(&item) {
+            found.push(item);
+        }
+    }
+    found.sort_by_cached_key(|item| {
+        let is_action = item.action.entry().is_some() && item.reason.is_none();
+        let closeness = match item.term() {
+            None if is_action && same_name(&item.name, query) => 0,
+            Some(term) if is_exact(term) => 1,
+            None if same_name(&item.name, query) => 2,
+            _ if contains_words(&item.name, query) => 3,
+            Some(term) if term.matches(query) => 4,
+            _ => 5,
+        };
+        let kind = (matches!(item.action, Action::Listed(_)), item.term().is_some());
+        (closeness, item.reason.is_some(), kind)
     });
     found
 }
@@ -155,7 +196,7 @@ pub(super) fn key(state: &mut State, key: Key) {
 pub(super) fn choose(state: &mut State, place: usize) {
     let Some(Over::Palette(palette)) = &state.over else { return };
     let Some(item) = palette.found.get(place) else {
-        return state.say("nothing of that name");
+        return state.say(NO_MATCH);
     };
     let action = item.action;
     state.over = None;
@@ -170,9 +211,7 @@ pub(super) fn draw(
     buf: &mut Buffer,
     drawn: &mut Drawn,
 ) {
-    let rows = palette.found.len().max(1) as u16;
-    let height = (rows + 3).min(HEIGHT_MAX).min(area.height);
-    let inner = boxed(state, area, WIDTH_MAX, height, " Palette ", buf);
+    let inner = boxed(state, area, WIDTH_MAX, HEIGHT_MAX, " Search ", buf).inner(Margin::new(1, 0));
     if inner.height < 2 || inner.width < 4 {
         return;
     }
@@ -183,44 +222,88 @@ pub(super) fn draw(
     let typed: String = palette.input.value().chars().skip(scroll).collect();
     let line = Rect { x: inner.x + 2, width: inner.width - 2, ..inner };
     put(buf, line, 0, &typed, theme.ink(Ink::Text));
+    if typed.is_empty() {
+        let hint = clip("type a term, action, lesson or scenario", width);
+        put(buf, line, 0, &hint, theme.ink(Ink::Muted));
+    }
     let cursor = palette.input.visual_cursor().saturating_sub(scroll).min(width) as u16;
     drawn.cursor = Some(Position::new(line.x + cursor, line.y));
-    let room = usize::from(inner.height - 1);
-    let first = (palette.selected + 1).saturating_sub(room);
-    if palette.found.is_empty() {
-        put(buf, inner, 1, "nothing of that name", theme.ink(Ink::Muted));
+    let body = split(inner, 1).1;
+    let Some(selected) = palette.found.get(palette.selected) else {
+        return put(buf, body, 0, NO_MATCH, theme.ink(Ink::Muted));
+    };
+    let about = about(state, selected, body.width);
+    let room = body.height.saturating_sub(about.height().max(ABOUT_ROWS) + 1).max(1);
+    let room = usize::from(room).min(palette.found.len());
+    let first = first_visible(palette.selected, palette.found.len(), room);
+    for (y, (place, item)) in
+        (body.y..).zip(palette.found.iter().enumerate().skip(first).take(room))
+    {
+        let row = Rect { y, height: 1, ..body };
+        draw_item(state, item, place == palette.selected, row, buf);
+        drawn.rows.push((row, place));
     }
-    for (row, (place, item)) in (1..).zip(palette.found.iter().enumerate().skip(first).take(room)) {
-        let selected = place == palette.selected;
-        let ink = match (selected, item.reason) {
-            (true, _) => Ink::Selection,
-            (false, Some(_)) => Ink::Muted,
-            (false, None) => Ink::Text,
-        };
-        let says = match (item.reason, item.action.entry()) {
-            (Some(reason), _) => format!("not now: {reason}"),
-            (None, Some(entry)) => entry.says.to_owned(),
-            (None, None) => says_of(state, item.action).to_owned(),
-        };
-        let text = format!("{:<7} {:<26} {says}", item.key, item.name);
-        let text = format!("{text:<width$}", width = usize::from(inner.width));
-        put(buf, inner, row, &text, theme.ink(ink));
-        drawn.rows.push((Rect { y: inner.y + row, height: 1, ..inner }, place));
+    let (rule, below) = split(split(body, room as u16).1, 1);
+    put(buf, rule, 0, &"─".repeat(usize::from(rule.width)), theme.ink(Ink::Border));
+    let hidden = hidden_rows(first, palette.found.len() - first - room);
+    if !hidden.is_empty() {
+        Row::new(theme).say(Ink::Muted, format!(" {hidden}")).draw_right(rule, 0, buf);
     }
+    about.draw(below, buf);
 }
 
-/// Says what a variant of a fault does, or what a scenario is.
-fn says_of(state: &State, action: Action) -> &str {
-    match action {
+/// Draws one row of the list: the item's key or kind, its name, and a summary if there is room.
+fn draw_item(state: &State, item: &Item, is_selected: bool, area: Rect, buf: &mut Buffer) {
+    let kind = match item.action {
+        Action::Term(_) => "term",
+        Action::Listed(place) => match state.home.listed.iter().flatten().nth(place) {
+            Some(listed) if listed.room == Room::Lesson => "lesson",
+            _ => "scenario",
+        },
+        _ => &item.key,
+    };
+    let mut text = format!("{kind:<8} {}", item.name);
+    if area.width >= SUMMARY_FROM {
+        text = format!("{text:<48}  {}", summary(state, item));
+    }
+    let width = usize::from(area.width);
+    let ink = match item.reason {
+        _ if is_selected => Ink::Selection,
+        Some(_) => Ink::Muted,
+        None => Ink::Text,
+    };
+    put(buf, area, 0, &format!("{:<width$}", clip(&text, width)), state.theme.ink(ink));
+}
+
+/// Describes an item in full.
+fn about<'a>(state: &'a State, item: &Item, width: u16) -> Prose<'a> {
+    let mut prose = Prose::new(&state.theme, width);
+    prose.text(0, Ink::Text, summary(state, item));
+    if let Some(reason) = item.reason {
+        prose.text(0, Ink::Muted, &format!("Unavailable: {reason}"));
+    }
+    if let Some(term) = item.term() {
+        if !term.aliases.is_empty() {
+            prose.text(2, Ink::Muted, &format!("Also: {}", term.aliases.join(", ")));
+        }
+        prose.text(1, Ink::Accent, &format!("Enter opens {}", listing::see_label(&term.see)));
+    }
+    prose
+}
+
+/// Returns a term's definition, or the description of any other item.
+fn summary<'a>(state: &'a State, item: &Item) -> &'a str {
+    match item.action {
+        Action::Term(_) => item.term().map_or("", |term| &term.definition),
         Action::Listed(place) => {
             let listed = state.home.listed.iter().flatten().nth(place);
             listed.map_or("", |listed| &listed.line)
         }
         Action::Inject(digit, letter) => {
-            super::action::variant(digit, letter).map_or("", |variant| variant.summary)
+            action::variant(digit, letter).map_or("", |variant| variant.summary)
         }
-        Action::Themed(_) => "Changes the colours.",
-        _ => "",
+        Action::Themed(_) => "Switches to this colour theme.",
+        action => action.entry().map_or("", |entry| entry.says),
     }
 }
 
@@ -254,8 +337,9 @@ mod tests {
         state.home.listed = Some(vec![listed("leader-crash", "raft"), listed("pbft-s1", "pbft")]);
         // Also where a run is open, whose faults could be had as well.
         for _ in 0..2 {
-            for (query, place) in [("raft", 0), ("leader-cr", 0), ("pbft", 1)] {
-                assert_eq!(find(&state, query)[0].action, Action::Listed(place), "{query}");
+            // The name of an algorithm is also a term, which comes first.
+            for (query, rank, place) in [("raft", 1, 0), ("leader-cr", 0, 0), ("pbft", 1, 1)] {
+                assert_eq!(find(&state, query)[rank].action, Action::Listed(place), "{query}");
             }
             state.open_first_run();
         }

@@ -69,10 +69,10 @@ impl Ask {
     /// Returns the question.
     pub const fn question(self) -> &'static str {
         match self {
-            Ask::Time => "Go to which instant of virtual time? For example 12.5s",
-            Ask::Seed => "Begin again with which seed? A whole number",
-            Ask::Hands => "How many hands for each answer? For example 12 7 3",
-            Ask::Reason => "Why do you think so? One line, or just Enter",
+            Ask::Time => "Go to which virtual time? For example: 12.5s",
+            Ask::Seed => "Restart with which seed? Enter a whole number.",
+            Ask::Hands => "How many votes for each answer? For example: 12 7 3",
+            Ask::Reason => "Why do you think so? Type one line, or press Enter to skip.",
         }
     }
 }
@@ -89,9 +89,9 @@ impl Prompt {
             let reaches: crate::lab::Position = reaches;
             match left {
                 Some(left) => {
-                    format!("{name}: branched off at {}, reaches {}", left.at, reaches.at)
+                    format!("{name}: from {} to {}", left.at, reaches.at)
                 }
-                None => format!("{name}: reaches {}", reaches.at),
+                None => format!("{name}: up to {}", reaches.at),
             }
         };
         Prompt::Branch { items: session.branches().into_iter().map(line).collect(), selected: 0 }
@@ -102,11 +102,11 @@ impl Prompt {
     pub(super) fn list(&self) -> Option<(&'static str, Vec<String>, usize)> {
         match self {
             Prompt::Branch { items, selected } => {
-                Some((" Go over to which future? ", items.clone(), *selected))
+                Some((" Switch to which branch? ", items.clone(), *selected))
             }
             Prompt::Other { items, selected } => {
                 let items = items.iter().map(ToString::to_string).collect();
-                Some((" Set beside this run the same one … ", items, *selected))
+                Some((" Compare with the same run … ", items, *selected))
             }
             _ => None,
         }
@@ -143,7 +143,12 @@ pub(super) fn choose(state: &mut State, place: usize) {
             let other = items.get(place).and_then(|item| Other::begin(item, &lab.session));
             match other {
                 Some(other) => lab.other = Some(Box::new(other)),
-                None => state.say("that run can't be played any more"),
+                None => state.say("That comparison is no longer available."),
+            }
+        }
+        Some(Over::Prompt(Prompt::Variant(digit))) => {
+            if let Some(variant) = action::variants(digit).nth(place) {
+                app::update(state, Action::Inject(digit, variant.letter));
             }
         }
         over => state.over = over,
@@ -203,7 +208,7 @@ fn variant(state: &mut State, digit: char, code: Code) {
     if let Some(variant) = wanted {
         app::update(state, Action::Inject(digit, variant.letter));
     } else {
-        state.say("none of these letters");
+        state.say("No variant has that letter. Esc cancels.");
         state.over = Some(Over::Prompt(Prompt::Variant(digit)));
     }
 }
@@ -226,7 +231,7 @@ fn give(state: &mut State, asked: Ask, answer: &str) {
                 begin_again(state, Some(seed));
                 Ok(())
             }
-            Err(_) => Err(format!("`{answer}` is no seed; expected a whole number such as 7")),
+            Err(_) => Err(format!("`{answer}` is not a seed. Enter a whole number, such as 7.")),
         },
     };
     match (done, &mut state.over) {
@@ -259,12 +264,12 @@ pub(super) fn begin_again(state: &mut State, seed: Option<u64>) {
     let (scenario, name) = (lab.session.scenario().clone(), lab.name.clone());
     let seed = seed.unwrap_or(lab.session.seed());
     state.open(super::Start::lab(scenario, seed, name));
-    state.say(format!("the run begins again, seed {seed}"));
+    state.say(format!("Restarted with seed {seed}."));
 }
 
 /// Goes over to a future of the run.
 fn choose_branch(state: &mut State, place: usize) {
     let Some(lab) = state.shown_lab() else { return };
     let branch = lab.go_over(place).to_owned();
-    state.say(format!("this is {branch} now"));
+    state.say(format!("Switched to {branch}."));
 }

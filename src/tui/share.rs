@@ -2,16 +2,15 @@
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use ratatui::widgets::{Clear, Widget};
 
-use super::frame::{put, wrapped};
+use super::frame::{put, wipe, wrapped};
 use super::start::Shared;
 use super::state::State;
 use super::theme::Ink;
 
-/// What is to be done with the word.
-const HOW: &str = "This word holds the whole run: `faultlab replay 'WORD'` opens it anywhere, line \
-                   breaks and all. The mouse marks it with Shift held. Esc closes.";
+/// How to use the token.
+const HOW: &str = "This replay token encodes the whole run. Open it with `faultlab replay \
+    'TOKEN'`; line breaks are ignored. Hold Shift to select it with the mouse. Esc closes.";
 
 /// Draws the word over the whole width and without a frame, so that whoever marks its rows marks
 /// nothing else.
@@ -19,8 +18,8 @@ pub(super) fn draw(state: &State, shared: &Shared, area: Rect, buf: &mut Buffer)
     let width = usize::from(area.width);
     let mut says = wrapped(HOW, width);
     let file = match (&shared.file, &state.toast) {
-        (Some(file), _) => Some(format!("Kept as {file}")),
-        (None, Some(toast)) => Some(format!("There is no file of it: {}", toast.text)),
+        (Some(file), _) => Some(format!("Saved as {file}")),
+        (None, Some(toast)) => Some(format!("Not saved to a file: {}", toast.text)),
         (None, None) => None,
     };
     says.extend(file.iter().flat_map(|file| wrapped(file, width)));
@@ -30,13 +29,13 @@ pub(super) fn draw(state: &State, shared: &Shared, area: Rect, buf: &mut Buffer)
     if rows.len() > room {
         // A part of the word opens nothing.
         rows = wrapped(
-            "The word does not fit here: make the terminal larger, or send the file.",
+            "The token does not fit on the screen. Enlarge the terminal, or share the file.",
             width,
         );
     }
     let height = (says.len() + rows.len() + 1).min(usize::from(area.height)) as u16;
     let area = Rect { y: area.bottom() - height, height, ..area };
-    Clear.render(area, buf);
+    wipe(state, area, buf);
     put(buf, area, 0, &"─".repeat(width), state.theme.ink(Ink::Border));
     let said = says.iter().map(|line| (line, Ink::Text));
     let word = rows.iter().map(|line| (line, Ink::Accent));

@@ -159,8 +159,8 @@ impl Default for Options {
             reduced_motion: false,
             keys: None,
             listing: Vec::new,
-            open: |_, name| Err(format!("`{name}` cannot be opened from here")),
-            share: |_| Err("this run cannot be kept from here".to_owned()),
+            open: |_, name| Err(format!("`{name}` cannot be opened here")),
+            share: |_| Err("saving is not available here".to_owned()),
             kept: |_| Ok(LessonProgress::default()),
             keep: |_, _| Ok(()),
             today: || 0,
@@ -174,8 +174,11 @@ impl Default for Options {
     }
 }
 
+/// The name of the run that [`first_run`] returns.
+pub(super) const FIRST_RUN: &str = "first run";
+
 /// Returns the run that Enter on the home screen opens: five Raft nodes in three zones, no fault.
 pub fn first_run() -> Scenario {
-    let text = embedded::find(embedded::DEFAULT).expect("the default stands among the others");
-    read_scenario(embedded::DEFAULT, text).expect("what comes with the program can be read")
+    let text = embedded::find(embedded::DEFAULT).expect("the default scenario is built in");
+    read_scenario(embedded::DEFAULT, text).expect("built-in scenarios are valid")
 }

@@ -1,10 +1,11 @@
 //! All that the screen knows: what is open, what lies over it, and what is said.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use ratatui::layout::{Position, Rect};
 
-use crate::lab::{Names, Session};
+use crate::faults;
+use crate::lab::{Names, Origin, Session};
 
 use super::boards::{Board, Lattice, Remedies, Table};
 use super::guide;
@@ -17,7 +18,7 @@ use super::palette::Palette;
 use super::prompt::Prompt;
 use super::review;
 use super::show::{self, Show};
-use super::start::{Options, Shared, Start, first_run};
+use super::start::{FIRST_RUN, Options, Shared, Start, first_run};
 use super::theme::Theme;
 
 /// How many ticks of a running lab a toast stays: about five seconds. A key takes it away at once.
@@ -203,9 +204,25 @@ impl State {
         }
     }
 
+    /// Opens a run, or shows why it cannot be opened.
+    pub(super) fn open_or_say(&mut self, start: Result<Start, String>) {
+        match start {
+            Ok(start) => self.open(start),
+            Err(reason) => self.say(reason),
+        }
+    }
+
+    /// Returns the keys of the fault classes that the user has injected, in this run or earlier.
+    pub(super) fn injected_classes(&self) -> BTreeSet<char> {
+        let Some(lab) = &self.lab else { return BTreeSet::new() };
+        let injected = lab.faults.iter().filter(|(fault, _)| fault.origin == Origin::Hand);
+        let injected = injected.map(|(fault, _)| faults::class(&fault.spec).digit);
+        injected.chain(lab.earlier_classes.iter().copied()).collect()
+    }
+
     /// Opens the run that the home screen offers first.
     pub fn open_first_run(&mut self) {
-        self.open(Start::lab(first_run(), 1, "first run"));
+        self.open(Start::lab(first_run(), 1, FIRST_RUN));
     }
 
     fn enter_where_left(&mut self, session: Session, name: String) {
@@ -215,7 +232,8 @@ impl State {
     }
 
     /// Puts a run on the screen.
-    pub(super) fn enter(&mut self, lab: Lab) {
+    pub(super) fn enter(&mut self, mut lab: Lab) {
+        lab.earlier_classes = self.injected_classes();
         let names = Names::of(lab.session.scenario());
         self.theme = self.theme.clone().with_names(names);
         self.lab = Some(Box::new(lab));
@@ -272,7 +290,7 @@ impl State {
         let names = lab.map_or_else(Names::default, |lab| Names::of(lab.session.scenario()));
         match theme(&self.options, name) {
             Some(theme) => self.theme = theme.with_names(names),
-            None => self.say(format!("`{name}` is no theme")),
+            None => self.say(format!("There is no theme `{name}`.")),
         }
     }
 
@@ -280,7 +298,8 @@ impl State {
     pub(super) fn nothing_to_open(&self) -> Option<&'static str> {
         let lab = self.lab.as_ref().filter(|_| self.place == Place::Lab)?;
         let picks_events = matches!(lab.focus, Pane::Events | Pane::Chain | Pane::Timeline);
-        (picks_events && lab.event.is_none()).then_some("select an event first, with the arrows")
+        (picks_events && lab.event.is_none())
+            .then_some("Select an event with the arrow keys first.")
     }
 }
 

@@ -31,6 +31,7 @@ mod tui {
     mod boards;
     mod comparison;
     mod lesson_screen;
+    mod menus;
     mod panes;
     mod screens;
     mod space_time;

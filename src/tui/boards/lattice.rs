@@ -2,24 +2,25 @@
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use ratatui::widgets::{Clear, Widget};
 
 use crate::experiments::Trials;
 use crate::experiments::lattice::{ARROWS, BOUNDS, Claim, Proved};
 use crate::lab::Replay;
 
 use super::super::action::Way;
-use super::super::frame::{put, wrapped};
+use super::super::frame::put;
+use super::super::prose::{Prose, split};
 use super::super::start::Start;
 use super::super::state::State;
-use super::super::theme::Ink;
+use super::super::text::clip;
+use super::super::theme::{Ink, Theme};
 
 /// How many runs each arrow is held against here; `faultlab lattice` takes more.
 const RUNS: Trials = Trials { count: 3, seed: 1, threads: 1 };
 
 /// The lattice as a picture, beside its arrows. Each line of it is one of them.
-const PICTURE: [&str; 14] = [
-    "         byzantine",
+const PICTURE: [&str; 9] = [
+    "         Byzantine",
     "        :    |",
     "  amnesia  timing",
     "    ╳      /",
@@ -28,15 +29,12 @@ const PICTURE: [&str; 14] = [
     "    ╳  |  partition",
     "    ╳  |     /",
     "      crash",
-    "",
-    "|  imitates what is below",
-    ":  does the harm of it",
-    "╳  cannot be imitated",
-    "up: a node may do more",
 ];
+/// How to read the picture.
+const LEGEND: &str = "| can simulate the class below · : violates the same property · ╳ cannot";
 
 /// How wide the picture is, with a gap after it.
-const PICTURE_WIDTH: u16 = 28;
+const PICTURE_WIDTH: u16 = 24;
 /// From which width on it has room beside the arrows.
 const PICTURE_FROM: u16 = 78;
 
@@ -83,59 +81,61 @@ impl Lattice {
 
     /// Draws the picture, the arrows, and the second axis.
     pub(super) fn draw(&self, state: &State, area: Rect, buf: &mut Buffer) {
-        Clear.render(area, buf);
         let theme = &state.theme;
-        let title = format!(
-            "Which failure can imitate which: {} of {} arrows played",
-            self.proved.len(),
-            ARROWS.len()
-        );
-        put(buf, area, 0, &title, theme.ink(Ink::Title));
-        if let Some(wrong) = &self.wrong {
-            put(buf, area, 1, wrong, theme.ink(Ink::Error));
+        let progress = format!("{} of {} claims checked", self.proved.len(), ARROWS.len());
+        let area = super::title(theme, "Which class can simulate which", &progress, area, buf);
+        let rows = ARROWS.len().max(PICTURE.len()) as u16;
+        let (top, below) = split(split(area, u16::from(area.height > 24)).1, rows);
+        let mut prose = Prose::new(theme, area.width);
+        let mut list = top;
+        if area.width >= PICTURE_FROM {
+            for (row, line) in (0..).zip(PICTURE) {
+                put(buf, top, row, line, theme.ink(Ink::Text));
+            }
+            prose.text(1, Ink::Muted, LEGEND);
+            list = Rect { x: top.x + PICTURE_WIDTH, width: top.width - PICTURE_WIDTH, ..top };
         }
-        let aside = if area.width < PICTURE_FROM { 0 } else { PICTURE_WIDTH };
-        for (row, line) in (2..).zip(PICTURE).filter(|_| aside > 0) {
-            put(buf, area, row, line, theme.ink(Ink::Text));
-        }
-        let list = Rect { x: area.x + aside, width: area.width - aside, ..area };
-        for (row, (place, arrow)) in (2..).zip(ARROWS.iter().enumerate()) {
+        for (row, (place, arrow)) in (0..).zip(ARROWS.iter().enumerate()) {
             let claim = arrow.claim();
-            let (mark, how, ink) = match self.proved.get(place).map(|proved| proved.holds) {
-                None => ('·', "can it imitate", Ink::Muted),
-                Some(false) => ('?', "undecided against", Ink::Error),
-                Some(true) if claim == Claim::CannotImitate => ('╳', claim.words(), Ink::Failure),
-                Some(true) => ('→', claim.words(), Ink::Contained),
+            let (mark, ink) = match self.proved.get(place).map(|proved| proved.holds) {
+                None => ('…', Ink::Muted),
+                Some(false) => ('?', Ink::Error),
+                Some(true) if claim == Claim::CannotImitate => ('╳', Ink::Failure),
+                Some(true) => ('→', Ink::Contained),
             };
             let ink = if place == self.selected { Ink::Selection } else { ink };
-            let line = format!("{mark} {:<10} {how:<17} {}", arrow.by.word(), arrow.of.word());
-            put(buf, list, row, &line, theme.ink(ink));
+            let line = format!("{mark} {} {} {}", arrow.by.word(), claim.words(), arrow.of.word());
+            put(buf, list, row, &clip(&line, usize::from(list.width)), theme.ink(ink));
         }
-        let mut top = 3 + ARROWS.len() as u16;
         let arrow = &ARROWS[self.selected];
-        let evidence = self.proved.get(self.selected).map_or("", |proved| &proved.evidence);
-        let width = usize::from(area.width);
-        let said = [(Ink::Text, arrow.says), (Ink::Accent, evidence), (Ink::Muted, arrow.source)];
-        for (ink, text) in said {
-            for line in wrapped(text, width) {
-                put(buf, area, top, &line, theme.ink(ink));
-                top += 1;
+        prose.gap(2);
+        prose.text(0, Ink::Text, arrow.says);
+        match (self.proved.get(self.selected), &self.wrong) {
+            (Some(proved), _) if proved.holds => prose.text(0, Ink::Accent, &proved.evidence),
+            (Some(proved), _) => {
+                prose.text(0, Ink::Error, &format!("Not confirmed: {}", proved.evidence));
             }
+            (None, Some(wrong)) => prose.text(0, Ink::Error, wrong),
+            (None, None) => prose.text(0, Ink::Muted, "Not checked yet."),
         }
-        draw_bounds(state, area, top + 1, buf);
+        prose.text(3, Ink::Muted, arrow.source);
+        let bounds = split(below, prose.height() + 1).1;
+        prose.draw(below, buf);
+        draw_bounds(theme, bounds, buf);
     }
 }
 
-/// Draws the second axis: how many nodes bear t faults, by what is known of time.
-fn draw_bounds(state: &State, area: Rect, top: u16, buf: &mut Buffer) {
-    let head = "fewest nodes for t faults  synchronous  asynchronous  partially synchronous";
-    if top + BOUNDS.len() as u16 + 1 >= area.height {
+/// Draws, if it fits, how many nodes consensus needs to tolerate t faults in each timing model.
+fn draw_bounds(theme: &Theme, area: Rect, buf: &mut Buffer) {
+    let head = "Nodes needed for t faults  synchronous  asynchronous  partially synchronous";
+    if usize::from(area.height) <= BOUNDS.len() || usize::from(area.width) < head.len() {
         return;
     }
-    put(buf, area, top, head, state.theme.ink(Ink::Title));
-    for (row, bound) in (top + 1..).zip(BOUNDS) {
-        let (sync, none) = (bound.synchronous, bound.asynchronous);
+    put(buf, area, 0, head, theme.ink(Ink::Title));
+    for (row, bound) in (1..).zip(BOUNDS) {
+        let sync = bound.synchronous;
+        let none = if bound.asynchronous == "none" { "impossible" } else { bound.asynchronous };
         let line = format!("{:<26} {sync:<12} {none:<13} {}", bound.fault, bound.partial);
-        put(buf, area, row, &line, state.theme.ink(Ink::Text));
+        put(buf, area, row, &line, theme.ink(Ink::Text));
     }
 }

@@ -1,16 +1,19 @@
 //! Boards: pages over the whole screen, each of which shows one thing that runs have shown.
 //!
-//! Here: the switches of the run, the table of algorithms and failure classes, the lattice,
-//! the table of remedies. A board
-//! works out what it shows in slices, while it is on the screen, and can be left at any time.
+//! Here: the taxonomy, the switches of the run, the table of algorithms and failure classes, the
+//! lattice and the table of remedies. A board computes its results in slices while it is on the
+//! screen, and can be left at any time.
 //! Absent on purpose: any outcome that no run produced.
 //!
 //! To add one: a file here, a variant of `Board`, and its action.
 
+mod grid;
 mod lattice;
+mod outcome;
 mod remedies;
 mod switches;
 mod table;
+mod taxonomy;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -18,13 +21,19 @@ use ratatui::layout::Rect;
 pub use lattice::Lattice;
 pub use remedies::Remedies;
 pub use table::Table;
+pub use taxonomy::Taxonomy;
 
 use super::action::{Action, Way};
+use super::frame::wipe;
 use super::input::{Code, Key};
+use super::prose::split;
+use super::start::Start;
 use super::state::{Drawn, Over, State};
+use super::text::Row;
+use super::theme::{Ink, Theme};
 
 /// What is said of something that Enter cannot open yet.
-const NOT_YET: &str = "this one is not played yet; one moment";
+const NOT_YET: &str = "This run has not finished yet.";
 
 /// A page over the whole screen.
 #[derive(Debug)]
@@ -37,6 +46,8 @@ pub enum Board {
     Lattice(Box<Lattice>),
     /// What each mechanism does about each class.
     Remedies(Box<Remedies>),
+    /// The taxonomy of failure classes.
+    Taxonomy(Taxonomy),
 }
 
 impl Board {
@@ -47,21 +58,33 @@ impl Board {
             Board::Table(table) => table.is_busy(),
             Board::Lattice(lattice) => lattice.is_busy(),
             Board::Remedies(remedies) => remedies.is_busy(),
+            Board::Taxonomy(taxonomy) => taxonomy.table.is_busy(),
         }
     }
 
     /// Returns the word for what Enter does.
     pub const fn enter(&self) -> &'static str {
         match self {
-            Board::Switches(_) => "turn",
-            Board::Table(_) | Board::Lattice(_) | Board::Remedies(_) => "open",
+            Board::Switches(_) => "toggle",
+            Board::Table(_) | Board::Lattice(_) | Board::Remedies(_) => "open the run",
+            Board::Taxonomy(taxonomy) => taxonomy.enter(),
         }
+    }
+
+    /// Lists the keys that the board has besides the arrows, Enter and Esc.
+    pub(super) fn keys(&self) -> Vec<(&'static str, &'static str)> {
+        if let Board::Taxonomy(taxonomy) = self { taxonomy.keys() } else { Vec::new() }
     }
 }
 
 /// Opens the board that an action asks for, as it was left.
 pub(super) fn show(state: &mut State, action: Action) {
+    leave(state);
     let board = match action {
+        Action::Taxonomy => {
+            let table = state.table.take().unwrap_or_default();
+            Board::Taxonomy(Taxonomy::new(table, state.lab.as_deref()))
+        }
         Action::Table => Board::Table(state.table.take().unwrap_or_default()),
         Action::Lattice => Board::Lattice(state.lattice.take().unwrap_or_default()),
         Action::Remedies => {
@@ -76,17 +99,21 @@ pub(super) fn show(state: &mut State, action: Action) {
 }
 
 /// Closes the board; what was played for it is there again when it is opened next.
-fn leave(state: &mut State) {
+pub(super) fn leave(state: &mut State) {
     match state.over.take() {
         Some(Over::Board(Board::Table(table))) => state.table = Some(table),
         Some(Over::Board(Board::Lattice(lattice))) => state.lattice = Some(lattice),
         Some(Over::Board(Board::Remedies(remedies))) => state.remedies = Some(remedies),
+        Some(Over::Board(Board::Taxonomy(taxonomy))) => state.table = Some(taxonomy.table),
         _ => {}
     }
 }
 
 /// Takes a key.
 pub(super) fn key(state: &mut State, key: Key) {
+    if taxonomy::key(state, key.code) {
+        return;
+    }
     let way = match key.code {
         Code::Up | Code::Char('k') => Way::Up,
         Code::Down | Code::Char('j') => Way::Down,
@@ -94,8 +121,17 @@ pub(super) fn key(state: &mut State, key: Key) {
         Code::Right | Code::Char('l') => Way::Right,
         Code::Esc | Code::Char('q') => return leave(state),
         Code::Enter | Code::Char(' ') => return open(state),
-        _ => return state.say("that key does nothing here"),
+        Code::Char('T') => return show(state, Action::Taxonomy),
+        Code::Char('t') => return show(state, Action::Table),
+        Code::Char('L') => return show(state, Action::Lattice),
+        Code::Char('R') => return show(state, Action::Remedies),
+        _ => return state.say("That key does nothing here. Press Esc to go back."),
     };
+    step(state, way);
+}
+
+/// Moves the selection.
+pub(super) fn step(state: &mut State, way: Way) {
     let switches = switches::count(state);
     let Some(Over::Board(board)) = &mut state.over else { return };
     match board {
@@ -106,38 +142,40 @@ pub(super) fn key(state: &mut State, key: Key) {
         Board::Table(table) => table.step(way),
         Board::Lattice(lattice) => lattice.step(way),
         Board::Remedies(remedies) => remedies.step(way),
+        Board::Taxonomy(taxonomy) => taxonomy.step(way),
+    }
+}
+
+/// Handles a click on a row that the board registered, or elsewhere.
+pub(super) fn click(state: &mut State, row: Option<usize>) {
+    match (&mut state.over, row) {
+        (Some(Over::Board(Board::Taxonomy(taxonomy))), Some(row)) => taxonomy.select(row),
+        (Some(Over::Board(Board::Switches(_))), _) => leave(state),
+        _ => {}
     }
 }
 
 fn open(state: &mut State) {
     let Some(Over::Board(board)) = &state.over else { return };
-    match board {
+    let opened = match board {
         Board::Switches(selected) => {
             let selected = *selected;
-            switches::turn(state, selected);
+            return switches::turn(state, selected);
         }
-        Board::Table(table) => {
-            if let Some(start) = table.opened() {
-                leave(state);
-                state.open(start);
-            }
-        }
-        Board::Lattice(lattice) => match lattice.opened() {
-            Some(Ok(start)) => {
-                leave(state);
-                state.open(start);
-            }
-            Some(Err(wrong)) => state.say(wrong),
-            None => state.say(NOT_YET),
-        },
-        Board::Remedies(remedies) => match remedies.opened() {
-            Some(start) => {
-                leave(state);
-                state.open(start);
-            }
-            None => state.say(NOT_YET),
-        },
+        Board::Taxonomy(_) => return taxonomy::open(state),
+        Board::Table(table) => table.opened().map(Ok),
+        Board::Lattice(lattice) => lattice.opened(),
+        Board::Remedies(remedies) => remedies.opened().map(Ok),
+    };
+    start(state, opened.unwrap_or_else(|| Err(NOT_YET.to_owned())));
+}
+
+/// Leaves the board for a run, or stays and shows why the run cannot be opened.
+fn start(state: &mut State, start: Result<Start, String>) {
+    if start.is_ok() {
+        leave(state);
     }
+    state.open_or_say(start);
 }
 
 /// Works on what the board shows until the frame must be drawn.
@@ -149,6 +187,7 @@ pub(super) fn tick(state: &mut State, out_of_time: &mut dyn FnMut() -> bool) {
             Board::Table(table) => table.work(),
             Board::Lattice(lattice) => lattice.work(),
             Board::Remedies(remedies) => remedies.work(),
+            Board::Taxonomy(taxonomy) => taxonomy.work(),
         }
         if out_of_time() {
             return;
@@ -159,12 +198,25 @@ pub(super) fn tick(state: &mut State, out_of_time: &mut dyn FnMut() -> bool) {
 /// Draws the board.
 pub(super) fn draw(state: &State, board: &Board, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
     *drawn = Drawn::default();
+    if !matches!(board, Board::Switches(_)) {
+        wipe(state, area, buf);
+    }
     match board {
         Board::Switches(selected) => switches::draw(state, *selected, area, buf),
         Board::Table(table) => table.draw(state, area, buf),
         Board::Lattice(lattice) => lattice.draw(state, area, buf),
         Board::Remedies(remedies) => remedies.draw(state, area, buf),
+        Board::Taxonomy(taxonomy) => taxonomy.draw(state, area, buf, drawn),
     }
+}
+
+/// Draws a title in the first row, with a note on the right if it fits; returns the other rows.
+fn title(theme: &Theme, title: &str, note: &str, area: Rect, buf: &mut Buffer) -> Rect {
+    let (top, rest) = split(area, 1);
+    let title = Row::new(theme).say(Ink::Title, title.to_owned());
+    title.draw(top, buf);
+    Row::new(theme).say(Ink::Muted, note.to_owned()).draw_right(top, title.width() + 2, buf);
+    rest
 }
 
 #[cfg(test)]
@@ -207,7 +259,7 @@ mod tests {
     fn the_footer_says_what_enter_does() {
         let mut state = State::new(Start::Home, Options::default()).expect("the standard keys");
         state.open_first_run();
-        for (board, does) in [(Action::Switches, "turn"), (Action::Table, "open")] {
+        for (board, does) in [(Action::Switches, "toggle"), (Action::Table, "open the run")] {
             app::update(&mut state, board);
             assert!(frame::footer(&state).contains(&("Enter".to_owned(), does)));
             key(&mut state, Code::Esc.into());

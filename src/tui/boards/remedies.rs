@@ -4,28 +4,29 @@
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use ratatui::widgets::{Clear, Widget};
 
 use crate::experiments::Trials;
-use crate::experiments::remedies::{Cell, Effect, Line, Played, Playing, Runs};
+use crate::experiments::remedies::{Difference, Effect, Line, Played, Playing, Runs, Trend};
 use crate::faults::FAULTS;
 use crate::mechanisms;
 use crate::sim::Span;
 
 use super::super::action::Way;
-use super::super::frame::{put, wrapped};
+use super::super::prose::{Prose, split};
 use super::super::start::Start;
 use super::super::state::State;
+use super::super::text::count;
 use super::super::theme::Ink;
+use super::grid::Grid;
+use super::table::display_name;
 
 /// With how many seeds each class is played here; `faultlab remedies` takes more.
-const SEEDS: Trials = Trials { count: 3, seed: 1, threads: 1 };
+const SEEDS: Trials = Trials { count: 8, seed: 1, threads: 1 };
 /// How much virtual time is played between two looks at the time.
 const SLICE: Span = Span::millis(100);
-/// How many columns the names of mechanisms have.
-const NAME: usize = 24;
-/// How many rows are kept for what is said of the selected cell.
-const SAYS_ROWS: u16 = 6;
+/// Minimum number of rows below the table, for the legend and the selected cell.
+const DETAIL_ROWS: u16 = 11;
+const LEGEND: &str = "? inconclusive · = no difference · – no failures · n/a not tested";
 
 /// The table of one algorithm, as far as it is played.
 #[derive(Debug)]
@@ -81,12 +82,6 @@ impl Remedies {
         }
     }
 
-    /// Returns what is known of a mechanism and a class, if anything is.
-    fn known<'a>(&self, line: &'a Line, class: usize) -> Option<&'a Cell> {
-        let runs = self.runs.as_ref().ok()?;
-        line.cells.get(class).filter(|_| runs.seeds(&self.played, class) > 0)
-    }
-
     pub(super) fn step(&mut self, way: Way) {
         let (row, column) = &mut self.selected;
         match way {
@@ -101,88 +96,103 @@ impl Remedies {
     pub(super) fn opened(&self) -> Option<Start> {
         let (scenario, seed) = self.runs.as_ref().ok()?.without(self.selected, &self.played)?;
         let line = self.lines.get(self.selected.0)?;
-        let name = format!("{} without {}", self.protocol, line.mechanism.to_lowercase());
+        let name = format!("{} without {}", self.protocol, line.mechanism);
         Some(Start::lab(scenario, seed, name))
     }
 
     /// Draws the table, and what is known of the selected cell.
     pub(super) fn draw(&self, state: &State, area: Rect, buf: &mut Buffer) {
-        Clear.render(area, buf);
         let theme = &state.theme;
+        let done = self.played.iter().filter(|run| run.is_over()).count();
+        let progress = format!("{done} of {} runs done", self.played.len());
+        let title = format!("Which mechanisms help {}", display_name(self.protocol));
+        let area = super::title(theme, &title, &progress, area, buf);
+        let mut prose = Prose::new(theme, area.width);
         let runs = match &self.runs {
             Ok(runs) => runs,
-            Err(wrong) => return put(buf, area, 0, wrong, theme.ink(Ink::Error)),
-        };
-        let done = self.played.iter().filter(|run| run.is_over()).count();
-        let all = runs.count();
-        let title = format!("What helps {} against what: {done} of {all} runs", self.protocol);
-        put(buf, area, 0, &title, theme.ink(Ink::Title));
-        let wide = (usize::from(area.width).saturating_sub(NAME) / FAULTS.len()).clamp(1, 14);
-        let at = |column: usize| {
-            let x = area.x + (NAME + column * wide) as u16;
-            Rect { x, width: wide as u16 - 1, ..area }.intersection(area)
-        };
-        for (column, class) in FAULTS.iter().enumerate() {
-            // Where only an end fits, it tells crash-stop from crash-recovery.
-            let fits = class.name.len() < wide;
-            let end = class.name.rsplit('-').next().unwrap_or(class.name);
-            let ink = if column == self.selected.1 { Ink::Accent } else { Ink::Muted };
-            put(buf, at(column), 1, if fits { class.name } else { end }, theme.ink(ink));
-        }
-        let rows = usize::from(area.height.saturating_sub(SAYS_ROWS + 3)).max(1);
-        let first = (self.selected.0 + 1).saturating_sub(rows);
-        for (row, (place, line)) in (2..).zip(self.lines.iter().enumerate().skip(first).take(rows))
-        {
-            let ink = if place == self.selected.0 { Ink::Accent } else { Ink::Text };
-            put(buf, Rect { width: NAME as u16 - 1, ..area }, row, &line.mechanism, theme.ink(ink));
-            for column in 0..FAULTS.len() {
-                let (mark, word, ink) = mark(self.known(line, column));
-                // What matters has its word too, where there is room for it.
-                let tells = matches!(mark, '▣' | '+' | '✗') && wide > 10;
-                let text = if tells { format!("{mark} {word}") } else { mark.to_string() };
-                let ink = if (place, column) == self.selected { Ink::Selection } else { ink };
-                put(buf, at(column), row, &text, theme.ink(ink));
+            Err(wrong) => {
+                prose.text(0, Ink::Error, wrong);
+                return prose.draw(area, buf);
             }
-        }
-        self.draw_selected(state, area, buf);
+        };
+        let row = |(row, line): (usize, &Line)| {
+            let cells = (0..FAULTS.len()).map(|class| self.verdict(runs, row, class));
+            (
+                mechanisms::switch_title(line.switch),
+                cells.map(|(ink, mark, _)| (ink, mark.to_owned())).collect(),
+            )
+        };
+        let grid = Grid {
+            headings: FAULTS.iter().map(|class| class.title()).collect(),
+            rows: self.lines.iter().enumerate().map(row).collect(),
+            row: Some(self.selected.0),
+            column: self.selected.1,
+        };
+        let rows = area.height.saturating_sub(DETAIL_ROWS).max(3).min(grid.height());
+        let (top, below) = split(area, rows);
+        grid.draw(theme, top, buf);
+        prose.text(1, Ink::Muted, LEGEND);
+        prose.gap(5);
+        self.describe(runs, &mut prose);
+        prose.draw(below, buf);
     }
 
-    fn draw_selected(&self, state: &State, area: Rect, buf: &mut Buffer) {
-        let (row, column) = self.selected;
-        let Some(line) = self.lines.get(row) else { return };
-        let theme = &state.theme;
-        let top = area.height.saturating_sub(SAYS_ROWS);
-        let (cell, class) = (self.known(line, column), FAULTS[column].name);
-        let (_, word, ink) = mark(cell);
-        let head = format!("{} against {class}: {word}", line.mechanism);
-        put(buf, area, top, &head, theme.ink(if ink == Ink::Muted { Ink::Title } else { ink }));
-        let told = cell.map_or_else(String::new, |cell| {
-            format!("Failures with it: {}, without it: {}. ", cell.with, cell.without)
-        });
-        let (events, time) = (line.events_percent, line.time_percent);
-        let costs = format!("In a run without faults: {events:+}% events, {time:+}% waiting.");
-        put(buf, area, top + 1, &format!("{told}{costs}"), theme.ink(Ink::Text));
-        let known = mechanisms::of_switch(line.switch);
-        let contains =
-            known.map_or_else(String::new, |known| format!("Made for: {}", known.contains));
-        for (row, text) in (top + 2..top + 4).zip(wrapped(&contains, usize::from(area.width))) {
-            put(buf, area, row, &text, theme.ink(Ink::Muted));
+    /// Returns the ink of a cell, its text in the table, and its meaning.
+    fn verdict(&self, runs: &Runs, row: usize, class: usize) -> (Ink, &'static str, &'static str) {
+        let comparison = runs.compare(&self.played, row, class);
+        let mut trends = comparison.differences.iter().map(|difference| difference.trend);
+        match self.lines[row].cells[class].effect {
+            _ if runs.seeds(&self.played, class) == 0 => (Ink::Muted, "…", "not run yet"),
+            _ if comparison.pairs == 0 => (Ink::Muted, "n/a", "not tested"),
+            Effect::Contains => (Ink::Contained, "protects", "prevents most failures"),
+            Effect::Helps => (Ink::Healthy, "helps", "helps"),
+            Effect::Worsens => (Ink::Failure, "worse", "makes it worse"),
+            Effect::Harmless => (Ink::Muted, "–", "no failures with or without it"),
+            Effect::None if trends.any(|trend| trend == Trend::Inconclusive) => {
+                (Ink::Muted, "?", "inconclusive")
+            }
+            Effect::None => (Ink::Muted, "=", "no difference"),
         }
-        let legend = "▣ contains  + helps  · no difference  – no failures  ✗ worse";
-        put(buf, area, top + 4, legend, theme.ink(Ink::Muted));
-        let keys = "arrows move · Enter opens the run without it · Esc leaves";
-        put(buf, area, top + 5, keys, theme.ink(Ink::Muted));
+    }
+
+    /// Describes the selected cell: the faults that were injected, the measurements and the cost.
+    fn describe(&self, runs: &Runs, prose: &mut Prose<'_>) {
+        let (row, class) = self.selected;
+        let Some(line) = self.lines.get(row) else { return };
+        let (_, _, meaning) = self.verdict(runs, row, class);
+        let name = mechanisms::switch_title(line.switch);
+        let head = format!("{name} against {}: {meaning}", FAULTS[class].title());
+        prose.text(0, Ink::Title, &head);
+        let comparison = runs.compare(&self.played, row, class);
+        for difference in comparison.differences.iter().filter(|one| one.with + one.without > 0) {
+            let ink = if difference.is_finding() { Ink::Accent } else { Ink::Text };
+            prose.text(0, ink, &measured(difference, comparison.pairs));
+        }
+        if comparison.pairs > 0 {
+            let variants = runs.variants(&self.played, class);
+            let titles: Vec<&str> = variants.iter().map(|variant| variant.title()).collect();
+            prose.text(1, Ink::Text, &format!("Faults injected: {}", titles.join(", ")));
+        }
+        if let Some(known) = mechanisms::of_switch(line.switch) {
+            prose.text(2, Ink::Muted, &format!("Protects against: {}", known.contains));
+        }
+        if runs.has_cost(&self.played, row) {
+            let (events, time) = (line.events_percent, line.time_percent);
+            let cost = format!("Cost without faults: {events:+}% events, {time:+}% latency.");
+            prose.text(3, Ink::Muted, &cost);
+        }
     }
 }
 
-/// Returns the mark of a cell, its word and its ink.
-fn mark(cell: Option<&Cell>) -> (char, &'static str, Ink) {
-    match cell.map(|cell| cell.effect) {
-        None => (' ', "not played yet", Ink::Muted),
-        Some(Effect::Contains) => ('▣', "contains", Ink::Contained),
-        Some(Effect::Helps) => ('+', "helps", Ink::Healthy),
-        Some(Effect::None) => ('·', "no difference", Ink::Muted),
-        Some(Effect::Harmless) => ('–', "no failures", Ink::Muted),
-        Some(Effect::Worsens) => ('✗', "worse", Ink::Failure),
-    }
+/// Describes one metric: `failed requests: 12 without it, 3 with it (better in 5 of 8 runs)`.
+fn measured(difference: &Difference, pairs: usize) -> String {
+    let Difference { metric, without, with, better, worse, .. } = *difference;
+    let runs = count(pairs, "run");
+    let trend = match (better, worse) {
+        (0, 0) => String::new(),
+        (_, 0) => format!(" (better in {better} of {runs})"),
+        (0, _) => format!(" (worse in {worse} of {runs})"),
+        _ => format!(" (better in {better}, worse in {worse} of {runs})"),
+    };
+    format!("{}: {without} without it, {with} with it{trend}", metric.title())
 }

@@ -6,15 +6,16 @@ use ratatui::layout::Rect;
 use crate::lab::Act;
 use crate::mechanisms;
 
-use super::super::frame::{boxed, put, wrapped};
+use super::super::frame::{boxed, put};
 use super::super::lab::new_future;
+use super::super::prose::{Prose, first_visible, hidden_rows, split};
 use super::super::state::State;
 use super::super::theme::Ink;
 
 /// How wide the box is at most, in columns.
 const WIDTH_MAX: u16 = 100;
 /// How many rows are kept for what is said of the selected one.
-const SAYS_ROWS: u16 = 9;
+const SAYS_ROWS: u16 = 10;
 
 /// Returns how many switches the run has.
 pub(super) fn count(state: &State) -> usize {
@@ -28,49 +29,42 @@ pub(super) fn turn(state: &mut State, selected: usize) {
     let branched = lab.make(Act::Set { switch: switch.to_owned(), on: !on });
     lab.refresh();
     let how = if on { "off" } else { "on" };
-    state.say(match branched {
-        Some(branch) => format!("{switch} is {how} in {}", new_future(&branch)),
-        None => format!("{switch} is {how} from here on"),
-    });
+    let branch = branched.map(|branch| format!(" {}", new_future(&branch))).unwrap_or_default();
+    state.say(format!("Turned {how}: {}.{branch}", mechanisms::switch_title(switch)));
 }
 
 /// Draws the switches, and what is known of the selected one.
 pub(super) fn draw(state: &State, selected: usize, area: Rect, buf: &mut Buffer) {
     let Some(lab) = &state.lab else { return };
     let switches = &lab.scene.switches;
-    let height = (switches.len() as u16 + SAYS_ROWS + 2).min(area.height);
-    let title = " Mechanisms: Enter turns one, Esc closes ";
-    let inner = boxed(state, area, WIDTH_MAX, height, title, buf);
-    let room = usize::from(inner.height.saturating_sub(SAYS_ROWS)).max(1);
-    let first = (selected + 1).saturating_sub(room);
+    let height = (switches.len() as u16 + SAYS_ROWS + 3).min(area.height);
+    let inner = boxed(state, area, WIDTH_MAX, height, " Mechanisms ", buf);
+    let room = usize::from(inner.height.saturating_sub(SAYS_ROWS + 1)).max(1).min(switches.len());
+    let first = first_visible(selected, switches.len(), room);
     for (row, (place, (switch, on))) in
         (0..).zip(switches.iter().enumerate().skip(first).take(room))
     {
-        let name = mechanisms::of_switch(switch).map_or(*switch, |known| known.name);
         let mark = if *on { "● on " } else { "○ off" };
         let ink = match (place == selected, on) {
             (true, _) => Ink::Selection,
             (false, true) => Ink::Contained,
             (false, false) => Ink::Muted,
         };
-        put(buf, inner, row, &format!("{mark}  {name}"), state.theme.ink(ink));
-    }
-    let Some((switch, _)) = switches.get(selected) else { return };
-    let width = usize::from(inner.width);
-    let lines = match mechanisms::of_switch(switch) {
-        Some(known) => vec![
-            (Ink::Contained, format!("Contains: {}", known.contains)),
-            (Ink::Error, format!("Misses: {}", known.misses)),
-            (Ink::Text, format!("Costs: {}", known.costs)),
-            (Ink::Muted, known.source.to_owned()),
-        ],
-        None => vec![(Ink::Muted, format!("`{switch}` is a setting of the protocol."))],
-    };
-    let rows = lines.iter().flat_map(|(ink, text)| {
-        wrapped(text, width).into_iter().map(move |row| (*ink, row)).collect::<Vec<_>>()
-    });
-    let top = (switches.len().min(room) as u16) + 1;
-    for (row, (ink, text)) in (top..inner.height).zip(rows) {
+        let text = format!("{mark}  {}", mechanisms::switch_title(switch));
         put(buf, inner, row, &text, state.theme.ink(ink));
     }
+    let hidden = hidden_rows(first, switches.len() - first - room);
+    put(buf, inner, room as u16, &hidden, state.theme.ink(Ink::Muted));
+    let mut prose = Prose::new(&state.theme, inner.width);
+    match switches.get(selected).map(|(switch, _)| mechanisms::of_switch(switch)) {
+        Some(Some(known)) => {
+            prose.text(0, Ink::Contained, &format!("Protects against: {}", known.contains));
+            prose.text(1, Ink::Error, &format!("Does not cover: {}", known.misses));
+            prose.text(2, Ink::Text, &format!("Cost: {}", known.costs));
+            prose.text(3, Ink::Muted, known.source);
+        }
+        Some(None) => prose.text(0, Ink::Muted, "This is a setting of the protocol."),
+        None => prose.text(0, Ink::Muted, "This scenario has no mechanisms to turn on or off."),
+    }
+    prose.draw(split(inner, room as u16 + 1).1, buf);
 }

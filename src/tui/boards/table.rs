@@ -1,39 +1,41 @@
-//! The table of algorithms and failure classes: each cell is played, and opens as a run.
+//! The table of algorithms and failure classes. Every result comes from a run that can be opened.
 
 use std::ops::ControlFlow;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use ratatui::widgets::{Clear, Widget};
 
 use crate::experiments::matrix::judge::judgement;
-use crate::experiments::matrix::{Cell, Demand, Judgement, SEED, cells, glyph};
-use crate::faults::FAULTS;
+use crate::experiments::matrix::{Cell, Demand, Judgement, SEED, cells};
+use crate::faults::{Class, FAULTS};
 use crate::lab::replay::MOVES_MAX;
-use crate::lab::{Seek, Session, Trial};
-use crate::oracles::State as Verdict;
+use crate::lab::{Seek, Session, Trial, named};
 use crate::sim::{Instant, Keep, Span};
 
 use super::super::action::Way;
-use super::super::frame::{put, wrapped};
+use super::super::prose::{Prose, split};
 use super::super::start::Start;
 use super::super::state::State;
+use super::super::text::first_fit;
 use super::super::theme::Ink;
+use super::grid::Grid;
+use super::outcome::{self, LEGEND, Outcome};
 
 /// How much virtual time is played between two looks at the time.
 const SLICE: Span = Span::millis(100);
-/// How many columns the names of algorithms have.
-const NAME: usize = 19;
-/// How many rows are kept for what is said of the selected cell.
-const SAYS_ROWS: u16 = 6;
+/// Maximum width of the name of an algorithm.
+const LABEL_MAX: usize = 18;
+/// Minimum number of rows below the table, for the legend and the selected run.
+const DETAIL_ROWS: u16 = 11;
 
 /// The table, as far as it is played.
 #[derive(Debug)]
 pub struct Table {
     cells: Vec<Cell>,
-    found: Vec<Judgement>,
-    /// The cell that is being played.
-    playing: Option<Trial>,
+    /// The result of each cell's run, once it has finished.
+    found: Vec<Option<Judgement>>,
+    /// The run in progress, and the index of its cell.
+    playing: Option<(usize, Trial)>,
     selected: usize,
     wrong: Option<String>,
 }
@@ -45,27 +47,38 @@ impl Table {
             Ok(cells) => (in_reading_order(cells), None),
             Err(report) => (Vec::new(), Some(report.to_string())),
         };
-        Table { cells, found: Vec::new(), playing: None, selected: 0, wrong }
+        Table { found: vec![None; cells.len()], cells, playing: None, selected: 0, wrong }
     }
 
     /// Returns whether cells are still to be played.
     pub fn is_busy(&self) -> bool {
-        self.found.len() < self.cells.len()
+        self.found.contains(&None)
     }
 
-    /// Plays the next cell a little further.
+    /// Advances the next run by one slice, starting with the selected algorithm.
     pub(super) fn work(&mut self) {
-        let Some(cell) = self.cells.get(self.found.len()) else { return };
-        let until = Instant(cell.scenario.until.0);
-        let new = || Trial::new(&cell.scenario, SEED, Keep::Milestones);
-        let trial = self.playing.get_or_insert_with(new);
-        let world = trial.world();
+        let selected = self.cells.get(self.selected).map(|cell| cell.protocol);
+        self.work_by(|cell| Some(cell.protocol) != selected);
+    }
+
+    /// Advances a run by one slice. The unfinished cell with the lowest key runs next.
+    pub(super) fn work_by<K: Ord>(&mut self, key: impl Fn(&Cell) -> K) {
+        let Some((index, mut trial)) = self.playing.take().or_else(|| {
+            let open = (0..self.cells.len()).filter(|index| self.found[*index].is_none());
+            let index = open.min_by_key(|index| key(&self.cells[*index]))?;
+            Some((index, Trial::new(&self.cells[index].scenario, SEED, Keep::Milestones)))
+        }) else {
+            return;
+        };
+        let scenario = &self.cells[index].scenario;
+        let (until, world) = (Instant(scenario.until.0), trial.world());
         // Nothing may be due for longer than a slice.
         let next = world.next_at().map_or(until, |at| at.max(world.now() + SLICE).min(until));
         trial.run(next, |_, _| ControlFlow::Continue(()));
         if next == until {
-            self.found.push(judgement(&cell.scenario, &trial.panel().verdicts(until)));
-            self.playing = None;
+            self.found[index] = Some(judgement(scenario, &trial.panel().verdicts(until)));
+        } else {
+            self.playing = Some((index, trial));
         }
     }
 
@@ -98,30 +111,53 @@ impl Table {
         (column(&cell.class), same.count())
     }
 
-    /// Lists the classes that have cells, each with the columns that it begins and ends at.
-    fn columns(&self, width: usize) -> Vec<(&'static str, usize, usize)> {
-        let classes = FAULTS.iter().map(|class| class.name);
-        let needs = classes.filter_map(|name| {
-            let mine = (0..self.cells.len()).filter(|place| self.cells[*place].class == name);
-            // A blank after its cells, and after a heading of four letters.
-            mine.map(|place| self.spot(place).1 + 2).max().map(|wide| (name, wide.max(5)))
-        });
-        let needs: Vec<(&str, usize)> = needs.collect();
-        let taken = NAME + needs.iter().map(|(_, wide)| wide).sum::<usize>();
-        let more = (width.saturating_sub(taken) / needs.len().max(1)).min(10);
-        let mut start = NAME;
-        let place = |(name, wide): (&'static str, usize)| {
-            start += wide + more;
-            (name, start - wide - more, start)
-        };
-        needs.into_iter().map(place).collect()
+    /// Lists the algorithms that have runs, in catalogue order.
+    pub(super) fn protocols(&self) -> Vec<&'static str> {
+        let mut names: Vec<&str> = self.cells.iter().map(|cell| cell.protocol).collect();
+        names.dedup();
+        names
     }
 
-    /// Opens the run of the selected cell: where it first breaks, or from its beginning.
+    /// Lists the indices of the runs of one algorithm against one class.
+    pub(super) fn runs(&self, protocol: &str, class: &str) -> Vec<usize> {
+        let is_here = |cell: &Cell| cell.protocol == protocol && cell.class == class;
+        (0..self.cells.len()).filter(|index| is_here(&self.cells[*index])).collect()
+    }
+
+    /// Returns the outcome of a run, if it has finished.
+    pub(super) fn outcome(&self, index: usize) -> Option<Outcome> {
+        self.found[index].as_ref().map(Outcome::of)
+    }
+
+    /// Describes the progress: `12 of 140 runs done`.
+    pub(super) fn progress(&self) -> String {
+        format!("{} of {} runs done", self.found.iter().flatten().count(), self.cells.len())
+    }
+
+    /// Builds a grid of these algorithms and classes, without a selection.
+    pub(super) fn grid(&self, protocols: &[&'static str], classes: &[&'static Class]) -> Grid {
+        let row = |protocol: &&'static str| {
+            let cells = classes.iter().map(|class| {
+                let runs = self.runs(protocol, class.name).into_iter();
+                outcome::summary(&runs.map(|index| self.outcome(index)).collect::<Vec<_>>())
+            });
+            let label = first_fit([display_name(protocol), protocol], LABEL_MAX);
+            (label, cells.collect())
+        };
+        let headings = classes.iter().map(|class| class.title()).collect();
+        Grid { headings, rows: protocols.iter().map(row).collect(), row: None, column: 0 }
+    }
+
+    /// Opens the selected run.
     pub(super) fn opened(&self) -> Option<Start> {
-        let cell = self.cells.get(self.selected)?;
-        let name = format!("{} {}", cell.protocol, cell.id);
-        let Some(at) = self.found.get(self.selected).and_then(|found| found.at) else {
+        self.open(self.selected)
+    }
+
+    /// Opens a run at its first violation, or at its start if it has none.
+    pub(super) fn open(&self, index: usize) -> Option<Start> {
+        let cell = self.cells.get(index)?;
+        let name = cell.name.clone();
+        let Some(at) = self.found[index].as_ref().and_then(|found| found.at) else {
             return Some(Start::lab(cell.scenario.clone(), SEED, name));
         };
         let mut session = Session::new(cell.scenario.clone(), SEED);
@@ -130,90 +166,68 @@ impl Table {
         Some(Start::Replay { session: Box::new(session), name })
     }
 
-    /// Draws the table, and what is known of the selected cell.
+    /// Adds a run's outcome and scenario title to a panel.
+    pub(super) fn list_run(&self, index: usize, rank: u8, ink: Ink, prose: &mut Prose<'_>) {
+        let label = self.outcome(index).map_or((Ink::Muted, "…"), Outcome::label);
+        prose.hanging(rank, label, 8, (ink, &self.cells[index].scenario.title));
+    }
+
+    /// Draws the table, and the details of the selected run.
     pub(super) fn draw(&self, state: &State, area: Rect, buf: &mut Buffer) {
-        Clear.render(area, buf);
         let theme = &state.theme;
-        let done = format!("{} of {} cells played", self.found.len(), self.cells.len());
-        let title = format!("Algorithms and what they assume: {done}");
-        put(buf, area, 0, &title, theme.ink(Ink::Title));
-        if let Some(wrong) = &self.wrong {
-            return put(buf, area, 2, wrong, theme.ink(Ink::Error));
-        }
-        let columns = self.columns(usize::from(area.width));
-        let at = |from: usize, to: usize| {
-            let place = Rect { x: area.x + from as u16, width: (to - from) as u16, ..area };
-            place.intersection(area)
+        let area =
+            super::title(theme, "Algorithms and failure classes", &self.progress(), area, buf);
+        let mut prose = Prose::new(theme, area.width);
+        let Some(cell) = self.cells.get(self.selected) else {
+            prose.text(0, Ink::Error, self.wrong.as_deref().unwrap_or_default());
+            return prose.draw(area, buf);
         };
-        for (class, from, to) in &columns {
-            // Where only an end fits, it tells crash-stop from crash-recovery.
-            let fits = class.len() < to - from;
-            let short = if fits { class } else { class.rsplit('-').next().unwrap_or(class) };
-            put(buf, at(*from, to - 1), 1, short, theme.ink(Ink::Muted));
-        }
-        let rows = usize::from(area.height.saturating_sub(SAYS_ROWS + 3)).max(1);
-        let chosen = self.cells.get(self.selected).map(|cell| cell.protocol);
-        let mut names: Vec<&str> = self.cells.iter().map(|cell| cell.protocol).collect();
-        names.dedup();
-        let place = names.iter().position(|name| Some(*name) == chosen).unwrap_or(0);
-        let first = (place + 1).saturating_sub(rows);
-        for (row, name) in (2..).zip(names.iter().skip(first).take(rows)) {
-            let ink = if Some(*name) == chosen { Ink::Accent } else { Ink::Text };
-            put(buf, area, row, name, theme.ink(ink));
-            for (class, from, to) in &columns {
-                self.draw_cell(state, (name, class), at(*from, *to), row, buf);
-            }
-        }
-        self.draw_selected(state, area, buf);
+        let protocols = self.protocols();
+        let grid = Grid {
+            row: protocols.iter().position(|name| *name == cell.protocol),
+            column: column(&cell.class),
+            ..self.grid(&protocols, &FAULTS)
+        };
+        let rows = area.height.saturating_sub(DETAIL_ROWS).max(3).min(grid.height());
+        let (top, below) = split(area, rows);
+        grid.draw(theme, top, buf);
+        prose.text(1, Ink::Muted, LEGEND);
+        prose.gap(5);
+        self.describe(cell, &mut prose);
+        prose.draw(below, buf);
     }
 
-    /// Draws the marks of one algorithm against one class, side by side.
-    fn draw_cell(
-        &self,
-        state: &State,
-        (protocol, class): (&str, &str),
-        area: Rect,
-        row: u16,
-        buf: &mut Buffer,
-    ) {
-        let here = self.cells.iter().enumerate();
-        let here = here.filter(|(_, cell)| cell.protocol == protocol && cell.class == class);
-        for (k, (place, _)) in here.enumerate().take(usize::from(area.width)) {
-            let (mark, ink) = match self.found.get(place) {
-                None => ('·', Ink::Muted),
-                Some(found) => (glyph(found.state), ink(found.state)),
-            };
-            let ink = if place == self.selected { Ink::Selection } else { ink };
-            let spot =
-                Rect { x: area.x + k as u16, width: area.width.saturating_sub(k as u16), ..area };
-            put(buf, spot, row, &mark.to_string(), state.theme.ink(ink));
-        }
-    }
-
-    fn draw_selected(&self, state: &State, area: Rect, buf: &mut Buffer) {
-        let Some(cell) = self.cells.get(self.selected) else { return };
-        let theme = &state.theme;
-        let top = area.height.saturating_sub(SAYS_ROWS);
+    /// Describes the selected run, the other runs of its cell, and the algorithm's assumptions.
+    fn describe(&self, cell: &Cell, prose: &mut Prose<'_>) {
+        let runs = self.runs(cell.protocol, &cell.class);
+        let class = FAULTS.get(column(&cell.class)).map_or("", |class| class.title());
         let demand = match cell.demand() {
-            Demand::Survive => "must survive",
-            Demand::Break => "must break or stall",
+            Demand::Survive => "expected to hold",
+            Demand::Break => "expected to break",
         };
-        let head = format!("{} {} against {}, {demand}", cell.protocol, cell.id, cell.class);
-        put(buf, area, top, &head, theme.ink(Ink::Title));
-        let width = usize::from(area.width);
-        let title = wrapped(&cell.scenario.title, width);
-        for (row, line) in (top + 1..).zip(title.iter().take(2)) {
-            put(buf, area, row, line, theme.ink(Ink::Text));
+        let (name, number) = (display_name(cell.protocol), self.spot(self.selected).1 + 1);
+        let head = format!("{name} against {class}, run {number} of {}, {demand}", runs.len());
+        prose.text(0, Ink::Title, &head);
+        for index in runs {
+            if index != self.selected {
+                self.list_run(index, 4, Ink::Muted, prose);
+                continue;
+            }
+            self.list_run(index, 0, Ink::Text, prose);
+            let result = self.found[index].as_ref().map(outcome::describe);
+            let result = result.as_deref().unwrap_or("Not finished yet.");
+            prose.hanging(0, (Ink::Text, ""), 8, (Ink::Accent, result));
         }
-        let (text, ink) = match self.found.get(self.selected) {
-            None => ("not played yet".to_owned(), Ink::Muted),
-            Some(found) => (verdict(found), ink(found.state)),
-        };
-        put(buf, area, top + 3, &text, theme.ink(ink));
-        let legend =
-            "✓ held  ✗ violated  … stalled   arrows move · Enter opens the run · Esc leaves";
-        put(buf, area, top + 5, legend, theme.ink(Ink::Muted));
+        let entry = cell.scenario.protocol.entry();
+        prose.gap(5);
+        prose.hanging(2, (Ink::Title, "Tolerates"), 11, (Ink::Text, entry.bears));
+        prose.hanging(3, (Ink::Title, "Broken by"), 11, (Ink::Text, entry.breaks));
     }
+}
+
+/// Returns the name of an algorithm as it is written in prose: `PBFT`.
+pub(super) fn display_name(protocol: &'static str) -> &'static str {
+    named::protocol(protocol).map_or(protocol, |entry| entry.display_name())
 }
 
 /// Sorts cells by algorithm, and of each by class, as they stand on the screen.
@@ -232,25 +246,5 @@ fn column(class: &str) -> usize {
 impl Default for Table {
     fn default() -> Table {
         Table::new()
-    }
-}
-
-fn verdict(found: &Judgement) -> String {
-    let mut text = found.state.word().to_owned();
-    if let Some(property) = found.property {
-        text = format!("{text}: {property}");
-    }
-    if let Some(at) = found.at {
-        text = format!("{text}, first at {at}");
-    }
-    let as_expected = if found.as_expected { "as expected" } else { "NOT as expected" };
-    format!("{text} ({as_expected})")
-}
-
-const fn ink(state: Verdict) -> Ink {
-    match state {
-        Verdict::Held => Ink::Contained,
-        Verdict::Violated => Ink::Failure,
-        Verdict::Stalled => Ink::Paused,
     }
 }

@@ -100,9 +100,9 @@ impl File<'_> {
         action::find(name).ok_or_else(|| {
             let names: Vec<&str> = ACTIONS.iter().map(|entry| entry.id).collect();
             let meant = did_you_mean(name, &names).map(|meant| format!("; {meant}"));
-            let expected = "the name of an action, as help lists them";
+            let expected = "the name of an action, as listed in the help";
             let expected = format!("{expected}{}", meant.unwrap_or_default());
-            self.wrong(at, format!("`{name}` is no action"), &expected)
+            self.wrong(at, format!("`{name}` is not an action"), &expected)
         })
     }
 
@@ -120,7 +120,7 @@ impl File<'_> {
         let mut found = Vec::new();
         for key in keys {
             let Value::String(text) = key else {
-                wrong.push(self.wrong(*from, "a key stands in quotes".to_owned(), EXAMPLE));
+                wrong.push(self.wrong(*from, "a key must be in quotes".to_owned(), EXAMPLE));
                 continue;
             };
             let at = self.find(from, text);
@@ -131,7 +131,7 @@ impl File<'_> {
                 Some(key) => found.push((key, at)),
                 None => {
                     let expected = "a key such as \"a\", \"space\", \"f1\" or \"ctrl-p\"";
-                    wrong.push(self.wrong(at, format!("`{text}` is no key"), expected));
+                    wrong.push(self.wrong(at, format!("`{text}` is not a key"), expected));
                 }
             }
         }

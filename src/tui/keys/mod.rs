@@ -77,8 +77,7 @@ impl Keymap {
     /// Changes the keys of the actions that a file names, as `take` does.
     ///
     /// # Errors
-    /// Returns the first that is wrong: where the file is no keymap, names what is no action or no
-    /// key, or gives a key twice.
+    /// Returns the first error: invalid syntax, an unknown action or key, or a key bound twice.
     pub fn change(&mut self, file: &str, text: &str) -> Result<(), KeysError> {
         self.take(file, text).into_iter().next().map_or(Ok(()), Err)
     }
@@ -97,8 +96,8 @@ impl Keymap {
             let change = &mut changes[place];
             let (twice, at) = change.keys.remove(key);
             let (twice, name) = (written(twice), change.entry.id);
-            let message = format!("the key `{twice}` is given to `{other}` and to `{name}`");
-            wrong.push(file.wrong(at, message, "each key for one action"));
+            let message = format!("the key `{twice}` is bound to `{other}` and to `{name}`");
+            wrong.push(file.wrong(at, message, "one action per key"));
             if change.keys.is_empty() {
                 changes.remove(place);
             }
@@ -212,14 +211,14 @@ mod tests {
     fn what_is_wrong_is_said_with_its_place() {
         let table = [
             ("{ \"run\": 5 }", 1, "", "a map such as"),
-            ("{\n  \"rum\": [\"r\"],\n}", 2, "`rum` is no action", "the name of an action"),
-            ("{ \"run\": [\"bogus\"] }", 1, "`bogus` is no key", "a key such as"),
-            ("{ \"run\": [\"\"] }", 1, "`` is no key", "a key such as"),
-            ("{\n\n \"run\": [\"q\"] }", 3, "to `quit` and to `run`", "each key for one"),
-            ("{ \"run\": [\"r\", \"r\"] }", 1, "to `run` and to `run`", "each key for one"),
+            ("{\n  \"rum\": [\"r\"],\n}", 2, "`rum` is not an action", "the name of an action"),
+            ("{ \"run\": [\"bogus\"] }", 1, "`bogus` is not a key", "a key such as"),
+            ("{ \"run\": [\"\"] }", 1, "`` is not a key", "a key such as"),
+            ("{\n\n \"run\": [\"q\"] }", 3, "to `quit` and to `run`", "one action per key"),
+            ("{ \"run\": [\"r\", \"r\"] }", 1, "to `run` and to `run`", "one action per key"),
             ("{ \"run\": [\"ctrl-c\"] }", 1, "`ctrl-c` always quits", "another key"),
             ("{ \"run\": [\"r\"], \"run\": [\"s\"] }", 1, "`run` is named twice", "each action"),
-            ("{ \"run\": [\"a-b\"] }", 1, "`a-b` is no key", "a key such as"),
+            ("{ \"run\": [\"a-b\"] }", 1, "`a-b` is not a key", "a key such as"),
         ];
         for (text, line, message, expected) in table {
             let error = Keymap::default().change("my.ron", text).expect_err(text);

@@ -6,6 +6,8 @@ mod door;
 
 pub(super) use door::new_future;
 
+use std::collections::BTreeSet;
+
 use crate::causes::{Chain, Inquiry};
 use crate::lab::{Fault, Kind, RUN_MAX, Session, Stage};
 use crate::oracles::{self, Finding, Grade, Signal};
@@ -91,6 +93,8 @@ pub struct Lab {
     pub cue: Option<Cue>,
     /// The first record of which the log has not told yet.
     untold: EventId,
+    /// The keys of the fault classes that the user injected in earlier runs.
+    pub(super) earlier_classes: BTreeSet<char>,
 }
 
 impl Lab {
@@ -124,6 +128,7 @@ impl Lab {
             asked: Vec::new(),
             guide: None,
             cue: None,
+            earlier_classes: BTreeSet::new(),
         };
         lab.refresh();
         lab

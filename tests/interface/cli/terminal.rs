@@ -22,7 +22,7 @@ const PROGRAM: &str = env!("CARGO_BIN_EXE_faultlab");
 
 fn home(at: (u16, u16)) -> Pty {
     let pty = Pty::start(PROGRAM, &[], &[], at);
-    pty.wait_text("Your first minute");
+    pty.wait_text("LESSONS");
     pty
 }
 
@@ -65,21 +65,21 @@ fn the_first_minute_goes_as_the_home_screen_says() {
 fn a_class_with_variants_asks_which() {
     let mut pty = lab((120, 36));
     pty.send("4");
-    pty.wait_text("A letter chooses");
+    pty.wait_text("Press a letter");
     pty.send("z");
-    pty.wait_text("none of these letters");
+    pty.wait_text("No variant has that letter");
     pty.send("\x1b");
-    pty.wait_gone("A letter chooses");
+    pty.wait_gone("Press a letter");
     pty.send("8");
-    pty.wait_text("A letter chooses");
+    pty.wait_text("Press a letter");
     pty.send("8");
     pty.wait_text("is cut off");
     pty.send("5");
-    pty.wait_text("A letter chooses");
+    pty.wait_text("Press a letter");
     pty.send("5");
     pty.wait_text("ignores half of");
     pty.send("00");
-    pty.wait_text("all faults are healed");
+    pty.wait_text("faults are healed");
     pty.send("\x03");
     assert_eq!(pty.exit_code(), 0);
     pty.assert_restored();
@@ -89,19 +89,19 @@ fn a_class_with_variants_asks_which() {
 fn help_and_palette_open_over_everything_and_close() {
     let mut pty = home((100, 30));
     pty.send("?");
-    pty.wait_text("Break and heal");
+    pty.wait_text("Inject and heal");
     pty.send("\x1b");
-    pty.wait_gone("Break and heal");
+    pty.wait_gone("Inject and heal");
     pty.send(":");
-    pty.wait_text("Palette");
+    pty.wait_text(" Search ");
     pty.send("home sc");
-    pty.wait_text("not now: this is the home screen");
+    pty.wait_text("Unavailable: This is the home screen");
     pty.send("\x1b");
-    pty.wait_gone("Palette");
+    pty.wait_gone(" Search ");
     pty.send("1");
-    pty.wait_text("that works in the lab");
+    pty.wait_text("This works only in the lab");
     pty.send("\x1b[200~q\x1b[201~");
-    pty.wait_text("what was pasted is ignored");
+    pty.wait_text("Pasted text is ignored");
     // A control key inside of the palette still quits.
     pty.send(":\x03");
     assert_eq!(pty.exit_code(), 0);
@@ -135,16 +135,16 @@ fn the_mouse_opens_and_selects_and_is_given_back() {
         let (column, row) = pty.find(text);
         pty.send(&format!("\x1b[<0;{column};{row}M\x1b[<0;{column};{row}m"));
     };
-    click(&mut pty, "> the lab");
+    click(&mut pty, "► Lab");
     pty.wait_text("leads, and");
     pty.send(" ");
     pty.wait_text("paused");
     click(&mut pty, "n3");
     // Only a node that is selected is named by the strip; else it speaks of the leader.
     pty.send("8");
-    pty.wait_text("partition of n3");
+    pty.wait_text("target: n3");
     pty.send("\x1b");
-    pty.wait_gone("partition of n3");
+    pty.wait_gone("target: n3");
     let (column, row) = pty.find("n3");
     pty.send(&format!("\x1b[<64;{column};{row}M\x1b[<65;{column};{row}M"));
     pty.send("q");
@@ -155,7 +155,7 @@ fn the_mouse_opens_and_selects_and_is_given_back() {
 #[test]
 fn a_panic_gives_the_terminal_back_and_says_what_it_was() {
     let mut pty = Pty::start(PROGRAM, &[], &[("FAULTLAB_PANIC_KEY", "1")], (80, 24));
-    pty.wait_text("Your first minute");
+    pty.wait_text("LESSONS");
     pty.send("\x1b[24~");
     assert_ne!(pty.exit_code(), 0);
     pty.assert_restored();
@@ -178,7 +178,7 @@ fn ctrl_z_gives_the_terminal_to_the_shell_and_fg_takes_it_back() {
     let mut pty = Pty::start("/bin/bash", &arguments, &[], (100, 30));
     pty.wait_text("PROMPT>");
     pty.send(&format!("{PROGRAM}\n"));
-    pty.wait_text("Your first minute");
+    pty.wait_text("LESSONS");
     pty.send("\r");
     pty.wait_text("leads, and");
     for key in ["\x1a", ":\x1a"] {
@@ -191,9 +191,9 @@ fn ctrl_z_gives_the_terminal_to_the_shell_and_fg_takes_it_back() {
             screen.alternate_screen() && screen.contents().contains("seed 1")
         });
     }
-    pty.wait_text("Palette");
+    pty.wait_text(" Search ");
     pty.send("\x1b");
-    pty.wait_gone("Palette");
+    pty.wait_gone(" Search ");
     pty.send("q");
     pty.wait("the shell again", |screen| !screen.alternate_screen());
     pty.send("exit\n");
@@ -218,7 +218,7 @@ fn a_keymap_that_is_wrong_costs_a_notice_and_not_the_lab() {
     std::fs::write(folder.join("keys.ron"), text).unwrap();
     let config = [("FAULTLAB_CONFIG", folder.to_str().unwrap())];
     let mut pty = Pty::start(PROGRAM, &[], &config, (200, 24));
-    pty.wait_text("keys.ron:2:3: `rum` is no action");
+    pty.wait_text("keys.ron:2:3: `rum` is not an action");
     pty.wait_text("did you mean `run`?");
     pty.send("\r");
     pty.wait_text("leads, and");
@@ -240,10 +240,10 @@ fn no_beginning_of_a_sequence_takes_the_keys_away() {
     }
     let mut pty = lab((80, 24));
     pty.send("\x1b[?");
-    pty.wait_text("Break and heal");
+    pty.wait_text("Inject and heal");
     pty.send("\x1b:");
-    pty.wait_gone("Break and heal");
-    pty.wait_text("Palette");
+    pty.wait_gone("Inject and heal");
+    pty.wait_text(" Search ");
     // Text that was begun and never ends is there once the next key comes, and so is that key.
     pty.send("\x1b[200~home");
     // What comes within a moment is still part of it.
@@ -261,11 +261,11 @@ fn a_late_answer_of_the_terminal_strikes_nobody() {
         pty.send(piece);
     }
     pty.send("?");
-    pty.wait_text("Break and heal");
+    pty.wait_text("Inject and heal");
     pty.send("\x1b");
-    pty.wait_gone("Break and heal");
+    pty.wait_gone("Inject and heal");
     let screen = pty.text();
-    assert!(!screen.contains("at 0.") && !screen.contains("A letter chooses"), "{screen}");
+    assert!(!screen.contains("at 0.") && !screen.contains("Press a letter"), "{screen}");
     pty.send("q");
     assert_eq!(pty.exit_code(), 0);
 }
@@ -276,7 +276,7 @@ fn what_is_pasted_is_typed_where_one_types() {
     pty.send(":\x1b[200~another\r\n\tseed\x1b[201~");
     pty.wait_text("another seed");
     pty.send("\r");
-    pty.wait_text("Begin again with which seed?");
+    pty.wait_text("Restart with which seed?");
     pty.send("\x1b[200~ 42\n\x1b[201~\r");
     pty.wait_text("seed 42");
     pty.send("\x03");
@@ -287,7 +287,7 @@ fn what_is_pasted_is_typed_where_one_types() {
 fn a_digit_row_without_digits_has_the_classes_too() {
     let mut pty = lab((120, 36));
     pty.send("é");
-    pty.wait_text("A letter chooses");
+    pty.wait_text("Press a letter");
     pty.send("é");
     pty.wait_text("n1 crashed");
     pty.send("\x03");
@@ -301,7 +301,7 @@ fn ctrl_z_stops_nothing_where_no_shell_could_continue_it() {
     pty.wait_text("no shell waits behind this terminal");
     pty.signal("TSTP");
     pty.send("?");
-    pty.wait_text("Break and heal");
+    pty.wait_text("Inject and heal");
     pty.send("\x03");
     assert_eq!(pty.exit_code(), 0);
     pty.assert_restored();

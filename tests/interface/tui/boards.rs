@@ -1,9 +1,8 @@
 //! The boards: what runs have shown, opened, played and used from the keyboard.
 
-use std::collections::BTreeSet;
-
 use crossterm::event::{Event, KeyCode, KeyEvent, KeyModifiers};
 use faultlab::experiments::matrix::cells;
+use faultlab::faults::FAULTS;
 use faultlab::tui::state::Place;
 use faultlab::tui::theme::Ink;
 use faultlab::tui::{Options, Start, State, app, frame};
@@ -48,16 +47,16 @@ fn the_table_is_played_and_a_cell_opens_as_its_run() {
     let count = cells().expect("the scenarios can be read").len();
     let mut state = at_home();
     letter(&mut state, 't');
-    assert!(text(&mut state, 80, 24).contains(&format!("0 of {count} cells played")));
+    assert!(text(&mut state, 80, 24).contains(&format!("0 of {count} runs done")));
     wait(&mut state);
     for (width, height) in [(80, 24), (120, 36), (200, 60)] {
         let shown = text(&mut state, width, height);
-        assert!(shown.contains(&format!("{count} of {count} cells played")), "{shown}");
-        assert!(shown.contains("raft") && shown.contains("must survive"), "{shown}");
+        assert!(shown.contains(&format!("{count} of {count} runs done")), "{shown}");
+        assert!(shown.contains("Raft") && shown.contains("expected to hold"), "{shown}");
     }
     for _ in 1..count {
         let shown = text(&mut state, 120, 36);
-        assert!(shown.contains("(as expected)") && !shown.contains("NOT as"), "{shown}");
+        assert!(shown.contains(", as expected.") && !shown.contains("NOT as"), "{shown}");
         press(&mut state, KeyCode::Right);
     }
     // Up from the last algorithm to the first, whose first broken cell opens where it breaks.
@@ -65,7 +64,7 @@ fn the_table_is_played_and_a_cell_opens_as_its_run() {
         press(&mut state, KeyCode::Up);
     }
     let mut shown = text(&mut state, 120, 36);
-    while !shown.contains("violated: ") {
+    while !shown.contains("Violated: ") {
         press(&mut state, KeyCode::Right);
         shown = text(&mut state, 120, 36);
     }
@@ -77,13 +76,11 @@ fn the_table_is_played_and_a_cell_opens_as_its_run() {
 }
 
 #[test]
-fn in_the_table_each_heading_is_its_own_and_the_selection_is_always_seen() {
+fn in_the_table_no_heading_is_cut_and_the_selection_is_always_seen() {
     let mut state = at_home();
     letter(&mut state, 't');
     let shown = text(&mut state, 80, 24);
-    let headings: Vec<&str> = shown.lines().nth(1).expect("a second row").split(' ').collect();
-    let headings: Vec<&&str> = headings.iter().filter(|word| !word.is_empty()).collect();
-    assert!(headings.len() > 8 && headings.iter().collect::<BTreeSet<_>>().len() == headings.len());
+    assert!(shown.contains("more below") && shown.contains("more ►"), "{shown}");
     let selected = |state: &State| {
         let area = Rect::new(0, 0, 80, 24);
         let mut buffer = Buffer::empty(area);
@@ -97,12 +94,20 @@ fn in_the_table_each_heading_is_its_own_and_the_selection_is_always_seen() {
     for _ in 1..cells().expect("the scenarios can be read").len() {
         press(&mut state, KeyCode::Right);
         selected(&state);
+        let shown = text(&mut state, 80, 24).to_lowercase();
+        let headings = shown.lines().nth(1).expect("a second row");
+        let rest =
+            FAULTS.iter().fold(headings.to_owned(), |rest, class| rest.replace(class.name, ""));
+        assert!(rest.trim().is_empty() && rest != headings, "{shown}");
     }
     assert!(selected(&state).1 > first.1);
     press(&mut state, KeyCode::Up);
     let shown = text(&mut state, 80, 24);
     let says = shown.lines().find(|line| line.contains(" against "));
-    assert!(says.is_some_and(|line| line.starts_with("primary-backup ")), "the row above: {shown}");
+    assert!(
+        says.is_some_and(|line| line.to_lowercase().starts_with("primary-backup ")),
+        "the row above: {shown}"
+    );
 }
 
 #[test]
@@ -111,9 +116,9 @@ fn the_lattice_is_played_and_an_arrow_opens_as_a_run() {
     letter(&mut state, 'L');
     wait(&mut state);
     let shown = text(&mut state, 120, 40);
-    assert!(shown.contains("omission   can imitate       crash"), "{shown}");
-    assert!(shown.contains("omission   cannot imitate    amnesia"), "{shown}");
-    assert!(!shown.contains("undecided"), "{shown}");
+    assert!(shown.contains("→ omission can imitate crash"), "{shown}");
+    assert!(shown.contains("╳ omission cannot imitate amnesia"), "{shown}");
+    assert!(!shown.contains('?'), "{shown}");
     let shown = text(&mut state, 120, 36);
     assert!(shown.contains("╳ omission") && shown.contains("3t+1"), "{shown}");
     let shown = text(&mut state, 80, 24);
@@ -139,7 +144,7 @@ fn a_mechanism_is_turned_off_and_the_run_goes_on_without_it() {
         press(&mut state, KeyCode::Down);
     }
     let shown = text(&mut state, 80, 24);
-    assert!(shown.contains("Contains: A lost call") && shown.contains("Costs:"), "{shown}");
+    assert!(shown.contains("Protects against: A lost") && shown.contains("Cost:"), "{shown}");
     press(&mut state, KeyCode::Enter);
     assert_eq!(on(&state, "retry"), Some(false));
     press(&mut state, KeyCode::Esc);
@@ -151,21 +156,21 @@ fn the_table_of_remedies_begins_with_the_class_that_is_looked_at() {
     let mut state = at_home();
     letter(&mut state, 'R');
     let shown = text(&mut state, 80, 24);
-    assert!(shown.contains("retry") && shown.contains("not played yet"), "{shown}");
+    assert!(shown.contains("PreVote") && shown.contains("not run yet"), "{shown}");
     press(&mut state, KeyCode::Enter);
     assert!(state.over.is_some(), "nothing is played that could be opened");
     for _ in 0..100_000 {
-        if !text(&mut state, 80, 24).contains("not played yet") {
+        if !text(&mut state, 80, 24).contains("not run yet") {
             break;
         }
         app::tick(&mut state, 30_000, &mut || true);
     }
     for size in [(80, 24), (160, 45)] {
         let shown = text(&mut state, size.0, size.1);
-        assert!(shown.contains("Failures with it:"), "{shown}");
+        assert!(shown.contains("Faults injected: crash-stop"), "{shown}");
     }
     press(&mut state, KeyCode::Right);
-    assert!(text(&mut state, 80, 24).contains("not played yet"), "the next class is to come");
+    assert!(text(&mut state, 80, 24).contains("not run yet"), "the next class is to come");
     press(&mut state, KeyCode::Left);
     press(&mut state, KeyCode::Enter);
     let lab = state.lab.as_ref().expect("a run is open");

@@ -1,0 +1,63 @@
+//! How the result of a run appears in the tables of algorithms and failure classes.
+
+use crate::experiments::matrix::Judgement;
+use crate::oracles::State;
+use crate::oracles::names::{self, Category};
+
+use super::super::theme::Ink;
+
+/// The legend of the tables.
+pub(super) const LEGEND: &str = "✓ held · ✓/x: depends on the run · unsafe: safety violated · \
+     errs: other violation · – no scenario";
+
+/// The result of one run, from best to worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Outcome {
+    Held,
+    /// A guarantee other than safety or progress was violated, such as a detector's accuracy.
+    Errs,
+    Stalls,
+    Unsafe,
+}
+
+impl Outcome {
+    pub(super) fn of(judgement: &Judgement) -> Outcome {
+        let category = judgement.property.map(|property| names::of(property).category());
+        match judgement.state {
+            State::Held => Outcome::Held,
+            State::Stalled => Outcome::Stalls,
+            State::Violated if category == Some(Category::Safety) => Outcome::Unsafe,
+            State::Violated => Outcome::Errs,
+        }
+    }
+
+    pub(super) const fn label(self) -> (Ink, &'static str) {
+        match self {
+            Outcome::Held => (Ink::Contained, "✓"),
+            Outcome::Errs => (Ink::Paused, "errs"),
+            Outcome::Stalls => (Ink::Error, "stalls"),
+            Outcome::Unsafe => (Ink::Failure, "unsafe"),
+        }
+    }
+}
+
+/// Summarizes the runs of one table cell; `None` is a run that has not finished.
+pub(super) fn summary(runs: &[Option<Outcome>]) -> (Ink, String) {
+    if runs.contains(&None) {
+        return (Ink::Muted, "…".to_owned());
+    }
+    let Some(worst) = runs.iter().flatten().max() else { return (Ink::Muted, "–".to_owned()) };
+    let (ink, word) = worst.label();
+    let is_mixed = *worst != Outcome::Held && runs.contains(&Some(Outcome::Held));
+    (ink, if is_mixed { format!("✓/{word}") } else { word.to_owned() })
+}
+
+/// Describes the result of one run in a sentence.
+pub(super) fn describe(judgement: &Judgement) -> String {
+    let result = judgement.property.map(names::of).map_or("Guarantees held".to_owned(), |names| {
+        format!("Violated: {} ({})", names.guarantee, names.violation)
+    });
+    let at = judgement.at.map(|at| format!(" at {at}")).unwrap_or_default();
+    let expected = if judgement.as_expected { "as expected" } else { "NOT as expected" };
+    format!("{result}{at}, {expected}.")
+}

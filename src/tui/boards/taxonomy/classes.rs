@@ -1,0 +1,173 @@
+//! The nine failure classes as the taxonomy screen describes them.
+//!
+//! Definitions and lessons come from the glossary, and variants from the fault catalogue.
+
+use crate::faults::Class;
+use crate::lessons::glossary::{self, Term};
+use crate::tui::action;
+
+/// The number of classes, at the start of [`PROFILES`], that are drawn as nested models.
+pub(super) const NESTED: usize = 5;
+
+/// The description of one class.
+pub(super) struct Profile {
+    pub(super) digit: char,
+    /// The name of its glossary entry.
+    term: &'static str,
+    /// What a component may do: a long form and a short form.
+    pub(super) behavior: [&'static str; 2],
+    pub(super) peers_see: &'static str,
+    pub(super) monitor_sees: &'static str,
+    pub(super) clients_see: &'static str,
+    pub(super) detected_by: &'static str,
+    pub(super) missed_by: &'static str,
+    pub(super) remedies: &'static str,
+    pub(super) example: &'static str,
+    /// A built-in incident in which the class is documented.
+    pub(super) incident: Option<&'static str>,
+    pub(super) source: &'static str,
+}
+
+impl Profile {
+    /// Returns the first class of the fault catalogue that has this key.
+    pub(super) fn class(&self) -> &'static Class {
+        action::classes(self.digit).next().expect("each of the nine digits has a class")
+    }
+
+    pub(super) fn term(&self) -> &'static Term {
+        glossary::find(self.term).expect("a test shows every class")
+    }
+}
+
+const CRISTIAN: &str = "Cristian, CACM 1991";
+const FACEBOOK: Option<&str> = Some("facebook-2021");
+
+/// The classes in screen order: the nested models from the outside in, then the others.
+pub(super) static PROFILES: [Profile; 9] = [
+    Profile {
+        digit: '6',
+        term: "Byzantine failure",
+        behavior: ["may do anything, including lying", "may do anything"],
+        peers_see: "valid but false messages",
+        monitor_sees: "usually healthy",
+        clients_see: "wrong values",
+        detected_by: "comparing signed messages",
+        missed_by: "timeouts, health checks",
+        remedies: "BFT with 3f+1 replicas",
+        example: "a leader that sends each follower a different value",
+        incident: None,
+        source: "Lamport et al., TOPLAS 1982",
+    },
+    Profile {
+        digit: '4',
+        term: "timing failure",
+        behavior: ["may respond too late or too early", "may be late"],
+        peers_see: "late heartbeats",
+        monitor_sees: "slow or timed-out checks",
+        clients_see: "slow responses",
+        detected_by: "latency percentiles",
+        missed_by: "checks with long timeouts",
+        remedies: "epochs, fencing tokens",
+        example: "a GC pause that outlasts the leader's lease",
+        incident: None,
+        source: CRISTIAN,
+    },
+    Profile {
+        digit: '3',
+        term: "omission failure",
+        behavior: ["may drop messages", "may drop messages"],
+        peers_see: "gaps between messages",
+        monitor_sees: "occasional missed checks",
+        clients_see: "timeouts and retries",
+        detected_by: "acks, sequence numbers",
+        missed_by: "checks that allow misses",
+        remedies: "retries, idempotency keys",
+        example: "a full receive queue that drops packets",
+        incident: FACEBOOK,
+        source: "Hadzilacos and Toueg, 1994",
+    },
+    Profile {
+        digit: '2',
+        term: "crash-recovery",
+        behavior: ["may stop, then restart", "restarts"],
+        peers_see: "silence, then old state",
+        monitor_sees: "unhealthy, then healthy",
+        clients_see: "a delay; lost writes if the disk lost data",
+        detected_by: "heartbeats, epochs",
+        missed_by: "infrequent checks",
+        remedies: "fsync, catch-up, epochs",
+        example: "a process that is restarted after an OOM kill",
+        incident: None,
+        source: CRISTIAN,
+    },
+    Profile {
+        digit: '1',
+        term: "crash-stop",
+        behavior: ["may stop forever", "stops"],
+        peers_see: "no more heartbeats",
+        monitor_sees: "unhealthy",
+        clients_see: "a delay during failover",
+        detected_by: "heartbeats and timeouts",
+        missed_by: "checks that never time out",
+        remedies: "2f+1 replicas, failover",
+        example: "a machine that loses power and is never restarted",
+        incident: None,
+        source: CRISTIAN,
+    },
+    Profile {
+        digit: '5',
+        term: "gray failure",
+        behavior: ["passes health checks, fails clients", "fails undetected"],
+        peers_see: "heartbeats, on time",
+        monitor_sees: "healthy",
+        clients_see: "some slow or wrong responses",
+        detected_by: "synthetic requests, anomaly detection",
+        missed_by: "pings, heartbeats",
+        remedies: "deep checks, ejection",
+        example: "an exhausted connection pool while /health returns 200 OK",
+        incident: None,
+        source: "Huang et al., HotOS 2017",
+    },
+    Profile {
+        digit: '7',
+        term: "correlated failure",
+        behavior: ["one cause takes down many replicas", "one cause, many nodes"],
+        peers_see: "several nodes fail at once",
+        monitor_sees: "a whole domain unhealthy",
+        clients_see: "an outage if the quorum is lost",
+        detected_by: "alerts per failure domain",
+        missed_by: "single-node failure tests",
+        remedies: "anti-affinity, staged rollouts",
+        example: "a zone that loses power; a bug in every replica",
+        incident: FACEBOOK,
+        source: "Avizienis et al., TDSC 2004",
+    },
+    Profile {
+        digit: '8',
+        term: "network partition",
+        behavior: ["running nodes cannot reach each other", "network is split"],
+        peers_see: "silence, as after a crash",
+        monitor_sees: "healthy, if it can reach the node",
+        clients_see: "timeouts or stale reads",
+        detected_by: "probes between all nodes",
+        missed_by: "checks from one location",
+        remedies: "quorums, or reconciliation",
+        example: "a failed link between two data centers",
+        incident: FACEBOOK,
+        source: "Alquraan et al., OSDI 2018",
+    },
+    Profile {
+        digit: '9',
+        term: "overload",
+        behavior: ["more work arrives than can be done", "too much work"],
+        peers_see: "heartbeats delayed in queues",
+        monitor_sees: "healthy, or slow checks",
+        clients_see: "rising latency, timeouts",
+        detected_by: "queue length, goodput",
+        missed_by: "checks that skip the queue",
+        remedies: "load shedding, deadlines, retry budgets",
+        example: "a retry storm after a short traffic spike",
+        incident: FACEBOOK,
+        source: "Bronson et al., HotOS 2021",
+    },
+];

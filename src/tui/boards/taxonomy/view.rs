@@ -1,0 +1,235 @@
+//! Draws the taxonomy screen: the classes, a panel about the selection, and the table.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Margin, Rect};
+use ratatui::widgets::{Block, BorderType, Widget};
+use unicode_width::UnicodeWidthStr;
+
+use crate::faults::Class;
+use crate::lessons::glossary::See;
+use crate::tui::boards::grid::Grid;
+use crate::tui::boards::outcome::LEGEND;
+use crate::tui::boards::table::display_name;
+use crate::tui::frame::put;
+use crate::tui::prose::{Prose, split};
+use crate::tui::state::{Drawn, State};
+use crate::tui::text::Row;
+use crate::tui::theme::{Ink, Theme};
+use crate::tui::{action, boards, listing};
+
+use super::Taxonomy;
+use super::classes::{NESTED, PROFILES, Profile};
+
+/// Minimum width for the classes and the panel to be side by side.
+const TWO_COLUMNS: u16 = 76;
+/// Minimum height of the table below the classes: title, headings, four rows, hint and legend.
+const TABLE_MIN: u16 = 8;
+/// Height of the table with all its rows.
+const TABLE_MAX: u16 = 21;
+/// Minimum height of the panel below the classes on a narrow screen.
+const PANEL_MIN: u16 = 12;
+/// Where the textbook nesting does not hold.
+const EXCEPTIONS: &str = "Exceptions: a restart that loses state is not an omission, and timing \
+     failures need a time bound. Press L for the lattice.";
+
+impl Taxonomy {
+    pub(in crate::tui::boards) fn draw(
+        &self,
+        state: &State,
+        area: Rect,
+        buf: &mut Buffer,
+        drawn: &mut Drawn,
+    ) {
+        let theme = &state.theme;
+        let count = state.injected_classes().len();
+        let injected = format!("you have injected {count} of {} classes", PROFILES.len());
+        let body = boards::title(theme, "The failure taxonomy", &injected, area, buf);
+        let is_wide = body.width >= TWO_COLUMNS;
+        let width = if is_wide { (body.width * 2 / 5 + 6).min(72) } else { body.width };
+        let needs = |roomy| classes_height(theme, width, roomy);
+        let with_table = [true, false]
+            .into_iter()
+            .find(|roomy| is_wide && needs(*roomy) + TABLE_MIN <= body.height);
+        if with_table.is_none() && self.row.is_some() {
+            let (table, panel) = split(body, (body.height * 3 / 5).min(TABLE_MAX));
+            self.draw_table(theme, table, buf);
+            return self.draw_panel(state, panel, buf);
+        }
+        let roomy = with_table.unwrap_or(is_wide && needs(true) <= body.height);
+        let mut upper = body;
+        if with_table.is_some() {
+            let (top, table) =
+                split(body, needs(roomy).max(body.height.saturating_sub(TABLE_MAX + 1)));
+            upper = top;
+            self.draw_table(theme, split(table, u16::from(table.height > TABLE_MIN)).1, buf);
+        }
+        let (classes, panel) = if is_wide {
+            let panel = Rect { x: upper.x + width + 1, width: upper.width - width - 1, ..upper };
+            (Rect { width, ..upper }, panel)
+        } else {
+            split(upper, if needs(false) + PANEL_MIN <= upper.height { needs(false) } else { 0 })
+        };
+        self.draw_classes(theme, roomy, classes, buf, drawn);
+        self.draw_panel(state, panel, buf);
+    }
+
+    /// Draws the nested models, the exceptions to the nesting, and the other classes.
+    fn draw_classes(
+        &self,
+        theme: &Theme,
+        roomy: bool,
+        area: Rect,
+        buf: &mut Buffer,
+        drawn: &mut Drawn,
+    ) {
+        put(buf, area, 0, "EACH MODEL INCLUDES THOSE INSIDE IT", theme.ink(Ink::Title));
+        let (mut frame, rest) = split(split(area, 1).1, nest_height(roomy));
+        let step = 1 + u16::from(roomy);
+        for (index, profile) in PROFILES.iter().enumerate().take(NESTED) {
+            let ink = if index == self.selected { Ink::Active } else { Ink::Border };
+            let block = Block::bordered().border_type(BorderType::Rounded);
+            block.border_style(theme.ink(ink)).render(frame, buf);
+            let label = split(frame, step).0.inner(Margin::new(step, 0));
+            let name = format!(" {} {} ", profile.digit, profile.class().title());
+            if roomy {
+                self.label(theme, index, name, None, label.width).draw(label, buf);
+                put(buf, label, 1, &format!(" {}", profile.behavior[0]), theme.ink(Ink::Muted));
+            } else {
+                self.label(theme, index, name, Some(profile), label.width).draw(label, buf);
+            }
+            drawn.rows.push((label, index));
+            frame = split(frame, step).1.inner(Margin::new(step, 0));
+            frame.height = frame.height.saturating_sub(1);
+        }
+        let note = exceptions(theme, area.width);
+        let (place, rest) = split(rest, note.height() + 1);
+        note.draw(place, buf);
+        put(buf, rest, 0, "ALSO SEEN IN PRODUCTION", theme.ink(Ink::Title));
+        let mut rest = split(rest, 1).1;
+        for (index, profile) in PROFILES.iter().enumerate().skip(NESTED) {
+            let place;
+            (place, rest) = split(rest, 1);
+            let name = format!(" {} {:<11}", profile.digit, profile.class().title());
+            self.label(theme, index, name, Some(profile), place.width).draw(place, buf);
+            drawn.rows.push((place, index));
+        }
+    }
+
+    /// Builds a class's label, followed by the longest description of its behavior that fits.
+    fn label<'a>(
+        &self,
+        theme: &'a Theme,
+        index: usize,
+        name: String,
+        profile: Option<&Profile>,
+        width: u16,
+    ) -> Row<'a> {
+        let room = usize::from(width).saturating_sub(name.width() + 2);
+        let ink = if index == self.selected { Ink::Selection } else { Ink::Title };
+        let mut row = Row::new(theme).say(ink, name);
+        let mut forms = profile.into_iter().flat_map(|profile| profile.behavior);
+        if let Some(behavior) = forms.find(|form| form.width() <= room) {
+            row.add(Ink::Muted, format!(" {behavior} "));
+        }
+        row
+    }
+
+    /// Draws the panel: the runs of the selected cell, or the selected class.
+    fn draw_panel(&self, state: &State, area: Rect, buf: &mut Buffer) {
+        let (theme, profile) = (&state.theme, self.profile());
+        let inner = area.inner(Margin::new(2, 1));
+        let mut prose = Prose::new(theme, inner.width);
+        let title = if let Some((protocol, runs)) = self.cell() {
+            if runs.is_empty() {
+                prose.text(0, Ink::Muted, "No built-in scenario covers this cell.");
+            }
+            let worst = runs.iter().rev().max_by_key(|run| self.table.outcome(**run));
+            for run in &runs {
+                self.table.list_run(*run, u8::from(Some(run) != worst), Ink::Text, &mut prose);
+            }
+            if prose.height() > inner.height {
+                prose.text(0, Ink::Muted, &format!("Press t to see all {} runs.", runs.len()));
+            }
+            format!(" {} against {} ", display_name(protocol), profile.class().title())
+        } else {
+            describe(state, profile, &mut prose, inner.height);
+            format!(" {} ", listing::capitalized(&profile.term().name))
+        };
+        let block = Block::bordered().border_type(BorderType::Rounded).title(title);
+        block.border_style(theme.ink(Ink::Active)).render(area, buf);
+        prose.draw(inner, buf);
+    }
+
+    fn draw_table(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let area = boards::title(theme, "WHO TOLERATES WHAT", &self.table.progress(), area, buf);
+        let mut classes: Vec<&Class> = PROFILES.iter().map(Profile::class).collect();
+        classes.sort_by_key(|class| class.digit);
+        let column = classes.iter().position(|class| class.digit == self.profile().digit);
+        let grid = self.table.grid(&self.protocols(), &classes);
+        let grid = Grid { row: self.row, column: column.unwrap_or(0), ..grid };
+        let mut legend = Prose::new(theme, area.width);
+        legend.text(1, Ink::Muted, LEGEND);
+        let rows = area.height.saturating_sub(legend.height()).max(3).min(grid.height());
+        let (top, below) = split(area, rows);
+        grid.draw(theme, top, buf);
+        legend.draw(below, buf);
+    }
+}
+
+/// Returns the height of the nested boxes. A roomy box has a row for its description.
+fn nest_height(roomy: bool) -> u16 {
+    NESTED as u16 * (2 + u16::from(roomy))
+}
+
+/// Returns the height of the nested boxes, the exceptions and the other classes, with headings.
+fn classes_height(theme: &Theme, width: u16, roomy: bool) -> u16 {
+    nest_height(roomy) + exceptions(theme, width).height() + (PROFILES.len() - NESTED) as u16 + 3
+}
+
+fn exceptions(theme: &Theme, width: u16) -> Prose<'_> {
+    let mut prose = Prose::new(theme, width);
+    prose.text(0, Ink::Muted, EXCEPTIONS);
+    prose
+}
+
+/// Describes a class and the keys that lead from it. Lists its variants if all of them fit.
+fn describe(state: &State, profile: &Profile, prose: &mut Prose<'_>, height: u16) {
+    let term = profile.term();
+    prose.text(0, Ink::Text, &term.definition);
+    let groups: [&[(u8, &str, &str)]; 3] = [
+        &[
+            (2, "Peers see", profile.peers_see),
+            (2, "Monitor sees", profile.monitor_sees),
+            (1, "Clients see", profile.clients_see),
+        ],
+        &[
+            (3, "Detected by", profile.detected_by),
+            (5, "Missed by", profile.missed_by),
+            (3, "Remedies", profile.remedies),
+        ],
+        &[(4, "Example", profile.example), (6, "Source", profile.source)],
+    ];
+    for (gap, group) in [4, 7, 7].into_iter().zip(groups) {
+        prose.gap(gap);
+        for (rank, label, text) in group {
+            prose.hanging(*rank, (Ink::Title, label), 13, (Ink::Text, text));
+        }
+    }
+    prose.gap(4);
+    let mut offer = |key, text: &str| prose.hanging(0, (Ink::Accent, key), 6, (Ink::Text, text));
+    offer("Enter", "inject it into a live cluster");
+    if let See::Lesson(name) = &term.see {
+        offer("l", &listing::lesson_label(name));
+    }
+    if let Some(name) = profile.incident {
+        offer("i", &format!("replay {}", listing::incident_title(name)));
+    }
+    let key = state.keymap.key(action::Action::Class(profile.digit));
+    let variants = action::variants(profile.digit);
+    let variants: Vec<String> =
+        variants.map(|variant| format!("{} ({key}{})", variant.title(), variant.letter)).collect();
+    if variants.len() > 1 && prose.height() + 3 < height {
+        prose.gap(8);
+        prose.hanging(8, (Ink::Title, "Variants"), 13, (Ink::Muted, &variants.join(", ")));
+    }
+}

@@ -1,0 +1,258 @@
+//! The entries of the home screen and of its sub-lists.
+
+use crate::lab::{Incident, embedded, named};
+use crate::lessons::{self, COURSE, LESSONS, glossary};
+use crate::talks::TALKS;
+use crate::tui::action::Action;
+use crate::tui::listing::{self, Status};
+use crate::tui::start::{Listed, Room};
+use crate::tui::state::State;
+use crate::tui::text::count;
+
+use super::{Choice, choices, short};
+
+/// The protocol that simulates service graphs.
+const MESH: &str = "mesh";
+
+/// The top page, or a sub-list.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Page {
+    Top,
+    Exercises,
+    Talks,
+    Algorithms,
+    /// The scenarios of one protocol.
+    Scenarios(&'static str),
+    Files,
+    Glossary,
+}
+
+/// A group of entries on a page.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Section {
+    Start,
+    Lessons,
+    Incidents,
+    Reference,
+    More,
+    /// A group in a sub-list, with its heading.
+    Other(&'static str),
+}
+
+/// What Enter does on an entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Target<'a> {
+    Choice(Choice<'a>),
+    Action(Action),
+    Page(Page),
+    Incident(&'static str),
+    Talk(&'static str),
+    EndTalk,
+}
+
+/// One selectable row.
+pub(super) struct Entry<'a> {
+    pub(super) page: Page,
+    pub(super) section: Section,
+    pub(super) target: Target<'a>,
+    pub(super) name: String,
+    /// A few words after the name.
+    pub(super) note: String,
+    /// The description that is shown while the entry is selected.
+    pub(super) about: String,
+    /// The user's progress, if the entry is a built-in lesson.
+    pub(super) status: Option<Status>,
+}
+
+fn entry<'a>(
+    (page, section): (Page, Section),
+    target: Target<'a>,
+    [name, note, about]: [&str; 3],
+) -> Entry<'a> {
+    let (name, note, about) = (name.to_owned(), note.to_owned(), about.to_owned());
+    Entry { page, section, target, name, note, about, status: None }
+}
+
+const START: (Page, Section) = (Page::Top, Section::Start);
+
+/// Lists the entries of all pages. Those that come and go are last, so other indices are stable.
+pub(super) fn entries(state: &State) -> Vec<Entry<'_>> {
+    let mut chosen = choices(state).into_iter().map(of_choice);
+    let first = chosen.next();
+    let (mut start, mut listed): (Vec<_>, Vec<_>) =
+        chosen.partition(|entry| entry.section == Section::Start);
+    listed.sort_by_key(|entry| entry.page == Page::Files);
+    if state.show.is_some() {
+        let about = "Ends the talk and closes its run.";
+        start.push(entry(START, Target::EndTalk, ["End the talk", "", about]));
+    }
+    let algorithms = algorithms(&listed);
+    let groups = groups(&listed, algorithms.len());
+    let fixed = first.into_iter().chain(reference()).chain(incidents()).chain(groups);
+    fixed.chain(talks()).chain(terms()).chain(algorithms).chain(listed).chain(start).collect()
+}
+
+fn of_choice(choice: Choice<'_>) -> Entry<'_> {
+    let target = Target::Choice(choice);
+    match choice {
+        Choice::Return(name) => entry(START, target, ["Resume", name, "Returns to the open run."]),
+        Choice::FirstRun => {
+            let note = "live Raft cluster; keys 1-9 inject the nine failure classes";
+            let about = "Press Enter to start the cluster, 1 to crash its leader, and w to see the \
+                fault, the error and the failure. New to the subject? Start with lesson 1.";
+            entry(START, target, ["Lab", note, about])
+        }
+        Choice::Listed(listed) => of_listed(listed, target),
+    }
+}
+
+fn of_listed<'a>(listed: &'a Listed, target: Target<'a>) -> Entry<'a> {
+    let Listed { name, line, .. } = listed;
+    let file = |heading| {
+        entry((Page::Files, Section::Other(heading)), target, [short(name), line.as_str(), line])
+    };
+    match listed.room {
+        Room::Replay => file("Saved runs"),
+        Room::Lesson if name == listing::REVIEW => {
+            let about = "Asks questions from your lessons again, each with a different run.";
+            entry(START, target, ["Review", line, about])
+        }
+        Room::Lesson => of_lesson(listed, target).unwrap_or_else(|| file("Your lessons")),
+        Room::Scenario if named::protocol(listed.protocol).is_err() => file("Your scenarios"),
+        Room::Scenario => {
+            let place = (Page::Scenarios(listed.protocol), Section::Other(""));
+            entry(place, target, [line, name, &format!("{name}: {line}")])
+        }
+    }
+}
+
+/// Makes the entry of a built-in lesson or exercise.
+fn of_lesson<'a>(listed: &Listed, target: Target<'a>) -> Option<Entry<'a>> {
+    let index = LESSONS.iter().position(|(name, _)| *name == listed.name)?;
+    let (_, text) = LESSONS[index];
+    let (title, (_, minutes)) = (embedded::field(text, "title")?, lessons::heading(text)?);
+    let status = Status::of(listed, text);
+    let note = match status {
+        Status::Done => "✓".to_owned(),
+        Status::Started => "started".to_owned(),
+        Status::Next => "next".to_owned(),
+        Status::Open => format!("{minutes} min"),
+    };
+    let (place, name) = if index < COURSE {
+        ((Page::Top, Section::Lessons), format!("{:>2} {title}", index + 1))
+    } else {
+        ((Page::Exercises, Section::Other("")), title.to_owned())
+    };
+    Some(Entry { status: Some(status), ..entry(place, target, [&name, &note, &listed.line]) })
+}
+
+/// Lists the taxonomy, the glossary and the computed tables.
+fn reference() -> Vec<Entry<'static>> {
+    let board = |section, action: Action, name, note| {
+        let about = action.entry().map_or("", |entry| entry.says);
+        entry((Page::Top, section), Target::Action(action), [name, note, about])
+    };
+    let terms = count(glossary::terms().count(), "term");
+    let about = "Short definitions, each with a lesson or scenario that shows the term.";
+    let place = (Page::Top, Section::Reference);
+    vec![
+        board(Section::Start, Action::Taxonomy, "Taxonomy", "all nine classes on one screen"),
+        entry(place, Target::Page(Page::Glossary), ["Glossary", &terms, about]),
+        board(Section::Reference, Action::Table, "Tolerance", "algorithm by class"),
+        board(Section::Reference, Action::Remedies, "Remedies", "mechanism by class"),
+        board(Section::Reference, Action::Lattice, "Lattice", "how classes relate"),
+    ]
+}
+
+fn incidents<'a>() -> impl Iterator<Item = Entry<'a>> {
+    embedded::SCENARIOS.iter().filter_map(|(name, text)| {
+        let (incident, about) = (Incident::find(name)?, embedded::field(text, "title")?);
+        let title = listing::incident_title(name);
+        let place = (Page::Top, Section::Incidents);
+        Some(entry(place, Target::Incident(name), [&title, &incident.day, about]))
+    })
+}
+
+/// Lists the entries that open the sub-lists.
+fn groups<'a>(listed: &[Entry<'_>], algorithms: usize) -> Vec<Entry<'a>> {
+    let on = |page| listed.iter().filter(|entry| entry.page == page).count();
+    let (graphs, files) = (Page::Scenarios(MESH), on(Page::Files));
+    let group = |page, name, note: String, about| {
+        entry((Page::Top, Section::More), Target::Page(page), [name, note.as_str(), about])
+    };
+    vec![
+        group(
+            Page::Exercises,
+            "Exercises",
+            count(on(Page::Exercises), "short task"),
+            "Break a cluster with a limited number of faults, or name a fault from its symptoms.",
+        ),
+        group(
+            Page::Talks,
+            "Talks",
+            format!("{} ready to present", TALKS.len()),
+            "Prepared talks with live runs. PageDown and PageUp move through a talk.",
+        ),
+        group(
+            Page::Algorithms,
+            "Algorithms",
+            format!("{algorithms} with scenarios"),
+            "Consensus, replication, commit and membership algorithms, with scenarios that each \
+             one tolerates or fails.",
+        ),
+        group(
+            graphs,
+            "Service graphs",
+            count(on(graphs), "example"),
+            "Services that call each other, with pools, retries and health checks. Run `faultlab \
+             new mesh` to describe your own.",
+        ),
+        group(
+            Page::Files,
+            "Your files",
+            if files == 0 { "none yet".to_owned() } else { count(files, "file") },
+            "Runs that you saved with s, and lessons that you wrote.",
+        ),
+    ]
+}
+
+/// Lists the algorithms that have scenarios.
+fn algorithms<'a>(listed: &[Entry<'_>]) -> Vec<Entry<'a>> {
+    let mut pages: Vec<Page> = Vec::new();
+    for entry in listed {
+        if !pages.contains(&entry.page) {
+            pages.push(entry.page);
+        }
+    }
+    let algorithm = |page| {
+        let Page::Scenarios(name) = page else { return None };
+        let protocol = named::protocol(name).ok().filter(|_| name != MESH)?;
+        let scenarios = count(listed.iter().filter(|entry| entry.page == page).count(), "scenario");
+        let name = protocol.display_name();
+        let about = format!("{name}: {}. Tolerates {}.", protocol.title, protocol.bears);
+        let place = (Page::Algorithms, Section::Other(""));
+        Some(entry(place, Target::Page(page), [name, &scenarios, &about]))
+    };
+    pages.into_iter().filter_map(algorithm).collect()
+}
+
+fn talks<'a>() -> impl Iterator<Item = Entry<'a>> {
+    TALKS.iter().map(|(name, text)| {
+        let title = embedded::field(text, "title").unwrap_or(name);
+        let about = format!(
+            "PageDown and PageUp move through the talk. `faultlab present {name}` opens it with \
+             the projector theme."
+        );
+        entry((Page::Talks, Section::Other("")), Target::Talk(name), [title, "", &about])
+    })
+}
+
+fn terms<'a>() -> impl Iterator<Item = Entry<'a>> {
+    let sections = glossary::sections().iter();
+    let terms = sections.flat_map(|section| section.terms.iter().map(move |term| (section, term)));
+    terms.enumerate().map(|(index, (section, term))| {
+        let place = (Page::Glossary, Section::Other(&section.title));
+        let about = format!("{} Enter opens {}.", term.definition, listing::see_label(&term.see));
+        entry(place, Target::Action(Action::Term(index)), [&term.name, &term.definition, &about])
+    })
+}

@@ -1,0 +1,256 @@
+//! Lays out and draws the home screen.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Margin, Rect};
+use unicode_width::UnicodeWidthStr;
+
+use crate::tui::frame::put;
+use crate::tui::listing::Status;
+use crate::tui::prose::{Prose, first_visible, hidden_rows, split};
+use crate::tui::stage::letters::{self, Size};
+use crate::tui::state::{Drawn, State};
+use crate::tui::text::{Row, clip};
+use crate::tui::theme::{Ink, Theme};
+
+use super::entries::{Entry, Page, Section, Target, entries};
+use super::selected;
+
+/// The motto, in block letters.
+const MOTTO: &str = "BREAK IT";
+/// Minimum width for two columns.
+const TWO_COLUMNS: u16 = 76;
+/// Screens with fewer rows than this are laid out more tightly.
+const SHORT: u16 = 28;
+/// Maximum width of the screen's contents.
+const WIDTH_MAX: u16 = 132;
+/// A note that does not fit is shortened if this many columns are free, and left out otherwise.
+const NOTE_MIN: usize = 24;
+
+/// The position of an entry on its page.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Slot {
+    pub(super) index: usize,
+    pub(super) row: usize,
+    pub(super) column: usize,
+}
+
+/// The contents of one column of one row.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Cell {
+    Blank,
+    Heading(&'static str),
+    Entry(usize),
+}
+
+/// Lays out a page as rows of one or two cells.
+fn layout(entries: &[Entry<'_>], page: Page, (width, height): (u16, u16)) -> Vec<Vec<Cell>> {
+    let on_page = || entries.iter().enumerate().filter(|(_, entry)| entry.page == page);
+    let section = |section: Section, heading: &'static str| -> Vec<Cell> {
+        let members = on_page().filter(|(_, entry)| entry.section == section);
+        let mut cells: Vec<Cell> = members.map(|(index, _)| Cell::Entry(index)).collect();
+        if !cells.is_empty() && !heading.is_empty() {
+            cells.splice(0..0, [Cell::Blank, Cell::Heading(heading)]);
+        }
+        cells
+    };
+    let single = |cells: Vec<Cell>| cells.into_iter().map(|cell| vec![cell]).collect::<Vec<_>>();
+    if page != Page::Top {
+        let mut sections: Vec<Section> = on_page().map(|(_, entry)| entry.section).collect();
+        sections.dedup();
+        let cells = sections.into_iter().flat_map(|known| match known {
+            Section::Other(heading) => section(known, heading),
+            _ => Vec::new(),
+        });
+        return single(cells.skip_while(|cell| *cell == Cell::Blank).collect());
+    }
+    let start = section(Section::Start, "");
+    let mut lessons = section(Section::Lessons, "LESSONS");
+    let incidents = section(Section::Incidents, "INCIDENTS");
+    let (reference, more) =
+        (section(Section::Reference, "REFERENCE"), section(Section::More, "MORE"));
+    if width < TWO_COLUMNS {
+        return single([start, lessons, incidents, more, reference].concat());
+    }
+    let beside = |left: &[Cell], right: &[Cell]| -> Vec<Vec<Cell>> {
+        let at = |cells: &[Cell], row: usize| cells.get(row).copied().unwrap_or(Cell::Blank);
+        (0..left.len().max(right.len())).map(|row| vec![at(left, row), at(right, row)]).collect()
+    };
+    let course = lessons.split_off(lessons.len().min(2));
+    let (early, late) = course.split_at(course.len().div_ceil(2));
+    // On a short screen, the banner gets the blank row between the two sections.
+    let gap = usize::from(height < SHORT);
+    let left = [incidents, reference.into_iter().skip(gap).collect()].concat();
+    [single(start), single(lessons), beside(early, late), beside(&left, &more)].concat()
+}
+
+/// Returns the positions of the entries on the current page, and that of the selected one.
+pub(super) fn slots(state: &State) -> (Vec<Slot>, Slot) {
+    let entries = entries(state);
+    let selected = selected(state, &entries);
+    let mut slots = Vec::new();
+    for (row, cells) in layout(&entries, entries[selected].page, state.size).iter().enumerate() {
+        for (column, cell) in cells.iter().enumerate() {
+            if let Cell::Entry(index) = *cell {
+                slots.push(Slot { index, row, column });
+            }
+        }
+    }
+    let here = slots.iter().find(|slot| slot.index == selected).copied();
+    (slots, here.unwrap_or_default())
+}
+
+/// Draws the home screen.
+pub(in crate::tui) fn draw(state: &State, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
+    let (theme, entries) = (&state.theme, entries(state));
+    let selected = selected(state, &entries);
+    let page = entries[selected].page;
+    let mut rows = layout(&entries, page, (area.width, area.height + 1));
+    let area = area.inner(Margin::new(area.width.saturating_sub(WIDTH_MAX) / 2, 0));
+    let (header, mut body) = split(area, 1);
+    draw_header(theme, &entries, page, header, buf);
+    let mut about = Prose::new(theme, area.width);
+    about.text(0, Ink::Text, &entries[selected].about);
+    // The description has a constant height wherever possible, so that the list stays in place.
+    let usual = if page == Page::Top { 160_u16 } else { 320 }.div_ceil(area.width);
+    let about_rows = about.height().max(usual).min(area.height / 3);
+    if page == Page::Top {
+        let spare = body.height.saturating_sub(rows.len() as u16 + about_rows);
+        body = split(body, draw_banner(theme, spare, body, buf)).1;
+    } else {
+        body = split(body, 1).1;
+    }
+    let room = body.height.saturating_sub(about_rows);
+    if page == Page::Top && rows.len() > usize::from(room) && area.width >= TWO_COLUMNS {
+        rows.retain(|cells| cells.iter().any(|cell| *cell != Cell::Blank));
+    }
+    let (list, below) = split(body, room.min(rows.len() as u16 + 1));
+    draw_rows(theme, &entries, (&rows, selected), list, buf, drawn);
+    about.draw(below, buf);
+}
+
+/// Draws the first row: the path to the page, and the user's progress.
+fn draw_header(theme: &Theme, entries: &[Entry<'_>], page: Page, area: Rect, buf: &mut Buffer) {
+    let parent = |page| entries.iter().find(|entry| entry.target == Target::Page(page));
+    let path = std::iter::successors(parent(page), |entry| parent(entry.page));
+    let mut path: Vec<&str> = path.map(|entry| entry.name.as_str()).chain(["faultlab"]).collect();
+    path.reverse();
+    let path = clip(&path.join(" › "), usize::from(area.width)).to_string();
+    let title = Row::new(theme).say(Ink::Title, path);
+    title.draw(area, buf);
+    let course = || entries.iter().filter(|entry| entry.section == Section::Lessons);
+    let done = course().filter(|entry| entry.status == Some(Status::Done)).count();
+    let progress = match (done, course().count()) {
+        (_, 0) => return,
+        (0, _) => Row::new(theme).say(Ink::Accent, "New here? Start with lesson 1"),
+        (done, all) => Row::new(theme).say(Ink::Muted, format!("{done} of {all} lessons done")),
+    };
+    if page == Page::Top {
+        progress.draw_right(area, title.width() + 2, buf);
+    }
+}
+
+/// Draws the largest banner that fits in `spare` rows; returns the number of rows it takes.
+fn draw_banner(theme: &Theme, spare: u16, area: Rect, buf: &mut Buffer) -> u16 {
+    let text = |text: &'static str| Row::new(theme).say(Ink::Text, text);
+    let first = text("Inject a ").say(Ink::Active, "fault").say(Ink::Text, " into a live cluster.");
+    let second = text("See it become an ").say(Ink::Error, "error").say(Ink::Text, ", then a ");
+    let second = second.say(Ink::Failure, "failure").say(Ink::Text, ".");
+    let fits = |(size, rows): &(Size, u16)| {
+        let width = letters::width(MOTTO, *size) + 3 + second.width() as u16;
+        !theme.ascii && *rows < spare && width <= area.width
+    };
+    if let Some((size, rows)) = [(Size::Tall, 4), (Size::Small, 3)].into_iter().find(fits) {
+        for (row, line) in (0..).zip(letters::big(MOTTO, size)) {
+            put(buf, area, row, &line, theme.ink(Ink::Active));
+        }
+        let x = letters::width(MOTTO, size) + 3;
+        let right = Rect { x: area.x + x, width: area.width - x, ..area };
+        first.draw(split(right, 1).1, buf);
+        second.draw(split(right, 2).1, buf);
+        return rows + 1;
+    }
+    if first.width() + second.width() < usize::from(area.width) {
+        let mut both = first.say(Ink::Text, " ");
+        both.join(second);
+        both.draw(split(area, spare).0, buf);
+        return spare.min(2);
+    }
+    if area.height < 20 {
+        return 0;
+    }
+    first.draw(area, buf);
+    second.draw(split(area, 1).1, buf);
+    2 + u16::from(spare > 2)
+}
+
+/// Draws the rows around the selected entry. If some are hidden, the last row counts them.
+fn draw_rows(
+    theme: &Theme,
+    entries: &[Entry<'_>],
+    (rows, selected): (&[Vec<Cell>], usize),
+    area: Rect,
+    buf: &mut Buffer,
+    drawn: &mut Drawn,
+) {
+    let room = usize::from(area.height);
+    let room = room - usize::from(room > 1 && rows.len() > room);
+    let here = rows.iter().position(|cells| cells.contains(&Cell::Entry(selected)));
+    let first = first_visible(here.unwrap_or(0), rows.len(), room);
+    for (y, cells) in (area.y..).zip(rows.iter().skip(first).take(room)) {
+        let width = if cells.len() == 1 { area.width } else { area.width / 2 - 1 };
+        for (x, cell) in [area.x, area.right() - width].into_iter().zip(cells) {
+            let place = Rect { x, y, width, height: 1 };
+            match *cell {
+                Cell::Blank => {}
+                Cell::Heading(text) => {
+                    let rule = "─".repeat(usize::from(width).saturating_sub(text.width() + 1));
+                    let heading = Row::new(theme).say(Ink::Title, format!("{text} "));
+                    heading.say(Ink::Border, rule).draw(place, buf);
+                }
+                Cell::Entry(index) => {
+                    draw_entry(theme, entries, index, index == selected, place, buf);
+                    drawn.rows.push((place, index));
+                }
+            }
+        }
+    }
+    let count = |rows: &[Vec<Cell>]| {
+        rows.iter().flatten().filter(|cell| matches!(cell, Cell::Entry(_))).count()
+    };
+    let hidden = hidden_rows(count(&rows[..first]), count(&rows[rows.len().min(first + room)..]));
+    put(buf, area, room as u16, &format!("  {hidden}"), theme.ink(Ink::Muted));
+}
+
+fn draw_entry(
+    theme: &Theme,
+    entries: &[Entry<'_>],
+    index: usize,
+    is_selected: bool,
+    area: Rect,
+    buf: &mut Buffer,
+) {
+    let (entry, width) = (&entries[index], usize::from(area.width).saturating_sub(2));
+    let name = clip(&entry.name, width);
+    let is_peer = |other: &&Entry<'_>| {
+        other.page == entry.page && (other.section == entry.section || entry.page != Page::Top)
+    };
+    let names = entries.iter().filter(is_peer).map(|other| other.name.width());
+    let column = match entry.section {
+        Section::Lessons => width.saturating_sub(entry.note.width()).max(name.width() + 1),
+        _ => names.max().unwrap_or(0).max(14) + 2,
+    };
+    let room = width.saturating_sub(column);
+    let note =
+        if room >= entry.note.width().min(NOTE_MIN) { clip(&entry.note, room) } else { "".into() };
+    let (name_ink, note_ink) = match entry.status {
+        _ if is_selected => (Ink::Selection, Ink::Selection),
+        Some(Status::Done) => (Ink::Muted, Ink::Contained),
+        Some(Status::Next | Status::Started) => (Ink::Text, Ink::Accent),
+        _ if entry.section == Section::Start => (Ink::Title, Ink::Muted),
+        _ => (Ink::Text, Ink::Muted),
+    };
+    let (mark, column) = (if is_selected { '►' } else { ' ' }, column.min(width));
+    put(buf, area, 0, &format!("{mark} {name:<width$}"), theme.ink(name_ink));
+    let x = (column as u16 + 2).min(area.width);
+    put(buf, Rect { x: area.x + x, width: area.width - x, ..area }, 0, &note, theme.ink(note_ink));
+}

@@ -1,0 +1,220 @@
+//! The home screen, the taxonomy, the search and the variant menu, used with keys and the mouse.
+
+use std::collections::BTreeMap;
+
+use faultlab::faults::{self, FAULTS};
+use faultlab::lessons::{COURSE, LESSONS, LessonProgress, read_lesson};
+use faultlab::tui::buttons::Button;
+use faultlab::tui::input::{Code, Event, Key, Mouse};
+use faultlab::tui::state::Place;
+use faultlab::tui::{Listed, Options, Start, State, action, app, frame, home, listing};
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Position, Rect};
+
+const CLASSES: &str = "1 crash-stop, 2 crash-recovery, 3 omission, 4 timing, 5 gray, 6 Byzantine, \
+                       7 correlated, 8 partition, 9 overload";
+
+fn listed(progress: &BTreeMap<String, LessonProgress>) -> Vec<Listed> {
+    [listing::course(progress, 0), listing::scenarios()].concat()
+}
+
+fn at_home(size: (u16, u16)) -> State {
+    let options = Options {
+        listing: || listed(&BTreeMap::new()),
+        open: |room, name| listing::lesson(room, name).map_or_else(|| listing::named(name), Ok),
+        ..Options::default()
+    };
+    let mut state = State::new(Start::Home, options).expect("the default keymap is valid");
+    state.size = size;
+    home::list(&mut state);
+    state
+}
+
+/// Presses keys, which are separated by spaces and named as in a keymap.
+fn press(state: &mut State, keys: &str) {
+    for key in keys.split(' ') {
+        app::input(state, Button::pressed(key).expect("a key"));
+    }
+}
+
+fn screen(state: &mut State) -> String {
+    let area = Rect::new(0, 0, state.size.0, state.size.1);
+    let mut buffer = Buffer::empty(area);
+    state.drawn = frame::draw(state, area, &mut buffer);
+    let row = |y| (0..area.width).map(|x| buffer[(x, y)].symbol()).collect::<String>();
+    (0..area.height).map(row).collect::<Vec<_>>().join("\n")
+}
+
+#[track_caller]
+fn shows<'a>(state: &mut State, texts: impl IntoIterator<Item = &'a str>) -> String {
+    let screen = screen(state);
+    for text in texts {
+        assert!(screen.contains(text), "no `{text}` in:\n{screen}");
+    }
+    screen
+}
+
+fn click(state: &mut State, text: &str) {
+    let screen = shows(state, [text]);
+    let column = |line: &str| line.find(text).map(|at| line[..at].chars().count() as u16);
+    let at = (0..).zip(screen.lines()).find_map(|(y, line)| Some(Position::new(column(line)?, y)));
+    app::input(state, Event::Mouse(Mouse::Press, at.expect("the text is on the screen")));
+}
+
+fn run_name(state: &State) -> &str {
+    assert_eq!(state.place, Place::Lab);
+    &state.lab.as_ref().expect("a run is open").name
+}
+
+#[test]
+fn the_home_screen_shows_everything_without_scrolling() {
+    let lessons = LESSONS[..COURSE].iter().map(|(name, text)| read_lesson(name, text));
+    let titles: Vec<String> = lessons.map(|lesson| lesson.expect("it is valid").title).collect();
+    let others = "Lab, Taxonomy, Glossary, Facebook 2021, Exercises, Talks, Algorithms, Service \
+                  graphs, Your files, Start with lesson 1";
+    for size in [(80, 24), (100, 30), (200, 60), (44, 48)] {
+        let mut state = at_home(size);
+        // An open run adds an entry.
+        for keys in ["up", "enter H"] {
+            press(&mut state, keys);
+            let shown =
+                shows(&mut state, titles.iter().map(String::as_str).chain(others.split(", ")));
+            assert!(!shown.contains("more below"), "{shown}");
+        }
+    }
+    shows(&mut at_home((40, 16)), ["Lab", "more below"]);
+}
+
+#[test]
+fn the_home_screen_shows_progress() {
+    let mut state = at_home((100, 30));
+    let done = LessonProgress { finished: 1, ..LessonProgress::default() };
+    state.home.listed = Some(listed(&BTreeMap::from([(LESSONS[0].0.to_owned(), done)])));
+    let shown = shows(&mut state, ["1 of 14 lessons done"]);
+    let row = |number| shown.lines().find(|line| line.starts_with(number)).unwrap_or_default();
+    assert!(row("   1 ").contains('✓') && row("   2 ").contains("next"), "{shown}");
+}
+
+#[test]
+fn arrows_reach_both_columns_and_groups_open_sub_lists() {
+    let mut state = at_home((100, 30));
+    press(&mut state, "down down right enter");
+    assert_eq!(run_name(&state), LESSONS[COURSE / 2].0);
+    press(&mut state, "H");
+    click(&mut state, "Algorithms");
+    click(&mut state, "PBFT");
+    shows(&mut state, ["faultlab › Algorithms › PBFT"]);
+    press(&mut state, "enter");
+    assert_eq!(run_name(&state), "pbft-steady");
+    press(&mut state, "H esc left");
+    shows(&mut state, ["► Algorithms"]);
+    click(&mut state, "Facebook 2021");
+    assert_eq!(run_name(&state), "facebook-2021");
+    press(&mut state, "H");
+    click(&mut state, "Talks");
+    press(&mut state, "enter H esc");
+    assert!(state.show.is_some());
+    click(&mut state, "End the talk");
+    assert!(state.show.is_none());
+}
+
+#[test]
+fn the_search_puts_a_term_first_and_shows_its_whole_definition() {
+    for (query, last_word, opens) in [
+        ("gray failure", "responses.", "all-green"),
+        ("fencing token", "data.", "only-paused"),
+        ("split brain", "lost.", "raft-v3-forgotten-vote"),
+        ("BGP", "it.", "facebook"),
+        ("2pc", "abort.", "two-phase-commit-steady"),
+    ] {
+        let mut state = at_home((80, 24));
+        press(&mut state, "enter :");
+        query.chars().for_each(|c| _ = app::input(&mut state, Key::from(Code::Char(c))));
+        shows(&mut state, [last_word, "Enter opens"]);
+        press(&mut state, "enter");
+        assert_eq!(run_name(&state), opens);
+    }
+}
+
+#[test]
+fn the_taxonomy_shows_all_classes_and_injects_each_into_a_cluster_with_a_leader() {
+    let mut state = at_home((80, 24));
+    for (count, digit) in ('1'..='9').enumerate() {
+        press(&mut state, &format!("T {digit}"));
+        for size in [(80, 24), (120, 36), (200, 60), (44, 48)] {
+            state.size = size;
+            shows(&mut state, CLASSES.split(", ").chain(["Exceptions", "Clients see", "lesson"]));
+        }
+        state.size = (80, 24);
+        shows(&mut state, [format!("injected {count} of 9").as_str()]);
+        press(&mut state, "enter");
+        let lab = state.lab.as_ref().expect("a run is open");
+        let [(fault, _)] = &lab.faults[..] else { panic!("one fault: {:?}", lab.faults) };
+        let default = action::variants(digit).next().expect("each class has a variant");
+        assert_eq!(faults::label::variant(&fault.spec).name, default.name);
+        assert!(lab.running && state.over.is_none());
+        assert!(lab.scene.nodes.iter().any(|node| node.glance.leader.is_some()));
+    }
+}
+
+#[test]
+fn the_taxonomy_leads_to_lessons_the_incident_and_the_lattice() {
+    let mut state = at_home((120, 36));
+    press(&mut state, "T 5 i");
+    assert!(state.lab.is_none(), "no incident shows a gray failure");
+    press(&mut state, "l");
+    assert_eq!(run_name(&state), "all-green");
+    press(&mut state, "T");
+    click(&mut state, "8 partition");
+    press(&mut state, "i");
+    assert_eq!(run_name(&state), "facebook-2021");
+    press(&mut state, "T L");
+    shows(&mut state, ["Which class can simulate which"]);
+}
+
+#[test]
+fn the_taxonomys_table_is_computed_and_a_cell_opens_its_worst_run() {
+    let mut state = at_home((80, 24));
+    press(&mut state, "T 6 tab");
+    let raft = |state: &mut State| screen(state).lines().nth(3).unwrap_or_default().to_owned();
+    assert!(raft(&mut state).starts_with("Raft") && !raft(&mut state).contains("unsafe"));
+    // The runs of the selected class come first, so any result here belongs to it.
+    for _ in 0..1_000 {
+        if raft(&mut state).contains("unsafe") {
+            break;
+        }
+        app::tick(&mut state, 30_000, &mut || true);
+    }
+    shows(&mut state, ["Raft against Byzantine", "more ►", "more below"]);
+    press(&mut state, "enter");
+    assert_eq!(run_name(&state), "raft-v1-double-vote");
+}
+
+#[test]
+fn the_variant_menu_lists_every_variant() {
+    let mut state = at_home((80, 24));
+    press(&mut state, "enter");
+    for class in FAULTS.iter().filter(|class| class.variants.len() > 1) {
+        press(&mut state, &class.digit.to_string());
+        let rows: Vec<String> =
+            class.variants.iter().map(|v| format!("│ {}  ", v.letter)).collect();
+        shows(&mut state, rows.iter().map(String::as_str));
+        press(&mut state, "esc");
+    }
+    press(&mut state, "3");
+    click(&mut state, "receive omission");
+    let lab = state.lab.as_ref().expect("a run is open");
+    assert_eq!(faults::label::variant(&lab.faults[0].0.spec).name, "receive omission");
+}
+
+#[test]
+fn no_menu_panics_on_a_small_screen() {
+    let mut state = at_home((80, 24));
+    for keys in ["down", "T", "tab", "t", "L", "R", "esc : a", "esc up enter 6", "esc M"] {
+        press(&mut state, keys);
+        for size in [(40, 10), (41, 13), (40, 30), (75, 11), (76, 10), (76, 21), (300, 12)] {
+            state.size = size;
+            screen(&mut state);
+        }
+    }
+}
