@@ -49,7 +49,7 @@ async function theFirstMinute(page) {
   const took = await page.evaluate(() => Math.round(performance.now()));
   console.log(`the first screen is there after at most ${took} ms`);
   await page.keyboard.press("Enter");
-  await sees(page, "says", /won the election/);
+  await sees(page, "says", /is elected leader/);
   await page.keyboard.press("1");
   await sees(page, "screen", /NO LEADER|DOWN/);
   // A step back may lead to before the fault, where there is nothing to ask about.
@@ -83,7 +83,7 @@ async function aLink(page, address) {
   await other.waitForFunction((word) => location.hash !== `#${word}`, word, { timeout: PATIENCE });
   hold("a link opens nothing strange", await other.isHidden("#wrong"));
   await other.evaluate(() => { location.hash = "FL3-nonsense"; });
-  await sees(other, "wrong", /This link opens nothing: .*token/);
+  await sees(other, "wrong", /Cannot open this link: .*token/);
   await other.close();
 }
 
@@ -107,10 +107,10 @@ async function aFile(page) {
   const good = await text.inputValue();
   await page.click("#own");
   await text.fill(good.replace("nodes: 3", "nodes: many"));
-  await page.click("text=Open it");
+  await page.click("#editor button[value=open]");
   await sees(page, "editor", /expected a number/);
   await text.fill(good);
-  await page.click("text=Open it");
+  await page.click("#editor button[value=open]");
   await sees(page, "screen", /Raft, 3 nodes/);
   await page.keyboard.press("q");
   await sees(page, "screen", /LESSONS/);

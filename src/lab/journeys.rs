@@ -101,7 +101,7 @@ impl Journey {
         Some(gone.saturating_mul(steps).checked_div(whole).unwrap_or(steps))
     }
 
-    /// Returns the word for what the message says, as a person would write it on a whiteboard.
+    /// Returns the name of the message.
     pub fn word(&self, session: &Session) -> String {
         let because = |id| session.record(id).and_then(|record| record.because.first());
         let cause = because(self.sent).and_then(|because| session.record(because.id()));
@@ -287,10 +287,11 @@ mod tests {
         let session = steady();
         let window = Instant(634_000)..=Instant(658_000);
         let told = words(&session, &between(&session, &window));
-        let write = told.iter().position(|word| word == "c1→n1 k2=5").expect("the write leaves");
-        let copies = ["n1→n2 k2=5", "n1→n3 k2=5", "n1→n4 k2=5", "n1→n5 k2=5"];
+        let write =
+            told.iter().position(|word| word == "c1→n1 write k2=5").expect("the write leaves");
+        let copies = [2, 3, 4, 5].map(|node| format!("n1→n{node} AppendEntries"));
         assert_eq!(told[write + 1..][..4], copies);
-        assert!(told[write + 5..].contains(&"n1→c1 done".to_owned()), "{told:?}");
+        assert!(told[write + 5..].contains(&"n1→c1 ok".to_owned()), "{told:?}");
     }
 
     #[test]

@@ -4,13 +4,15 @@ use std::fmt;
 
 use imbl::OrdMap;
 
+use crate::mechanisms;
 use crate::oracles::views::{Cell, Users};
-use crate::oracles::{Grade, Signal, Subject, Truth};
+use crate::oracles::{Grade, Signal, Subject, Truth, names};
 use crate::sim::{
     Address, ClientNote, EventId, FaultId, Instant, Life, Note, Record, Role, Span, What,
 };
 
 use super::words::asked_for;
+use super::{Session, outage};
 
 /// What kind of moment it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -151,6 +153,12 @@ impl Milestone {
         }
     }
 
+    /// Returns whether it calls a node gray, or falsely reported, that had a plain outage.
+    pub(crate) fn is_explained_by_outage(&self, session: &Session) -> bool {
+        let Happening::Found(property, _, subject) = self.what else { return false };
+        outage::explains_at(session, property, subject, self.at)
+    }
+
     /// Reads a record.
     pub(super) fn of_record(
         record: &Record,
@@ -236,7 +244,9 @@ impl Milestone {
 impl fmt::Display for Milestone {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.what {
-            Happening::Leads { who, word, epoch, .. } => write!(f, "{who} leads {word} {epoch}"),
+            Happening::Leads { who, role, word, epoch } => {
+                write!(f, "{who} is {} in {word} {epoch}", role.word())
+            }
             Happening::Decided(slot) => write!(f, "entry {slot} is committed"),
             Happening::Suspects(who, about) => write!(f, "{who} suspects {about}"),
             Happening::Judged { monitor, node, healthy: true, by } => {
@@ -250,15 +260,35 @@ impl fmt::Display for Milestone {
             Happening::Healed(fault) => write!(f, "{fault} healed"),
             Happening::Switched(name, on) => match asked_for(name, *on) {
                 Some(wish) => f.write_str(wish),
-                None => write!(f, "{name} switched {}", if *on { "on" } else { "off" }),
+                None => write!(
+                    f,
+                    "{} switched {}",
+                    mechanisms::switch_title(name),
+                    if *on { "on" } else { "off" }
+                ),
             },
-            Happening::Life(who, life) => write!(f, "{who} {}", life.word()),
-            Happening::Found(property, _, subject) => write!(f, "{property}: {subject}"),
+            Happening::Life(who, life) => write!(f, "{who} is {}", life.word()),
+            Happening::Found(property, _, subject) => found(f, property, *subject),
         }
     }
 }
 
-/// Says that a node became gray, or what it is instead.
+/// Names a violation, its subject, and its failure class if clients see it.
+fn found(f: &mut fmt::Formatter<'_>, property: &'static str, subject: Subject) -> fmt::Result {
+    let names = names::of(property);
+    if let Some(class) = names.class {
+        write!(f, "{}: ", class.title())?;
+    }
+    f.write_str(names.violation)?;
+    match subject {
+        Subject::World => Ok(()),
+        Subject::Call(client, _) => write!(f, " ({client})"),
+        subject => write!(f, " ({subject})"),
+    }
+}
+
+/// Says that clients and monitors began or ceased to disagree about a node. It does not call the
+/// node gray, because a crash looks the same until it is detected.
 fn gray(
     f: &mut fmt::Formatter<'_>,
     node: Address,
@@ -273,17 +303,10 @@ fn gray(
     match is {
         Cell::Gray => {
             let Users { bad, all } = users;
-            write!(
-                f,
-                "{node} is gray: {bad} of {all} client calls failed, but {probes} {verb} it healthy"
-            )
+            write!(f, "{bad} of {all} requests to {node} failed, but {probes} {verb} it healthy")
         }
-        Cell::Detected => write!(f, "{node} is no longer gray: {probes} {verb} it unhealthy too"),
-        Cell::Well | Cell::Alarm => write!(
-            f,
-            "{node} is no longer gray: clients get their \
-                                               answers"
-        ),
+        Cell::Detected => write!(f, "failure detected: {probes} {verb} {node} unhealthy"),
+        Cell::Well | Cell::Alarm => write!(f, "clients no longer report failures at {node}"),
     }
 }
 
@@ -343,9 +366,9 @@ mod tests {
         assert_eq!(
             told(&notes),
             [
-                "n1 is gray: 2 of 3 client calls failed, but ping and deep report it healthy",
-                "n1 is no longer gray: deep reports it unhealthy too",
-                "n1 is gray: 2 of 3 client calls failed, but deep reports it healthy",
+                "2 of 3 requests to n1 failed, but ping and deep report it healthy",
+                "failure detected: deep reports n1 unhealthy",
+                "2 of 3 requests to n1 failed, but deep reports it healthy",
             ]
         );
     }

@@ -1,4 +1,4 @@
-//! What came of several runs, in one row each, so that they can be held against each other.
+//! A table that compares the outcomes of several runs, one row each.
 
 use crate::lab::{Incident, Session};
 use crate::oracles::Grade;
@@ -7,11 +7,12 @@ use super::moment::Moment;
 use super::stage::account::Account;
 use super::stage::page::Row;
 use super::stage::verdict::Verdict;
+use super::text::count;
 use super::theme::Ink;
-use super::words::span;
+use super::words::{over, span};
 
 /// Names the columns that algorithms have.
-const COLUMNS: [&str; 3] = ["", "WHO LEADS", "WHAT CAME OF IT"];
+const COLUMNS: [&str; 3] = ["", "LEADER", "OUTCOME"];
 
 /// Writes a row for each run, with its name.
 pub(super) fn table(runs: &[(String, Session)]) -> Vec<Row> {
@@ -42,11 +43,11 @@ fn came_of(name: &str, session: &Session) -> Row {
 fn took_over(account: &Account<'_>) -> (Ink, String) {
     match (&account.fault, account.leads) {
         (Some(broken), Some((at, who))) => {
-            (Ink::Leader, format!("{who} leads after {}", span(at.since(broken.at))))
+            (Ink::Leader, format!("{who}, elected after {}", span(at.since(broken.at))))
         }
         _ => match account.rightful() {
-            Some(leader) => (Ink::Text, format!("{} leads on", leader.address)),
-            None => (Ink::Failure, "nobody can lead".to_owned()),
+            Some(leader) => (Ink::Text, format!("still {}", leader.address)),
+            None => (Ink::Failure, "no leader".to_owned()),
         },
     }
 }
@@ -55,17 +56,19 @@ fn got(account: &Account<'_>) -> (Ink, String) {
     let calls = &account.calls;
     let is_breach = account.error.is_some_and(|(finding, _)| finding.grade == Grade::Breach);
     if account.broken.is_some() || is_breach {
-        let says = &Verdict::read(account).says[0];
-        return (Ink::Failure, says.trim_end_matches('.').to_owned());
+        return (Ink::Failure, Verdict::read(account).says[0].clone());
     }
     match (calls.waiting, calls.unanswered, calls.late) {
         (Some((_, waited)), ..) if waited > calls.promised => {
-            (Ink::Failure, format!("still no answer after {}", span(waited)))
+            (Ink::Failure, format!("no response after {}", over(waited, calls.promised)))
         }
-        (_, 0, 0) => (Ink::Healthy, "every answer in time".to_owned()),
+        (_, 0, 0) => (Ink::Healthy, "all responses within the SLO".to_owned()),
         (_, 0, late) => {
-            (Ink::Text, format!("{late} late answers, after up to {}", span(calls.slowest)))
+            let slowest = over(calls.slowest, calls.promised);
+            (Ink::Text, format!("{}, up to {slowest}", count(late, "slow request")))
         }
-        (_, lost, _) => (Ink::Failure, format!("{lost} of {} calls get no answer", calls.ended)),
+        (_, failed, _) => {
+            (Ink::Failure, format!("{failed} of {} timed out", count(calls.ended, "request")))
+        }
     }
 }

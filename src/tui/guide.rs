@@ -70,7 +70,8 @@ impl Guide {
         }
         self.offer_next();
         if let Some(wrong) = &self.wrong {
-            let text = format!("**The file has an error**, and this is how it was before. {wrong}");
+            let text =
+                format!("**The file has an error.** This is its last valid version. {wrong}");
             self.page.blocks.push(Block::Text(text));
         }
     }
@@ -86,7 +87,7 @@ impl Guide {
             let lesson = lessons::find(&name).and_then(Result::ok);
             let says = lesson.map_or_else(String::new, |lesson| {
                 let asks = lesson.question.unwrap_or(lesson.title);
-                format!("**Next** {asks} {} minutes.", lesson.minutes)
+                format!("**Next:** {asks} ({} min)", lesson.minutes)
             });
             self.next = Some((name, says));
         }

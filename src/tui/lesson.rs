@@ -51,7 +51,7 @@ pub fn draw(page: &Page, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let gap = room.saturating_sub(body.len());
     let blank = || Row::new(theme);
     let above = if skipped > 0 && room > 1 {
-        vec![blank().say(Ink::Muted, format!("… {} rows above", skipped + 1))]
+        vec![blank().say(Ink::Muted, format!("… {} lines above", skipped + 1))]
     } else {
         Vec::new()
     };
@@ -191,7 +191,7 @@ impl Sheet<'_> {
             sheet.flow(&inline(text, Ink::Text), 0, 0);
             sheet.rows
         };
-        let (left, right) = (side("Predicted", predicted), side("Seen", seen));
+        let (left, right) = (side("Predicted", predicted), side("Observed", seen));
         if wide {
             let blank = || Row::new(theme);
             let count = left.len().max(right.len());
@@ -340,11 +340,11 @@ mod tests {
         let text = (1..=9).map(|k| format!("line{k}")).collect::<Vec<_>>().join("\n\n");
         let lines = drawn(&page(vec![Block::Text(text)]), 20, 8);
         let wanted =
-            ["T  2/9 read", "… 14 rows above", "line7", "", "line8", "", "line9", "enter go on"];
+            ["T  2/9 read", "… 14 lines above", "line7", "", "line8", "", "line9", "enter go on"];
         let seen: Vec<&str> = lines.iter().map(String::as_str).collect();
         assert_eq!(seen.len(), wanted.len());
         assert_eq!((seen[0], seen[7]), (wanted[0], wanted[7]), "{seen:?}");
-        assert!(seen.contains(&"line9") && seen[1].ends_with("rows above"), "{seen:?}");
+        assert!(seen.contains(&"line9") && seen[1].ends_with("lines above"), "{seen:?}");
     }
 
     #[test]
@@ -369,7 +369,7 @@ mod tests {
                     drawn(&page, width, height);
                 }
                 let lines = drawn(&page, 60, height(&page, &Theme::default(), 60));
-                assert!(!lines.join(" ").contains("rows above"), "{lines:#?}");
+                assert!(!lines.join(" ").contains("lines above"), "{lines:#?}");
                 let done = tutor.step(&mut session, Input::Next).is_err()
                     && tutor.step(&mut session, Input::Skip).is_err();
                 assert!(!done, "a beat is either skipped or gone on from");

@@ -18,6 +18,7 @@ pub mod app;
 pub mod boards;
 pub mod buttons;
 mod compared;
+mod durations;
 pub mod frame;
 pub mod guide;
 pub mod hand;

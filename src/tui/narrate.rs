@@ -1,10 +1,9 @@
 //! Tells in one sentence the newest thing that matters.
 
 use crate::faults;
-use crate::lab::words::asked_for;
 use crate::lab::{Happening, Kind, Milestone};
 use crate::oracles::views::Cell;
-use crate::oracles::{Grade, Signal, Subject};
+use crate::oracles::{Grade, Signal, Subject, names};
 use crate::sim::{FaultId, Life, Role};
 
 use super::home;
@@ -54,7 +53,7 @@ pub fn newest(lab: &Lab) -> Line {
     let hint = match words::next_planned(&lab.session) {
         _ if !lab.faults.is_empty() => String::new(),
         Some(planned) => format!(" {planned}"),
-        None => " Break something: 1-9.".to_owned(),
+        None => " Press 1-9 to inject a fault.".to_owned(),
     };
     Line { ink, text: format!("{} {sentence}{hint}", milestone.at) }
 }
@@ -64,7 +63,8 @@ pub fn newest(lab: &Lab) -> Line {
 fn newest_milestone(lab: &Lab) -> Option<&Milestone> {
     let here = lab.session.position().moves;
     let so_far = lab.session.milestones().rev().skip_while(|m| m.moves > here);
-    let mut telling = so_far.filter(|m| m.kind() != Kind::Commit);
+    let mut telling =
+        so_far.filter(|m| m.kind() != Kind::Commit && !m.is_explained_by_outage(&lab.session));
     let newest = telling.next()?;
     if !matches!(newest.kind(), Kind::Life | Kind::Error) {
         return Some(newest);
@@ -76,7 +76,7 @@ fn newest_milestone(lab: &Lab) -> Option<&Milestone> {
 fn tell(lab: &Lab, milestone: &Milestone) -> (Ink, String) {
     match &milestone.what {
         Happening::Leads { who, role: Role::Leader, word, epoch } => {
-            (Ink::Leader, format!("{who} won the election and leads {word} {epoch}."))
+            (Ink::Leader, format!("{who} is elected leader for {word} {epoch}."))
         }
         Happening::Leads { who, role, word, epoch } => {
             let role = lab.session.scenario().protocol.entry().words.role(*role);
@@ -84,7 +84,7 @@ fn tell(lab: &Lab, milestone: &Milestone) -> (Ink, String) {
         }
         Happening::Suspects(who, about) => (
             Ink::Error,
-            format!("{who} has heard nothing from {about} in time, and suspects it has failed."),
+            format!("{who} timed out waiting for {about} and suspects that it has failed."),
         ),
         Happening::Judged { monitor, node, healthy: true, by } => {
             (Ink::Healthy, format!("{monitor} reports {node} healthy again ({by})."))
@@ -98,15 +98,11 @@ fn tell(lab: &Lab, milestone: &Milestone) -> (Ink, String) {
         }
         Happening::Injected(id) => (Ink::Active, injected(lab, *id)),
         Happening::Healed(id) => (Ink::Contained, format!("{id} healed: {}.", label(lab, *id))),
-        Happening::Switched(name, on) => {
-            let turned = || format!("The switch {name} is {} now.", if *on { "on" } else { "off" });
-            let wish = asked_for(name, *on).map(|wish| format!("From now on, {wish}."));
-            (Ink::Accent, wish.unwrap_or_else(turned))
-        }
+        Happening::Switched(name, on) => (Ink::Accent, format!("{}.", words::switched(name, *on))),
         Happening::Life(who, life) => match life {
-            Life::Up => (Ink::Healthy, format!("{who} is up again.")),
-            Life::Paused => (Ink::Active, format!("{who} is frozen.")),
-            Life::Down => (Ink::Active, format!("{who} is down.")),
+            Life::Up => (Ink::Healthy, format!("{who} is running again.")),
+            Life::Paused => (Ink::Active, format!("{who} is paused.")),
+            Life::Down => (Ink::Active, format!("{who} has crashed.")),
         },
         Happening::Decided(slot) => (Ink::Text, format!("Slot {slot} is committed.")),
         Happening::Found(property, grade, subject) => {
@@ -128,14 +124,15 @@ fn injected(lab: &Lab, id: FaultId) -> String {
         }
         None => "",
     };
-    format!("Fault {id}: {}. {summary}", label(lab, id))
+    let class = found.map(|(fault, _)| format!(" ({})", faults::class(&fault.spec).title()));
+    format!("Fault {id}{}: {}. {summary}", class.unwrap_or_default(), label(lab, id))
 }
 
 /// Tells a finding: its grade in the lab's words, and the oracle's own sentence.
 fn found(
     lab: &Lab,
     milestone: &Milestone,
-    property: &str,
+    property: &'static str,
     grade: Grade,
     subject: Subject,
 ) -> (Ink, String) {
@@ -152,9 +149,11 @@ fn found(
     let said = said.unwrap_or("");
     let (ink, word) = match grade {
         Grade::Deviation => (Ink::Error, "Error"),
-        Grade::Breach => (Ink::Error, "ERROR, an invariant is broken"),
-        Grade::Failure => (Ink::Failure, "FAILURE"),
-        Grade::Stall => (Ink::Failure, "STALL"),
+        Grade::Breach => (Ink::Error, "Safety violation"),
+        Grade::Failure => (Ink::Failure, "Failure"),
+        Grade::Stall => (Ink::Failure, "Liveness violation"),
     };
-    (ink, format!("{word}: {property}. {said}"))
+    let names = names::of(property);
+    let class = names.class.map_or_else(String::new, |class| format!(" ({})", class.title()));
+    (ink, format!("{word}: {}{class}. {said}", names.violation))
 }

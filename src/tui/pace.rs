@@ -158,14 +158,14 @@ impl Pace {
         self.behind = behind;
     }
 
-    /// Says how fast time runs where a second plays a minute of a day: `a minute each second`.
+    /// Says how fast time runs where a second plays a minute of a day: `1 minute per second`.
     pub fn minutes(&self) -> String {
         let (times, over) = SPEEDS[self.chosen];
         let made = self.measured / 1_000;
         match if self.behind && made > 0 { made } else { times / over } {
-            0 => format!("a minute in {over} seconds"),
-            1 => "a minute each second".to_owned(),
-            many => format!("{many} minutes each second"),
+            0 => format!("1 minute per {over} seconds"),
+            1 => "1 minute per second".to_owned(),
+            many => format!("{many} minutes per second"),
         }
     }
 
@@ -180,8 +180,8 @@ impl Pace {
         };
         if !self.behind || self.measured == 0 {
             return match self.tempo {
-                Tempo::Slow(reason) => format!("slow: {reason}"),
-                Tempo::Hurry => "fast: nothing happens".to_owned(),
+                Tempo::Slow(reason) => format!("slowed for {reason}"),
+                Tempo::Hurry => "fast-forward".to_owned(),
                 Tempo::Opening => "starting up".to_owned(),
                 Tempo::Steady | Tempo::Seen => chosen,
             };
@@ -191,7 +191,7 @@ impl Pace {
         if times == FULL {
             format!("full speed, {made} times real time")
         } else {
-            format!("{chosen}, reached {made}")
+            format!("{chosen} (actual: {made}x)")
         }
     }
 }
@@ -228,7 +228,7 @@ mod tests {
     fn a_speed_that_was_set_by_hand_stays() {
         let mut pace = Pace::default();
         pace.follow(Tempo::Slow("a fault"));
-        assert_eq!(pace.words(), "slow: a fault");
+        assert_eq!(pace.words(), "slowed for a fault");
         pace.follow(Tempo::Steady);
         assert_eq!(pace.words(), "1/10 of real time");
         pace.faster();
@@ -253,9 +253,9 @@ mod tests {
     #[test]
     fn a_day_is_told_in_its_own_minutes() {
         let mut pace = Pace::from(REAL_TIME);
-        assert_eq!(pace.minutes(), "a minute each second");
+        assert_eq!(pace.minutes(), "1 minute per second");
         pace.faster();
-        assert_eq!(pace.minutes(), "2 minutes each second");
+        assert_eq!(pace.minutes(), "2 minutes per second");
     }
 
     #[test]

@@ -156,30 +156,33 @@ pub fn surprises(talk: &Talk, shown: &[Shown]) -> Vec<String> {
         let is_told = shown.stop.phase == Phase::Stands && !beat.shows.is_empty();
         if is_told && shown.verdict != beat.shows {
             let (found_word, told) = (&shown.verdict, &beat.shows);
-            found.push(format!("{name}: the stage shows {found_word}; the talk expects {told}"));
+            found.push(format!("{name}: the headline is {found_word}; the talk expects {told}"));
         }
         // The stage leaves a column free on both sides.
         let width = usize::from(SCREEN.0) - 2;
         let rows = shown.card.as_ref().map(|card| card.rows(width)).unwrap_or_default();
         if shown.stop.phase == Phase::Stands {
             found.extend(unseen(&beat.says, shown, &rows).into_iter().map(|number| {
-                format!("{name}: its text says {number}, and nothing else on the screen does")
+                format!("{name}: the text mentions {number}, which is not on the screen")
             }));
         }
         let most = card::ROWS_MAX;
         if rows.len() > most {
-            found.push(format!("{name}: its text takes {} rows; expected {most}", rows.len()));
+            found.push(format!("{name}: the text takes {} lines; at most {most} fit", rows.len()));
         }
         for row in rows {
             let text: String = row.into_iter().map(|(_, text)| text).collect();
             let wide = unicode_width::UnicodeWidthStr::width(text.trim_end());
             if wide > width {
-                found.push(format!("{name}: {wide} columns; expected {width}: {}", text.trim()));
+                found.push(format!(
+                    "{name}: a line takes {wide} columns; at most {width} fit: {}",
+                    text.trim()
+                ));
             }
         }
     }
     for beat in talk.beats.iter().filter(|beat| beat.notes.trim().is_empty()) {
-        found.push(format!("{}: the speaker has no notes", beat.name));
+        found.push(format!("{}: no speaker notes", beat.name));
     }
     found
 }
@@ -192,7 +195,7 @@ pub fn rehearse(talk: &Talk, luck: u64) -> (Vec<Shown>, Vec<String>) {
     let again = give(talk, Pace::Hurried, tries);
     for (first, second) in shown.iter().zip(&again).filter(|(first, second)| first != second) {
         let name = &talk.beats[first.stop.beat].name;
-        let says = "the screen is another one after the audience tried things";
+        let says = "the screen differs after random key presses";
         surprises.push(format!("{name}: {says}; it shows {}", second.verdict));
     }
     (shown, surprises)

@@ -30,7 +30,7 @@ pub(super) fn open(state: &mut State) {
     let mut left = VecDeque::from(due(&lessons, (state.options.today)()));
     left.truncate(CARDS_MAX);
     if left.is_empty() {
-        return state.say("nothing is due: a review asks again what you answered in lessons");
+        return state.say("nothing is due: a review repeats questions from lessons you have taken");
     }
     let of = left.len();
     next(state, Review { left, of, ..Review::default() });
@@ -53,7 +53,7 @@ fn next(state: &mut State, mut review: Review) {
     state.lab = None;
     state.place = Place::Home;
     state.home.listed = None;
-    state.say(format!("That's it for today: {} of {} right.", review.right, review.of));
+    state.say(format!("Review complete: {} of {} correct.", review.right, review.of));
 }
 
 /// Notes how the present question was answered, and goes on to the next.

@@ -28,12 +28,12 @@ use super::theme::Ink;
 
 /// The keys that the stage names during a talk.
 const KEYS: [(&str, &str); 5] =
-    [("PgDn", "on"), ("PgUp", "back"), ("r", "again"), ("b", "blank"), ("?", "help")];
+    [("PgDn", "next"), ("PgUp", "back"), ("r", "replay"), ("b", "blank"), ("?", "help")];
 /// What the three words mean that stand below each picture.
 const CHAIN: [(&str, &str); 3] = [
-    ("FAULT", "something breaks, or is broken on purpose"),
-    ("ERROR", "something is wrong inside because of it; perhaps nobody notices"),
-    ("FAILURE", "the people or programs outside get a late answer, a wrong one, or none"),
+    ("FAULT", "the cause: a defect or event, such as a crash or a partition"),
+    ("ERROR", "the incorrect internal state that results, which may go unnoticed"),
+    ("FAILURE", "the effect on clients: a late response, a wrong one, or none"),
 ];
 
 /// A talk that is being given.
@@ -179,11 +179,11 @@ impl Show {
         let run = self.talk.run(&self.talk.beats[stop.beat].run);
         if let Some(incident) = run.and_then(|run| Incident::of(run.scenario())) {
             let by: Vec<&str> = incident.sources.iter().map(|source| source.by.as_str()).collect();
-            return format!("Documented by {}; what nobody documented is inferred.", by.join(", "));
+            return format!("Sources: {}. Undocumented details are inferred.", by.join(", "));
         }
         let homework = self.talk.homework.as_ref().filter(|_| self.talk.after(stop).is_none());
         homework.map_or_else(String::new, |homework| {
-            format!("At home: {} Start with `faultlab lab {}`.", homework.task, homework.scenario)
+            format!("Homework: {} Start with `faultlab lab {}`.", homework.task, homework.scenario)
         })
     }
 
@@ -202,7 +202,7 @@ impl Show {
     /// Lists the keys that a talk needs.
     pub fn keys(&self, lab: &Lab) -> Vec<(String, String)> {
         let is_counted = self.stop.phase == Phase::Begins && self.has_put(lab);
-        let count = is_counted.then_some(("Enter", "count hands"));
+        let count = is_counted.then_some(("Enter", "enter votes"));
         let keys = KEYS.into_iter().chain(count);
         let mut keys: Vec<_> = keys.map(|(key, word)| (key.to_owned(), word.to_owned())).collect();
         let (beat, of) = (self.stop.beat + 1, self.talk.beats.len());
@@ -281,7 +281,7 @@ fn on(state: &mut State) {
         Some(next) => play(state, next),
         None => {
             stand(state, here);
-            state.say("The talk ends here. PgUp goes back, q closes it.");
+            state.say("End of the talk. PgUp goes back, q quits.");
         }
     }
 }
@@ -389,7 +389,7 @@ pub(super) fn count(state: &mut State, text: &str) -> Result<(), String> {
     let says = if votes.are_both_in() {
         "Both votes are in. PgDn shows what happens."
     } else {
-        "The first vote is in, and stays hidden. Talk to your neighbour, then vote again."
+        "The first vote is recorded and hidden. Discuss with a neighbour, then vote again."
     };
     let kept = show.kept();
     keep(state, &kept);
@@ -415,7 +415,7 @@ pub(super) fn hear(state: &mut State) -> bool {
                 state.say(wrong);
             }
         }
-        _ => state.say("The notes ask for something that doesn't work now."),
+        _ => state.say("The notes window sent a command that is not available now."),
     }
     true
 }

@@ -47,7 +47,7 @@ pub fn read(lab: &Lab) -> Tempo {
     let slow = recent.filter_map(|milestone| match (&milestone.what, milestone.kind()) {
         (Happening::Injected(_), _) => Some("a fault"),
         (_, Kind::Election) => Some("an election"),
-        (Happening::Found(_, Grade::Breach, _), _) => Some("a broken promise"),
+        (Happening::Found(_, Grade::Breach, _), _) => Some("a violation"),
         _ => None,
     });
     if let Some(reason) = slow.last() {

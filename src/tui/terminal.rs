@@ -247,7 +247,7 @@ async fn suspend(
     signals: &mut Signals,
 ) -> io::Result<Option<u8>> {
     if !signals::can_be_continued() {
-        state.say("no shell waits behind this terminal that could bring the lab back: it stays");
+        state.say("cannot suspend: there is no shell with job control to resume the lab");
         return Ok(None);
     }
     leave();

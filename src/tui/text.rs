@@ -122,9 +122,8 @@ pub(crate) fn first_fit<T: AsRef<str>>(forms: impl IntoIterator<Item = T>, width
 }
 
 /// Returns the part of a text that fits a width, and whether words were left out. If they were,
-/// one column stays free for an ellipsis. A number is never separated from its unit.
+/// one column stays free for an ellipsis. A number stays with the word after it, which is its unit.
 fn whole_words(text: &str, width: usize) -> (&str, bool) {
-    const UNITS: [&str; 6] = ["us", "ms", "s", "min", "%", "of"];
     if text.width() <= width {
         return (text, false);
     }
@@ -133,10 +132,13 @@ fn whole_words(text: &str, width: usize) -> (&str, bool) {
         return (text, false);
     }
     let splits_quantity = |end: usize| {
-        let next = text[end + 1..].split([' ', ',', '.', ':', ';', ')']).next();
-        let (before, is_digit) = (&text[..end], |letter: char| letter.is_ascii_digit());
-        before.ends_with(is_digit) && next.is_some_and(|next| UNITS.contains(&next))
-            || before.strip_suffix(" of").is_some_and(|before| before.ends_with(is_digit))
+        let is_number = |text: &str| {
+            let last = text.rsplit([' ', '(']).next().unwrap_or_default();
+            last.starts_with(|first: char| first.is_ascii_digit()) && last.parse::<f64>().is_ok()
+        };
+        let (before, after) = (&text[..end], &text[end + 1..]);
+        is_number(before) && after.starts_with(|next: char| next.is_alphabetic() || next == '%')
+            || before.strip_suffix(" of").is_some_and(is_number)
     };
     let ends = text.match_indices(' ').map(|(end, _)| end);
     let ends = ends.take_while(|end| text[..*end].width() < width);
@@ -191,7 +193,7 @@ mod tests {
         let mut forms: Vec<_> = (0..=text.len()).map(|width| clip(text, width)).collect();
         assert!(forms.iter().enumerate().all(|(width, form)| form.width() <= width));
         forms.dedup();
-        let kept = ["", "24 of 212", "24 of 212 timed", "24 of 212 timed out"];
+        let kept = ["", "24 of 212 timed", "24 of 212 timed out"];
         let kept = kept.into_iter().chain(["24 of 212 timed out, slowest"]);
         let cut: Vec<String> = kept.map(|kept| format!("{kept}…")).collect();
         assert_eq!(forms[1..forms.len() - 1], cut);

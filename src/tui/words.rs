@@ -1,9 +1,11 @@
 //! What happened, in plain words: the same sentence wherever a record is named.
 
 use crate::faults::Target;
-use crate::lab::words::{asked_for, remark};
-use crate::lab::{Fault, Session};
+use crate::lab::words::{asked_for, contained, remark};
+use crate::lab::{Fault, Session, whiteboard};
+use crate::mechanisms;
 use crate::sim::circuit::Circuit;
+use crate::sim::names::{note_text, timer_title};
 use crate::sim::{
     Address, CallId, ClientNote, Detail, Held, Instant, Life, Nature, NodeScene, Note, Record,
     Role, Span, What, Withheld, Words,
@@ -12,7 +14,10 @@ use crate::sim::{
 pub(crate) use crate::oracles::finding::{exact, over};
 
 use super::levers::pulled;
+use super::text::count;
 use super::theme::Ink;
+
+pub use super::durations::{ago, instant, of, span, waits};
 
 /// Returns one sentence for a record, without its time.
 pub fn describe(record: &Record, words: &Words) -> String {
@@ -22,12 +27,18 @@ pub fn describe(record: &Record, words: &Words) -> String {
         What::Sent { to, detail } => format!("{who} → {to} {}", message(detail)),
         What::Delivered { from, detail } => format!("{who} ← {from} {}", message(detail)),
         What::Withheld { from, detail, why } => {
-            format!("message {from}→{who} {} lost: {}", detail.kind.name, withheld(*why))
+            format!(
+                "message {from}→{who} {} dropped: {}",
+                whiteboard::word(detail, None),
+                withheld(*why)
+            )
         }
-        What::Fired { timer } => format!("{who}'s {timer} expires"),
+        What::Fired { timer } => format!("{who}'s {} expires", timer_title(timer)),
         What::Saved { ticket } => format!("{who} writes #{ticket} to its disk"),
-        What::Synced { ticket } => format!("{who}'s disk confirms writes up to #{ticket}"),
-        What::Forgot { writes } => format!("{who}'s disk lost {writes} writes"),
+        What::Synced { ticket } => format!("{who}'s disk has synced writes up to #{ticket}"),
+        What::Forgot { writes } => {
+            format!("{who}'s disk loses {}", count(*writes as usize, "write"))
+        }
         What::Corrupted { spot } => format!("a bit flips {} {who}", spot.words()),
         What::Noted(note) => noted(&who, note, words),
         What::Client(note) => match note.call() {
@@ -37,18 +48,22 @@ pub fn describe(record: &Record, words: &Words) -> String {
             None => format!("{who} {}", client(note)),
         },
         What::Life(life) => match life {
-            Life::Up => format!("{who} is up again"),
-            Life::Paused => format!("{who} freezes"),
-            Life::Down => format!("{who} goes down"),
+            Life::Up => format!("{who} is running again"),
+            Life::Paused => format!("{who} is paused"),
+            Life::Down => format!("{who} crashes"),
         },
         What::Injected(fault) => format!("{fault} is injected"),
         What::Pulled { fault, lever } => format!("{fault} {}", pulled(lever)),
         What::Healed(fault) => format!("{fault} is healed"),
-        What::Switched { switch, on } => match asked_for(switch, *on) {
-            Some(wish) => wish.to_owned(),
-            None => format!("{switch} is switched {}", if *on { "on" } else { "off" }),
-        },
+        What::Switched { switch, on } => switched(switch, *on),
     }
+}
+
+/// Says that a switch was turned on or off.
+pub(crate) fn switched(switch: &str, on: bool) -> String {
+    let state = if on { "on" } else { "off" };
+    let turned = || format!("{} is switched {state}", mechanisms::switch_title(switch));
+    asked_for(switch, on).map_or_else(turned, str::to_owned)
 }
 
 /// Returns the glyph and the ink of a record.
@@ -125,7 +140,8 @@ pub fn planned(session: &Session) -> Option<Instant> {
 
 /// Says when the scenario breaks something next, and how to get there.
 pub fn next_planned(session: &Session) -> Option<String> {
-    planned(session).map(|at| format!("The next planned fault comes at {at}: ] goes on to it."))
+    planned(session)
+        .map(|at| format!("The next scheduled fault is at {at}; press ] to jump to it."))
 }
 
 /// Returns the glyph and the ink of a life.
@@ -142,44 +158,44 @@ pub fn message(detail: &Detail) -> String {
     match (detail.kind.name, detail.values) {
         ("judgement", [node, 1, ..]) => return format!("n{node} is unhealthy"),
         ("judgement", [node, ..]) => return format!("n{node} is healthy again"),
-        ("report", [node, us, ..]) => return format!("a call to n{node} took {}", span(Span(us))),
+        ("report", [node, us, ..]) => {
+            return format!("a request to n{node} took {}", span(Span(us)));
+        }
         _ => {}
     }
-    let granted = detail.kind.fields.iter().position(|name| *name == "granted");
-    if let Some(&value) = granted.and_then(|place| detail.values.get(place)) {
-        return format!("{} {}", detail.kind.name, if value == 1 { "granted" } else { "refused" });
+    if let Some(op) = detail.asks() {
+        return format!("request: {op}");
+    }
+    if let Some(outcome) = detail.answers() {
+        return format!("response: {outcome}");
+    }
+    let name = whiteboard::word(detail, None);
+    if detail.kind.fields.contains(&"granted") {
+        return name;
     }
     let shown = if detail.kind.nature == Nature::Probe { 1 } else { 3 };
     let fields = detail.kind.fields.iter().zip(detail.values).take(shown);
-    fields.fold(detail.kind.name.to_owned(), |text, (name, value)| {
-        // A call is `call 36`, not `call call 36`.
-        match name.replace('_', " ") {
-            name if name == detail.kind.name => format!("{text} {value}"),
-            name => format!("{text} {name} {value}"),
-        }
-    })
+    let fields: Vec<String> = fields.map(|(field, value)| format!("{field}={value}")).collect();
+    if fields.is_empty() { name } else { format!("{name} {}", fields.join(" ")) }
 }
 
 /// Says why a message did not arrive.
 pub fn withheld(why: Withheld) -> String {
     match why {
-        Withheld::Network => "the network loses some".to_owned(),
-        Withheld::Congested => "the network was full".to_owned(),
-        Withheld::Fault(fault) => fault.to_string(),
-        Withheld::Down => "the receiver was down".to_owned(),
-        Withheld::Overflow => "the receiver's inbox was full".to_owned(),
-        Withheld::Checksum => "the checksum didn't match".to_owned(),
-        Withheld::Shed => "the receiver was full and refused it".to_owned(),
-        Withheld::Expired => "nobody was waiting for it any more".to_owned(),
-        Withheld::Unsent => "the sender crashed before its disk had the data".to_owned(),
+        Withheld::Network => "random packet loss".to_owned(),
+        Withheld::Congested => "network congestion".to_owned(),
+        Withheld::Fault(fault) => format!("fault {fault}"),
+        Withheld::Down => "receiver is down".to_owned(),
+        Withheld::Overflow => "receive queue is full".to_owned(),
+        Withheld::Checksum => "checksum mismatch".to_owned(),
+        Withheld::Shed => "load shedding".to_owned(),
+        Withheld::Expired => "deadline expired".to_owned(),
+        Withheld::Unsent => "sender crashed before fsync".to_owned(),
     }
 }
 
 fn noted(who: &str, note: &Note, words: &Words) -> String {
     match note {
-        Note::Role { role, epoch } if role.is_alone() => {
-            format!("{who} leads {}", words.epoch(*epoch))
-        }
         Note::Role { role, epoch } => {
             format!("{who} is {}{}", words.role(*role), words.within(*epoch))
         }
@@ -189,8 +205,10 @@ fn noted(who: &str, note: &Note, words: &Words) -> String {
         Note::Appended { slot, entry } => {
             format!("{who} appends slot {slot}{}", words.within(entry.epoch))
         }
-        Note::Truncated { from } => format!("{who} cuts its log from slot {from} on"),
-        Note::Restored(slots) => format!("{who} finds a log of {} on its disk", slots.len()),
+        Note::Truncated { from } => format!("{who} truncates its log at slot {from}"),
+        Note::Restored(slots) => {
+            format!("{who} restores {} from disk", count(slots.len(), "log slot"))
+        }
         Note::Prepared { slot, .. } => format!("{who} knows that a quorum agrees on slot {slot}"),
         Note::Decided { slot, .. } => {
             format!("{who} {}", words.settles.replace('#', &slot.to_string()))
@@ -201,11 +219,15 @@ fn noted(who: &str, note: &Note, words: &Words) -> String {
             keys => format!("{who} begins with {keys} keys"),
         },
         Note::Suspects(about) => format!("{who} suspects {about}"),
-        Note::Trusts(about) => format!("{who} trusts {about} again"),
+        Note::Trusts(about) => format!("{who} stops suspecting {about}"),
         Note::Buries(about) => format!("{who} declares {about} dead"),
         Note::Stored { epoch } => format!("{who} copies the state of epoch {epoch}"),
         Note::TransactionBegan { transaction, participants } => {
-            format!("{who} asks {participants} to vote on {}", name(*transaction))
+            format!(
+                "{who} asks {} to vote on {}",
+                count(usize::from(*participants), "node"),
+                name(*transaction)
+            )
         }
         Note::TransactionVoted { transaction, yes } => {
             let vote = if *yes { "YES" } else { "NO" };
@@ -215,20 +237,23 @@ fn noted(who: &str, note: &Note, words: &Words) -> String {
             let end = if *commit { "commits" } else { "aborts" };
             format!("{who} {end} {}", name(*transaction))
         }
-        Note::Contained { by, from } => crate::lab::words::contained(who, by, *from, "stops"),
+        Note::Contained { by, from } => contained(who, mechanisms::title(by), *from, "stops"),
         Note::Accuses { culprit, slot, proof } => {
-            format!("{who} can prove that {culprit} lied at height {slot}: {proof}")
+            format!(
+                "{who} proves that {culprit} is Byzantine at height {slot}: {}",
+                note_text(proof)
+            )
         }
-        Note::Overloaded { waiting } => format!("{who}'s queue is full: {waiting} are waiting"),
+        Note::Overloaded { waiting } => format!("{who}'s queue is full: {waiting} waiting"),
         Note::Taken { connections, waiting } => {
-            format!("{who} has all {connections} connections in use: {waiting} are waiting")
+            format!("{who}'s connection pool is exhausted: {connections} in use, {waiting} waiting")
         }
-        Note::Impaired { by } => format!("{who}: {by}"),
+        Note::Impaired { by } => format!("{who}: {}", note_text(by)),
         Note::Mended { .. } => format!("{who} recovers"),
-        Note::Relieved => format!("{who} has room again"),
-        Note::Repairs => format!("{who}: everything is undone"),
+        Note::Relieved => format!("{who} is no longer overloaded"),
+        Note::Repairs => format!("{who} repairs all faults"),
         Note::Other(name, numbers) => remark(who, name, *numbers)
-            .unwrap_or_else(|| format!("{who}: {name}{}", figures(*numbers))),
+            .unwrap_or_else(|| format!("{who}: {}{}", note_text(name), figures(*numbers))),
     }
 }
 
@@ -242,24 +267,28 @@ fn name(transaction: CallId) -> String {
 
 fn client(note: &ClientNote) -> String {
     match note {
-        ClientNote::Called { call, op } => format!("{call} {op}"),
-        ClientNote::Retried { call, to } => format!("{call} tries {to}, attempt {}", call.attempt),
-        ClientNote::Returned { call, op, outcome } => format!("{call} {op}: {outcome}"),
-        ClientNote::Spared { call, by } => format!("{call} is held back by the {by}"),
+        ClientNote::Called { call, op } => format!("{} {op}", call.client),
+        ClientNote::Retried { call, to } => {
+            format!("{} retries at {to}, attempt {}", call.client, call.attempt)
+        }
+        ClientNote::Returned { call, op, outcome } => format!("{} {op}: {outcome}", call.client),
+        ClientNote::Spared { call, by } => {
+            format!("{}'s request is rejected by the {by}", call.client)
+        }
         ClientNote::Circuit { call, node, state } => circuit(*call, *node, *state),
-        ClientNote::GaveUp { call, op } => format!("{call} {op}: no answer, stops waiting"),
+        ClientNote::GaveUp { call, op } => format!("{} {op}: timed out", call.client),
         ClientNote::Saw(saw) if saw.answered => {
-            format!("got an answer from {} in {}", saw.node, span(saw.took))
+            format!("response from {} in {}", saw.node, span(saw.took))
         }
         ClientNote::Saw(saw) => {
-            format!("got no answer from {} within {}", saw.node, span(saw.took))
+            format!("no response from {} within {}", saw.node, span(saw.took))
         }
         ClientNote::Avoided { call, node, by } => {
-            format!("{call} avoids {node} because of the {by}")
+            format!("{} avoids {node} because of the {by}", call.client)
         }
         ClientNote::Watches { probe, within } => {
             format!(
-                "starts to watch with {probe}, which notices a dead node within {}",
+                "starts monitoring with {probe}, which detects a crash within {}",
                 span(*within)
             )
         }
@@ -298,45 +327,6 @@ fn figures(numbers: [u64; 2]) -> String {
     }
 }
 
-/// Writes a span for a reader, who wants two or three digits: `12 ms`, `1.2 s`, `350 us`.
-pub fn span(span: Span) -> String {
-    match span.0 {
-        us @ ..1_000 => format!("{us} us"),
-        us @ ..1_000_000 => format!("{} ms", us / 1_000),
-        us @ ..10_000_000 => format!("{}.{} s", us / 1_000_000, us / 100_000 % 10),
-        us => format!("{} s", us / 1_000_000),
-    }
-}
-
-/// Writes how long something took, out of how long it may: `42 of 250 ms`.
-pub fn of(taken: Span, most: Span) -> String {
-    let (taken, most) = (span(taken), span(most));
-    // The blank belongs to it: `170 ms` doesn't end in seconds.
-    let unit = most.rfind(' ').map_or("", |at| &most[at..]);
-    let taken = taken.strip_suffix(unit).unwrap_or(&taken);
-    format!("{taken} of {most}")
-}
-
-/// Writes how long somebody has waited, out of how long that one may: `42 of 250 ms`; past the
-/// bound `261 ms, max 250`.
-pub fn waits(waited: Span, most: Span) -> String {
-    if waited <= most {
-        return of(waited, most);
-    }
-    let text = span(waited);
-    let most = match text.rsplit(' ').next() {
-        Some("s") if most.0.is_multiple_of(10_000) => format!("{} s", most.0 as f64 / 1e6),
-        Some("ms") if most.0.is_multiple_of(1_000) => format!("{}", most.0 / 1_000),
-        _ => span(most),
-    };
-    format!("{text}, max {most}")
-}
-
-/// Writes an instant as a reader writes a time: `0.286 s`.
-pub fn instant(at: Instant) -> String {
-    format!("{}.{:03} s", at.0 / 1_000_000, at.0 / 1_000 % 1_000)
-}
-
 /// Writes a sentence of the records as a person says it: `c3#9` is a call of c3, and a time has no
 /// more digits than somebody reads.
 pub fn plain(text: &str) -> String {
@@ -348,21 +338,14 @@ pub fn plain(text: &str) -> String {
             && let call = call.split('.').next().unwrap_or_default()
             && call.parse::<u32>().is_ok()
         {
-            return format!("{client}'s call {call}{rest}");
+            return format!("{client}'s request {call}{rest}");
         }
-        let cut = |unit: &str| {
-            let (whole, parts) = end.strip_suffix(unit)?.split_once('.')?;
-            let number = whole.parse::<u64>().is_ok() && parts.parse::<u64>().is_ok();
-            number.then(|| format!("{whole} {unit}{rest}"))
-        };
-        cut("ms").unwrap_or_else(|| word.to_owned())
+        // Rounding up keeps a time that is over its bound from looking equal to it.
+        let millis = end.strip_suffix("ms").and_then(|_| Span::parse(end).ok());
+        let rounded = millis.map(|millis| millis.0.next_multiple_of(100) as f64 / 1e3);
+        rounded.map_or_else(|| word.to_owned(), |millis| format!("{millis} ms{rest}"))
     };
     text.split(' ').map(word).collect::<Vec<_>>().join(" ")
-}
-
-/// Writes how long ago something was.
-pub fn ago(now: Instant, at: Instant) -> String {
-    format!("{} ago", span(now.since(at)))
 }
 
 #[cfg(test)]
@@ -392,10 +375,13 @@ mod tests {
         let why = Withheld::Fault(FaultId(2));
         let told = [
             (What::Noted(Note::Suspects(n1)), "n3 suspects n1"),
-            (What::Sent { to: n1, detail: vote }, "n3 → n1 Vote granted"),
-            (What::Withheld { from: n1, detail: vote, why }, "message n1→n3 Vote lost: F2"),
-            (What::Noted(Note::Role { role: Role::Leader, epoch: 2 }), "n3 leads term 2"),
-            (What::Life(Life::Down), "n3 goes down"),
+            (What::Sent { to: n1, detail: vote }, "n3 → n1 vote granted"),
+            (
+                What::Withheld { from: n1, detail: vote, why },
+                "message n1→n3 vote granted dropped: fault F2",
+            ),
+            (What::Noted(Note::Role { role: Role::Leader, epoch: 2 }), "n3 is leader in term 2"),
+            (What::Life(Life::Down), "n3 crashes"),
         ];
         for (what, text) in told {
             assert_eq!(describe(&record(3, what), &RAFT), text);
@@ -409,9 +395,9 @@ mod tests {
             describe(&record(3, what), &RAFT)
         };
         let call = CallId { client: Address::Client(2), serial: 7, attempt: 1 };
-        assert_eq!(remark([call.key(), 2]), "n3: takes over (c2#7, 2)");
-        assert_eq!(remark([4, 0]), "n3: takes over (4)");
-        assert_eq!(remark([0, 0]), "n3: takes over");
+        assert_eq!(remark([call.key(), 2]), "n3: starts the termination protocol (c2#7, 2)");
+        assert_eq!(remark([4, 0]), "n3: starts the termination protocol (4)");
+        assert_eq!(remark([0, 0]), "n3: starts the termination protocol");
     }
 
     #[test]
@@ -430,30 +416,12 @@ mod tests {
     }
 
     #[test]
-    fn a_unit_that_both_have_is_written_once() {
-        assert_eq!(of(Span::millis(42), Span::millis(250)), "42 of 250 ms");
-        assert_eq!(of(Span::millis(1_400), Span::millis(250)), "1.4 s of 250 ms");
-        assert_eq!(waits(Span::millis(42), Span::millis(250)), "42 of 250 ms");
-        assert_eq!(waits(Span::millis(261), Span::millis(250)), "261 ms, max 250");
-        assert_eq!(waits(Span::millis(1_400), Span::millis(250)), "1.4 s, max 0.25 s");
-        assert_eq!(waits(Span::millis(83), Span::secs(2)), "83 ms of 2.0 s");
-    }
-
-    #[test]
     fn a_sentence_of_the_records_is_made_plain() {
         let text = "← c3#9 was answered after 265.179ms, not within 250ms";
-        let plainer = "← c3's call 9 was answered after 265 ms, not within 250ms";
+        let plainer = "← c3's request 9 was answered after 265.2 ms, not within 250 ms";
         assert_eq!(plain(text), plainer);
-        assert_eq!(plain("n3 voted YES on c3#8.2."), "n3 voted YES on c3's call 8.");
+        assert_eq!(plain("took 250.004ms, SLO 250ms"), "took 250.1 ms, SLO 250 ms");
+        assert_eq!(plain("n3 voted YES on c3#8.2."), "n3 voted YES on c3's request 8.");
         assert_eq!(plain("(n1#2 k1 := 3.5)"), "(n1#2 k1 := 3.5)");
-    }
-
-    #[test]
-    fn spans_are_rounded_for_the_eye() {
-        let written =
-            [(900, "900 us"), (12_345, "12 ms"), (2_049_000, "2.0 s"), (61_000_000, "61 s")];
-        for (us, text) in written {
-            assert_eq!(span(Span(us)), text);
-        }
     }
 }

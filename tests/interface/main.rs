@@ -32,6 +32,7 @@ mod tui {
     mod comparison;
     mod lesson_screen;
     mod menus;
+    mod outages;
     mod panes;
     mod screens;
     mod space_time;

@@ -17,12 +17,12 @@ let began = 0; // When the last frame began; 0 where nothing goes on.
 const kept = (name) => { try { return localStorage.getItem(name); } catch { return null; } };
 const keep = (name, text) => {
   try { localStorage.setItem(name, text); }
-  catch { says.textContent = "Nothing can be kept here."; }
+  catch { says.textContent = "Progress cannot be saved in this browser."; }
 };
 
 async function load() {
   const packed = await fetch("lab.wasm.packed");
-  if (!packed.ok) throw new Error(`the lab is not there: ${packed.status}`);
+  if (!packed.ok) throw new Error(`cannot download the lab: HTTP ${packed.status}`);
   const plain = packed.body.pipeThrough(new DecompressionStream("gzip"));
   const wasm = new Response(plain, { headers: { "Content-Type": "application/wasm" } });
   const env = { now: () => performance.now() };
@@ -40,7 +40,7 @@ function ask(what) {
     return JSON.parse(read(lab.ask()));
   } catch (error) {
     const why = lab.broke() ? read(lab.broke()) : error;
-    complain(`The lab broke. Load the page again; what you learned is kept.\n${why}`);
+    complain(`The lab crashed. Reload the page; your progress is saved.\n${why}`);
     lab = undefined;
     throw error;
   }
@@ -258,6 +258,6 @@ try {
   edit();
   screen.focus();
 } catch (error) {
-  screen.textContent = "The lab can't run here. It needs a browser of 2023 or later, and a web "
-    + `server: a file opened from a disk isn't enough.\n\n${error}`;
+  screen.textContent = "The lab can't run here. It needs a browser from 2023 or later and a web "
+    + `server; it does not work from a file:// address.\n\n${error}`;
 }

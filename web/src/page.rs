@@ -147,7 +147,7 @@ impl Page {
             // A page has nothing to go back to but its first screen; the run waits behind that, so
             // there is nothing to ask.
             if self.state.place == Place::Home {
-                self.state.say("this is the first screen; close the page to leave");
+                self.state.say("this is the home screen; close the tab to quit");
             }
             (self.state.over, self.state.show, self.state.at_once) = (None, None, false);
             self.state.place = Place::Home;
@@ -166,13 +166,13 @@ impl Page {
             Some((name, _)) => Ok(Start::Lesson((*name).to_owned())),
             None => listing::named(word),
         };
-        self.start(start, "This link opens nothing");
+        self.start(start, "Cannot open this link");
     }
 
     /// Opens a file of the reader's own.
     fn read(&mut self, name: &str, text: String) {
         let start = if is_talk(&text) {
-            Err("a talk is given by the lab in a terminal: `faultlab present FILE`".to_owned())
+            Err("talks need a terminal: run `faultlab present FILE`".to_owned())
         } else if is_lesson(&text) {
             let read = read_lesson(name, &text).map_err(|report| in_a_line(&report));
             read.map(|_| {

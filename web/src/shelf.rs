@@ -9,7 +9,7 @@ use faultlab::tui::{Listed, Options, OwnLesson, Room, Shared, Start, listing};
 
 /// Where a run is kept here.
 const IN_THE_ADDRESS: &str =
-    "the address of this page: copy it, and whoever opens it sees this run";
+    "the address of this page: copy it to share this run";
 
 /// The lab asks for these by plain functions, which have nothing else to look at.
 #[derive(Default)]

@@ -60,7 +60,7 @@ impl Lab {
             _ => standing.last().map(|fault| fault.id).into_iter().collect(),
         };
         if ids.is_empty() {
-            return Some("no fault holds what is selected; 0 again heals all".to_owned());
+            return Some("the selection has no fault; press 0 again to heal all faults".to_owned());
         }
         self.heal_these(&ids)
     }
@@ -166,5 +166,5 @@ impl Lab {
 
 /// Says that a future has begun, and how to get back to the one that was left.
 pub(in crate::tui) fn new_future(branch: &str) -> String {
-    format!("a new future: {branch}; `switch branch` in the palette goes back to the old one")
+    format!("new branch: {branch}; `switch branch` in the palette returns to the previous one")
 }

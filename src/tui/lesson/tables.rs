@@ -13,7 +13,8 @@ use super::Sheet;
 /// How many columns the line of a run has.
 const LINE: usize = 16;
 /// The parts of the width that the columns of the last table have, in percent.
-const COLUMNS: [(&str, usize); 4] = [("", 23), ("you said", 32), ("you were", 14), ("it was", 31)];
+const COLUMNS: [(&str, usize); 4] =
+    [("", 23), ("your answer", 32), ("confidence", 14), ("result", 31)];
 
 impl Sheet<'_> {
     /// Draws runs as lines on one scale, each up to its event.
@@ -57,7 +58,7 @@ impl Sheet<'_> {
         if let Some((right, of)) = checked {
             let ink = if right == of { Ink::Contained } else { Ink::Text };
             self.cells([
-                (Ink::Title, "check"),
+                (Ink::Title, "quiz"),
                 (ink, &format!("{right} of {of}")),
                 (ink, ""),
                 (ink, ""),

@@ -1,14 +1,15 @@
 //! What a talk says to its audience: a question with its answers, and later what came of it.
 
 use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::super::frame::wrapped;
 use super::super::moment::Eyes;
+use super::super::text::Row;
 use super::super::theme::Ink;
 use super::Rows;
 use super::page::Page;
-use super::pen::Pen;
 
 /// How many rows it may have, so that the picture keeps its room on a screen of 30 rows.
 pub const ROWS_MAX: usize = 6;
@@ -79,9 +80,14 @@ impl Card {
 /// Draws a card below what was drawn so far.
 pub(super) fn draw(card: &Card, eyes: &Eyes<'_>, rows: &mut Rows, buf: &mut Buffer) {
     for row in card.rows(usize::from(rows.left.width)) {
-        let area = rows.top(1);
-        Pen { buf, theme: eyes.theme, area }.line(area, &row);
+        draw_row(&row, eyes, rows.top(1), buf);
     }
+}
+
+/// Draws one row of a card; a row that is too long ends at a word boundary.
+pub(super) fn draw_row(pieces: &[(Ink, String)], eyes: &Eyes<'_>, area: Rect, buf: &mut Buffer) {
+    let row = Row::new(eyes.theme);
+    pieces.iter().fold(row, |row, (ink, text)| row.say(*ink, text.clone())).draw(area, buf);
 }
 
 #[cfg(test)]

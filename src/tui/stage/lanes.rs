@@ -9,11 +9,11 @@ use ratatui::layout::Rect;
 use crate::lab::{Incident, Session, Twin};
 use crate::sim::{EventId, Span};
 
-use super::super::frame::wrapped;
 use super::super::moment::{Eyes, Hit, Moment};
+use super::super::text;
 use super::super::theme::Ink;
 use super::super::views::space_time;
-use super::super::words::{describe, instant, span};
+use super::super::words::{describe, instant, over};
 use super::account::Account;
 use super::letters::{self, Size};
 use super::pen::Pen;
@@ -47,10 +47,11 @@ pub struct Lane<'a> {
 pub fn shared(run: &Moment<'_>, twin: &Twin) -> String {
     let (clock, there) = (run.session.clock(), twin.session.clock());
     if clock.since(there) > ON_ITS_WAY {
-        return format!("The other run is on its way: {} of {}.", instant(there), instant(clock));
+        return format!("The other run is catching up: {} of {}.", instant(there), instant(clock));
     }
+    let events = text::count(twin.shared.events as usize, "event");
     let Some(parting) = twin.shared.parting.filter(|parting| parting.at < clock) else {
-        return format!("Both runs are the same so far: {} events.", twin.shared.events);
+        return format!("The runs are identical so far ({events}).");
     };
     let say = |session: &Session, id: Option<EventId>| {
         let record = session.record(id?)?;
@@ -58,16 +59,16 @@ pub fn shared(run: &Moment<'_>, twin: &Twin) -> String {
     };
     let [here, there] = parting.records;
     let then = match (say(run.session, here), say(&twin.session, there)) {
-        (Some(here), Some(there)) => format!("Then here: {here}. There: {there}."),
-        (Some(here), None) => format!("Then only here: {here}."),
-        (None, Some(there)) => format!("Then only there: {there}."),
+        (Some(here), Some(there)) => format!("This run: {here}. Other run: {there}."),
+        (Some(here), None) => format!("Only in this run: {here}."),
+        (None, Some(there)) => format!("Only in the other run: {there}."),
         (None, None) => String::new(),
     };
     let until = match Incident::of(run.session.scenario()) {
         Some(incident) => format!("{} UTC", incident.clock(parting.at)),
         None => instant(parting.at),
     };
-    format!("Both are the same for {} events, until {until}. {then}", twin.shared.events)
+    format!("The runs diverge at {until}, after {events}. {then}")
 }
 
 /// Draws runs side by side over a whole area.
@@ -135,7 +136,7 @@ pub fn alone(
         let line = rows.top(1);
         let mut pen = Pen { buf, theme: eyes.theme, area: line };
         let x = pen.put(line.x, line.y, &verdict.word, verdict.ink);
-        pen.put(x + 2, line.y, &verdict.says[0], Ink::Text);
+        put_fitting(&mut pen, (x + 2, line.y), [&verdict.says[0]], Ink::Text);
     }
     if area.height >= CLIENTS_FROM {
         clients::row(&account, eyes, rows.bottom(1), buf, hits);
@@ -176,9 +177,9 @@ fn tall(
     let title = rows.top(1);
     let calls = rows.bottom(1);
     let mut pen = Pen { buf, theme: eyes.theme, area };
-    pen.put(title.x, title.y, name, Ink::Title);
+    put_fitting(&mut pen, (title.x, title.y), [name], Ink::Title);
     let (ink, text) = served(account);
-    pen.put(calls.x, calls.y, &text, ink);
+    put_fitting(&mut pen, (calls.x, calls.y), text, ink);
     if !eyes.asks {
         judged(&verdict, eyes, rows.top(Size::Small.rows() + SAYS), buf);
     }
@@ -212,26 +213,45 @@ fn short(name: &str, account: &Account<'_>, eyes: &Eyes<'_>, area: Rect, buf: &m
     let x = pen.put(area.x, area.y, name, Ink::Title);
     let (ink, text) = served(account);
     if eyes.asks {
-        pen.put(x + 2, area.y, &text, ink);
+        put_fitting(&mut pen, (x + 2, area.y), text, ink);
         return;
     }
     let x = pen.put(x + 2, area.y, &verdict.word, verdict.ink);
-    pen.put(x + 2, area.y, &text, ink);
-    let says = wrapped(&eyes.theme.tell(&verdict.says[0]), usize::from(area.width));
-    if let Some(line) = says.first() {
-        pen.put(area.x + 2, area.y + 1, line, Ink::Text);
-    }
+    put_fitting(&mut pen, (x + 2, area.y), text, ink);
+    put_fitting(&mut pen, (area.x + 2, area.y + 1), [&verdict.says[0]], Ink::Text);
 }
 
-/// Says what the clients got in the whole run, so that runs can be held against each other.
-fn served(account: &Account<'_>) -> (Ink, String) {
+/// Writes the first of several wordings that fits the rest of the row, or else clips the last.
+pub(super) fn put_fitting<T: AsRef<str>>(
+    pen: &mut Pen<'_>,
+    (x, y): (u16, u16),
+    forms: impl IntoIterator<Item = T>,
+    ink: Ink,
+) -> u16 {
+    let forms = forms.into_iter().map(|form| pen.theme.tell(form.as_ref()).into_owned());
+    let fitting = text::first_fit(forms, usize::from(pen.area.right().saturating_sub(x)));
+    pen.put(x, y, &fitting, ink)
+}
+
+/// Summarises the requests of the whole run, in wordings from long to short.
+fn served(account: &Account<'_>) -> (Ink, Vec<String>) {
     let totals = account.moment.session.panel().truth().history().totals();
-    let slowest = span(totals.slowest);
+    let slowest = over(totals.slowest, account.calls.promised);
+    let requests = |number: u32| text::count(number as usize, "request");
     match (totals.answered, totals.unanswered) {
-        (0, 0) => (Ink::Muted, "no call has ended yet".to_owned()),
-        (answered, 0) => (Ink::Healthy, format!("{answered} calls answered, slowest {slowest}")),
-        (answered, lost) => {
-            (Ink::Failure, format!("{lost} calls lost, {answered} answered, slowest {slowest}"))
+        (0, 0) => (Ink::Muted, vec!["no requests completed yet".to_owned()]),
+        (0, failed) => (Ink::Failure, vec![format!("{} timed out, 0 completed", requests(failed))]),
+        (done, 0) => {
+            let long = format!("{} completed, slowest {slowest}", requests(done));
+            (Ink::Healthy, vec![long, format!("{done} completed, slowest {slowest}")])
+        }
+        (done, failed) => {
+            let forms = vec![
+                format!("{} timed out, {done} completed, slowest {slowest}", requests(failed)),
+                format!("{failed} timed out, {done} done, slowest {slowest}"),
+                format!("{failed} timed out, slowest {slowest}"),
+            ];
+            (Ink::Failure, forms)
         }
     }
 }

@@ -12,7 +12,7 @@ use super::super::frame::wrapped;
 use super::super::moment::{Eyes, Hit, Moment};
 use super::super::theme::Ink;
 use super::account::Account;
-use super::card::Card;
+use super::card::{Card, draw_row};
 use super::letters::{self, Size};
 use super::pen::Pen;
 use super::{Hand, Rows, ask, header, keys, next, show};
@@ -95,8 +95,7 @@ fn text(card: &Card, eyes: &Eyes<'_>, rows: &mut Rows, buf: &mut Buffer) {
         if number == first && number > 0 {
             rows.top(1);
         }
-        let area = rows.top(1);
-        Pen { buf, theme: eyes.theme, area }.line(area, line);
+        draw_row(line, eyes, rows.top(1), buf);
     }
 }
 
@@ -111,8 +110,7 @@ fn big(title: &str, eyes: &Eyes<'_>, rows: &mut Rows, buf: &mut Buffer) {
         lines.len() as u16 * size.rows() <= TITLE_ROWS_MAX && lines.iter().all(is_narrow)
     };
     let Some((size, lines)) = tries.find(fits) else {
-        let area = rows.top(1);
-        Pen { buf, theme: eyes.theme, area }.put(area.x, area.y, title, Ink::Title);
+        draw_row(&[(Ink::Title, title.to_owned())], eyes, rows.top(1), buf);
         return;
     };
     for row in lines.iter().flat_map(|line| letters::big(line, size)) {

@@ -9,9 +9,9 @@ use crate::sim::{Address, Life, NodeScene, Span};
 
 use super::super::moment::{Eyes, Hit, Moment, Pane, Selection};
 use super::super::theme::Ink;
-use super::super::words::{instant, span};
+use super::super::words::{ago, instant, span};
 use super::account::Account;
-use super::lanes::Lane;
+use super::lanes::{Lane, put_fitting};
 use super::next::Next;
 use super::pen::Pen;
 use super::{Hand, Rows, ask, clients, header, keys};
@@ -42,7 +42,7 @@ pub fn whole(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    let told = format!("This is all that {who} can know. o: the next one's view, or the truth.");
+    let told = format!("This is all that {who} can observe. Press o for the next view.");
     let known = Known { members: vec![who], told };
     let name = format!("as {who} sees it");
     let lane = Lane { name: &name, moment };
@@ -80,7 +80,8 @@ pub fn side_by_side(
             let high = rows.left.height / count;
             Rect { y: rows.left.y + place * high, height: high, ..rows.left }
         };
-        Pen { buf, theme: eyes.theme, area: at }.put(at.x, at.y, lane.name, Ink::Accent);
+        let mut pen = Pen { buf, theme: eyes.theme, area: at };
+        put_fitting(&mut pen, (at.x, at.y), [lane.name], Ink::Accent);
         let below = Rect { y: at.y + 1, height: at.height.saturating_sub(1), ..at };
         draw(&lane.moment, &known.members, eyes, below, buf, hits);
     }
@@ -110,19 +111,26 @@ fn draw(
         hits.push(Hit { area: Rect { y, height: 1, ..area }, pane: Pane::Grid, target });
         pen.put(area.x, y, &who.to_string(), Ink::Title);
         let (ink, text) = if members.contains(&who) {
-            itself(session, node)
+            let (ink, text) = itself(session, node);
+            (ink, vec![text])
         } else if let Some((healthy, at)) = reports.get(&who).filter(|_| members.len() == 1) {
             let (ink, word) =
                 if *healthy { (Ink::Healthy, "healthy") } else { (Ink::Failure, "unhealthy") };
-            (ink, format!("{word}, for {}", span(scene.now.since(*at))))
+            (ink, vec![format!("{word} for {}", span(scene.now.since(*at)))])
         } else if let Some(word) = words.get(&who) {
             let silent = scene.now.since(word.at);
             let ink = if silent > SILENCE { Ink::Error } else { Ink::Text };
-            (ink, format!("?  last said \"{}\" {} ago", word.says, span(silent)))
+            let (says, ago) = (&word.says, ago(scene.now, word.at));
+            let forms = [
+                format!("last message: {says}, {ago}"),
+                format!("{says}, {ago}"),
+                format!("last heard {ago}"),
+            ];
+            (ink, forms.map(|form| format!("?  {form}")).to_vec())
         } else {
-            (Ink::Muted, "?  hasn't said anything".to_owned())
+            (Ink::Muted, vec!["?  no message received".to_owned()])
         };
-        pen.put(area.x + NAMES.min(area.width / 6), y, &text, ink);
+        put_fitting(&mut pen, (area.x + NAMES.min(area.width / 6), y), text, ink);
         y += 1;
     }
     // What a monitor reports stands beside each node where it alone is asked.
@@ -132,7 +140,7 @@ fn draw(
     for told in clients::told(&Account::read(moment)).into_iter().filter(is_told) {
         if y < area.bottom() {
             pen.put(area.x, y, &told.client.to_string(), Ink::Title);
-            pen.put(area.x + NAMES.min(area.width / 6), y, &told.text, told.ink);
+            put_fitting(&mut pen, (area.x + NAMES.min(area.width / 6), y), [&told.text], told.ink);
         }
         y += 1;
     }
@@ -142,7 +150,7 @@ fn draw(
 /// Says what a node knows of itself.
 fn itself(session: &Session, node: &NodeScene) -> (Ink, String) {
     if node.life != Life::Up {
-        return (Ink::Muted, "knows nothing now".to_owned());
+        return (Ink::Muted, "not running".to_owned());
     }
     let words = &session.scenario().protocol.entry().words;
     let role = words.role(node.glance.role);
@@ -165,6 +173,6 @@ fn lived(session: &Session, members: &[Address], pen: &mut Pen<'_>, area: Rect) 
     let newest: Vec<_> = newest.collect();
     for (y, milestone) in (area.y..).zip(newest.into_iter().rev()) {
         let x = pen.put(area.x, y, &instant(milestone.at), Ink::Muted) + 2;
-        pen.put(x, y, &milestone.to_string(), Ink::Text);
+        put_fitting(pen, (x, y), [milestone.to_string()], Ink::Text);
     }
 }

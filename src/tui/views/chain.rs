@@ -9,8 +9,10 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::causes::{self, Confirmed, Containment, Named};
-use crate::lab::{Fault, Happening, Stage};
-use crate::oracles::{Finding, Grade, Subject};
+use crate::faults;
+use crate::lab::{Fault, Happening, Stage, outage};
+use crate::mechanisms;
+use crate::oracles::{Finding, Grade, Signal, Subject, names};
 use crate::sim::{EventId, FaultId};
 
 use super::super::moment::{Eyes, Hit, Moment, Pane, Selection, View};
@@ -25,6 +27,10 @@ const LANES_FROM: u16 = 60;
 const WORDY_FROM: usize = 36;
 /// How many faults are listed at most, the newest first.
 const FAULTS_MAX: usize = 32;
+/// How many of the newest findings are searched for an error that has ended.
+const FINDINGS_MAX: usize = 2_000;
+/// The rows of one fault: its class, then its variant and target.
+const FAULT_ROWS: usize = 2;
 
 /// The chain.
 #[derive(Debug)]
@@ -71,7 +77,7 @@ impl View for Chain {
         let widths = [inner.width * 9 / 25, inner.width * 17 / 50];
         let lanes = lanes(moment, eyes, usize::from(widths[1]) >= WORDY_FROM);
         if lanes.iter().all(Vec::is_empty) {
-            let text = "Nothing is wrong yet. Press 1-9 to break something.";
+            let text = "No faults yet. Press 1-9 to inject one.";
             Row::new(eyes.theme).say(Ink::Muted, " ").say(Ink::Text, text).draw(inner, buf);
             let planned = words::next_planned(moment.session);
             let row = planned.map(|text| Row::new(eyes.theme).say(Ink::Muted, format!(" {text}")));
@@ -127,9 +133,8 @@ fn draw_lane(
     for (k, (entry, place)) in entries.iter().zip(rows(area)).enumerate() {
         let place = Rect { width: place.width.saturating_sub(1), ..place };
         if left > 0 && k + 1 == usize::from(area.height) {
-            let more = text::count(left + 1, "more");
-            let more = more.trim_end_matches('s').to_owned();
-            Row::new(eyes.theme).say(Ink::Muted, format!("  … {more}")).draw(place, buf);
+            let more = format!("  … {} more lines", left + 1);
+            Row::new(eyes.theme).say(Ink::Muted, more).draw(place, buf);
             break;
         }
         draw_entry(entry, eyes, place, buf, hits);
@@ -150,27 +155,29 @@ fn draw_entry(
     hits.push(Hit { area: place, pane: Pane::Chain, target: entry.target });
 }
 
-/// Says in one row how far it has come: `F1● crash n3 → ◆ two leaders → ✖ on time ×4`.
+/// Says in one row how far it has come: `F1● crash-stop → ◆ no leader → ✖ slow request +3`.
 fn summary<'a>(moment: &Moment<'_>, eyes: &Eyes<'a>) -> Row<'a> {
     let mut row = Row::new(eyes.theme).say(Ink::Text, " ");
     let newest = moment.faults.iter().rev().max_by_key(|(_, stage)| *stage != Stage::Healed);
     match newest {
         Some((fault, stage)) => {
-            let text = format!("{}{} {}", fault.id, stage.glyph(), stage.word());
+            let text =
+                format!("{}{} {}", fault.id, stage.glyph(), faults::class(&fault.spec).title());
             row.add(stage_ink(*stage), text);
         }
         None => row.add(Ink::Muted, "no fault"),
     }
+    let standing = standing(moment);
     for (grave, none) in [(false, "no error"), (true, "no failure")] {
         row.add(Ink::Muted, " → ");
         let of_lane = |finding: &&&Finding| is_failure(finding.grade) == grave;
-        let found: Vec<&Finding> = moment.standing.iter().filter(of_lane).copied().collect();
+        let found: Vec<&Finding> = standing.iter().filter(of_lane).copied().collect();
         match found.last() {
             Some(finding) => {
                 let (glyph, ink) = grade_mark(finding.grade);
                 let more =
                     if found.len() > 1 { format!(" +{}", found.len() - 1) } else { String::new() };
-                row.add(ink, format!("{glyph} {}{more}", finding.property));
+                row.add(ink, format!("{glyph} {}{more}", names::of(finding.property).violation));
             }
             None => row.add(Ink::Muted, none),
         }
@@ -191,6 +198,12 @@ fn one_lane(lanes: &Lanes<'_>, eyes: &Eyes<'_>, area: Rect, buf: &mut Buffer, hi
     }
 }
 
+/// Returns the standing findings, without those that would mislabel a node during its outage.
+fn standing<'a>(moment: &Moment<'a>) -> Vec<&'a Finding> {
+    let all = moment.standing.iter().copied();
+    all.filter(|finding| !outage::explains(moment.session, finding)).collect()
+}
+
 /// Fills the lanes: from the chains that were computed, then from what is so now.
 fn lanes<'a>(moment: &Moment<'_>, eyes: &Eyes<'a>, wordy: bool) -> Lanes<'a> {
     let names = Names::read(moment);
@@ -200,31 +213,56 @@ fn lanes<'a>(moment: &Moment<'_>, eyes: &Eyes<'a>, wordy: bool) -> Lanes<'a> {
     }
     let told = |id| moment.chains.iter().any(|c| c.faults.iter().any(|named| named.fault == id));
     let newest_first = moment.faults.iter().rev().filter(|(fault, _)| !told(fault.id));
-    let (healed, standing): (Vec<_>, Vec<_>) =
+    let (healed, present): (Vec<_>, Vec<_>) =
         newest_first.partition(|(_, stage)| *stage == Stage::Healed);
-    let faults: Vec<_> = standing.into_iter().chain(healed).take(FAULTS_MAX).collect();
-    let entries = faults.iter().map(|(fault, stage)| fault_now(eyes, &names, fault, *stage, wordy));
+    let faults: Vec<_> = present.into_iter().chain(healed).take(FAULTS_MAX).collect();
+    let entries =
+        faults.iter().flat_map(|(fault, stage)| fault_now(eyes, &names, fault, *stage, wordy));
     lanes[0].extend(entries);
-    if lanes[0].is_empty() && !moment.standing.is_empty() {
-        let row = Row::new(eyes.theme).say(Ink::Muted, " none yet: press 1-9");
+    if lanes[0].is_empty() && !standing(moment).is_empty() {
+        let row = Row::new(eyes.theme).say(Ink::Muted, " none injected: press 1-9");
         lanes[0].push(Entry { row, target: Selection::Nothing });
     }
     let told = moment.chains.iter().flat_map(|c| c.errors.iter().chain(&c.failures));
     let told: BTreeSet<(&str, Subject)> = told.map(|f| (f.property, f.subject)).collect();
     let explains = |finding: &Finding| told.contains(&(finding.property, finding.subject));
     let open: Vec<&Finding> =
-        moment.standing.iter().copied().filter(|finding| !explains(finding)).collect();
+        standing(moment).into_iter().filter(|finding| !explains(finding)).collect();
     for (lane, grave) in [(1, false), (2, true)] {
         let of_lane = |finding: &&&Finding| is_failure(finding.grade) == grave;
         let found: Vec<&Finding> = open.iter().filter(of_lane).copied().collect();
         unexplained(eyes, &found, &faults, wordy, &mut lanes[lane]);
     }
+    let is_empty = |lane: &[Entry<'_>]| lane.iter().all(|entry| entry.row.is_empty());
+    if is_empty(&lanes[1]) && !is_empty(&lanes[2]) {
+        let beside_failure = lanes[2].iter().take_while(|entry| entry.row.is_empty()).count();
+        lanes[1] = (0..beside_failure).map(|_| Entry::blank(eyes)).collect();
+        lanes[1].push(past_error(moment, eyes));
+    }
     let acts = moment.faults.iter().any(|(_, stage)| *stage == Stage::Active);
     if acts && lanes[2].is_empty() {
-        let row = Row::new(eyes.theme).say(Ink::Muted, "  no client saw it");
+        let row = Row::new(eyes.theme).say(Ink::Muted, "  none so far");
         lanes[2].push(Entry { row, target: Selection::Nothing });
     }
     lanes
+}
+
+/// Names the newest error, which has ended, so that no failure appears without one.
+fn past_error<'a>(moment: &Moment<'_>, eyes: &Eyes<'a>) -> Entry<'a> {
+    let session = moment.session;
+    let raised = session.signals_before(session.next_record()).filter_map(Signal::raised);
+    let error = raised.take(FINDINGS_MAX).find(|found| {
+        !is_failure(found.grade)
+            && !outage::explains_at(session, found.property, found.subject, found.at)
+    });
+    let (text, target) =
+        error.map_or(("  press w to trace it".to_owned(), Selection::Nothing), |error| {
+            (
+                format!("◇ {} (ended)", names::of(error.property).violation),
+                Selection::Record(error.event),
+            )
+        });
+    Entry { row: Row::new(eyes.theme).say(Ink::Muted, text), target }
 }
 
 /// Adds findings that no chain explains to their lane, beside the faults that are listed from here
@@ -246,7 +284,7 @@ fn unexplained<'a>(
     let top = lane.len();
     for found in spells.values() {
         for entry in by_property(eyes, found, wordy) {
-            let beside = |row: usize| faults.get(row - top);
+            let beside = |row: usize| faults.get((row - top) / FAULT_ROWS);
             while beside(lane.len()).is_some_and(|(fault, _)| is_later(fault, found[0])) {
                 lane.push(Entry::blank(eyes));
             }
@@ -267,8 +305,11 @@ fn explained<'a>(
     wordy: bool,
     lanes: &mut Lanes<'a>,
 ) {
-    lanes[0].extend(chain.faults.iter().flat_map(|named| accused(names, eyes, *named)));
-    let errors: Vec<&Finding> = chain.errors.iter().collect();
+    lanes[0].extend(chain.faults.iter().flat_map(|named| accused(names, eyes, *named, wordy)));
+    let is_mislabel = |error: &&Finding| {
+        outage::explains_at(names.moment.session, error.property, error.subject, error.at)
+    };
+    let errors: Vec<&Finding> = chain.errors.iter().filter(|error| !is_mislabel(error)).collect();
     lanes[1].extend(by_property(eyes, &errors, wordy));
     let failures: Vec<&Finding> = chain.failures.iter().collect();
     lanes[2].extend(by_property(eyes, &failures, wordy));
@@ -287,15 +328,26 @@ fn fault_now<'a>(
     fault: &Fault,
     stage: Stage,
     wordy: bool,
-) -> Entry<'a> {
-    // What it does matters more than the word for what its glyph says.
-    let word = if wordy { format!("{} ", stage.word()) } else { String::new() };
-    let head = format!(" {} {} {word}", fault.id, stage.glyph());
-    let row = Row::new(eyes.theme)
-        .say(stage_ink(stage), head)
-        .say(Ink::Text, words::fault(names.moment.session, fault));
+) -> [Entry<'a>; FAULT_ROWS] {
+    let class = faults::class(&fault.spec).title();
+    let head = Row::new(eyes.theme)
+        .say(stage_ink(stage), format!(" {} {} {class}", fault.id, stage.glyph()))
+        .say(Ink::Muted, if wordy { format!(" ({})", stage.word()) } else { String::new() });
     let target = names.injected.get(&fault.id).map(|id| Selection::Record(*id));
-    Entry { row, target: target.unwrap_or_default() }
+    let rows = [head, variant_row(eyes, names, fault, wordy)];
+    rows.map(|row| Entry { row, target: target.unwrap_or_default() })
+}
+
+/// Names the variant of a fault, followed by its target or, given room, its full description.
+fn variant_row<'a>(eyes: &Eyes<'a>, names: &Names<'_>, fault: &Fault, wordy: bool) -> Row<'a> {
+    let session = names.moment.session;
+    let detail = match session.struck(fault.id) {
+        _ if wordy => format!(": {}", words::fault(session, fault)),
+        Some(nodes @ [_, ..]) => format!(": {}", words::group(nodes.iter().copied(), 2)),
+        _ => String::new(),
+    };
+    let variant = faults::variant(&fault.spec).title();
+    Row::new(eyes.theme).say(Ink::Text, format!("   {variant}")).say(Ink::Muted, detail)
 }
 
 /// What is needed to say in words what each fault did.
@@ -317,38 +369,34 @@ impl<'a> Names<'a> {
     }
 }
 
-fn accused<'a>(names: &Names<'_>, eyes: &Eyes<'a>, cause: Named) -> [Entry<'a>; 2] {
+fn accused<'a>(names: &Names<'_>, eyes: &Eyes<'a>, cause: Named, wordy: bool) -> Vec<Entry<'a>> {
     let known = names.moment.faults.iter().find(|(fault, _)| fault.id == cause.fault);
-    let text = known.map_or_else(String::new, |(fault, _)| {
-        format!(" {}", words::fault(names.moment.session, fault))
-    });
+    let class = known.map_or("", |(fault, _)| faults::class(&fault.spec).title());
     let (glyph, ink, word, proof) = match cause.confirmed {
-        Confirmed::ButFor => {
-            ('✓', Ink::Active, "confirmed", "not so without it: same seed, run again")
-        }
-        Confirmed::Minimal => {
-            ('✓', Ink::Active, "confirmed", "one of the fewest that suffice together")
-        }
-        Confirmed::Proposed => ('?', Ink::Dormant, "proposed", "no run without it was made yet"),
+        Confirmed::ButFor => ('✓', Ink::Active, "confirmed", "a rerun without it passes"),
+        Confirmed::Minimal => ('✓', Ink::Active, "confirmed", "part of a minimal set of faults"),
+        Confirmed::Proposed => ('?', Ink::Dormant, "suspected", "no rerun without it yet"),
         Confirmed::Unconfirmed => {
-            ('✗', Ink::Muted, "not confirmed", "so without it, too: same seed, run again")
+            ('✗', Ink::Muted, "not confirmed", "a rerun without it fails too")
         }
     };
     let head = Row::new(eyes.theme)
-        .say(ink, format!(" {glyph} {} {word}:", cause.fault))
-        .say(Ink::Text, text);
+        .say(ink, format!(" {glyph} {} {word}: ", cause.fault))
+        .say(Ink::Text, class);
     let target = Selection::Record(cause.via);
-    [Entry { row: head, target }, proof_row(eyes, proof, target)]
+    let variant = known.map(|(fault, _)| variant_row(eyes, names, fault, wordy));
+    let entries = [head].into_iter().chain(variant).map(|row| Entry { row, target });
+    entries.chain([proof_row(eyes, proof, target)]).collect()
 }
 
 fn contained<'a>(eyes: &Eyes<'a>, stop: &Containment) -> [Entry<'a>; 2] {
     let (glyph, proof) = match stop.confirmed {
-        Some(true) => (" ✓", "fails without it: same seed, run again"),
-        Some(false) => (" ✗", "no failure without it, either"),
+        Some(true) => (" ✓", "a rerun without it fails"),
+        Some(false) => (" ✗", "a rerun without it passes too"),
         None => ("", "always on, so not tested"),
     };
-    let row =
-        Row::new(eyes.theme).say(Ink::Contained, format!("▣ contained by {}{glyph}", stop.by));
+    let row = Row::new(eyes.theme)
+        .say(Ink::Contained, format!("▣ contained by {}{glyph}", mechanisms::title(stop.by)));
     let target = Selection::Record(stop.at);
     [Entry { row, target }, proof_row(eyes, proof, target)]
 }
@@ -358,7 +406,8 @@ fn proof_row<'a>(eyes: &Eyes<'a>, proof: &'static str, target: Selection) -> Ent
     Entry { row: Row::new(eyes.theme).say(Ink::Muted, "   ").say(Ink::Muted, proof), target }
 }
 
-/// Makes one row for each property: its newest finding in words, and how many there are.
+/// Makes a row for each property, with its newest finding and a count, and for a failure a second
+/// row with its class.
 fn by_property<'a>(eyes: &Eyes<'a>, findings: &[&Finding], wordy: bool) -> Vec<Entry<'a>> {
     let mut properties: Vec<(&Finding, usize)> = Vec::new();
     for finding in findings {
@@ -376,12 +425,20 @@ fn by_property<'a>(eyes: &Eyes<'a>, findings: &[&Finding], wordy: bool) -> Vec<E
     let entry = |(finding, number): (&Finding, usize)| {
         let (glyph, ink) = grade_mark(finding.grade);
         let times = if number > 1 { format!(" ×{number}") } else { String::new() };
-        let row = Row::new(eyes.theme)
-            .say(ink, format!("{glyph} {}{times} ", finding.property))
-            .say(Ink::Text, if wordy { finding.text.clone() } else { finding.subject.to_string() });
-        Entry { row, target: Selection::Record(finding.event) }
+        let names = names::of(finding.property);
+        let head = Row::new(eyes.theme).say(ink, format!("{glyph} {}{times} ", names.violation));
+        let detail = match finding.subject {
+            _ if wordy => finding.text.clone(),
+            Subject::World => String::new(),
+            Subject::Call(client, _) => format!("({client})"),
+            subject => format!("({subject})"),
+        };
+        let class = names.class.map(|class| format!("  {}", class.title()));
+        let class = class.map(|class| Row::new(eyes.theme).say(ink, class));
+        let rows = [head.say(Ink::Text, detail)].into_iter().chain(class);
+        rows.map(|row| Entry { row, target: Selection::Record(finding.event) }).collect::<Vec<_>>()
     };
-    properties.into_iter().map(entry).collect()
+    properties.into_iter().flat_map(entry).collect()
 }
 
 /// Returns the glyph and the ink of a grade.
@@ -421,8 +478,8 @@ mod tests {
         };
         let theme = Theme::default();
         let [causes, _, failures] = lanes(&moment, &Eyes::at_rest(&theme), false);
-        assert_eq!(causes.len(), 2);
+        assert_eq!(causes.len(), 2 * FAULT_ROWS);
         assert_eq!(failures[0].row.width(), 0, "F2 has just begun");
-        assert!(failures[1].row.width() > 0, "what failed came after F1");
+        assert!(failures[FAULT_ROWS].row.width() > 0, "what failed came after F1");
     }
 }

@@ -67,7 +67,7 @@ impl View for Clients {
         buf: &mut Buffer,
         hits: &mut Vec<Hit>,
     ) {
-        let note = Row::new(eyes.theme).say(Ink::Muted, " what each was last told ");
+        let note = Row::new(eyes.theme).say(Ink::Muted, " latest requests ");
         let inner = open(self, &note, eyes, area, buf);
         if inner.is_empty() {
             return;
@@ -75,7 +75,7 @@ impl View for Clients {
         let number = usize::from(moment.scene.clients);
         let inner = monitors(moment, eyes, inner, buf, hits);
         if number == 0 {
-            Row::new(eyes.theme).say(Ink::Muted, " nobody calls in this scenario").draw(inner, buf);
+            Row::new(eyes.theme).say(Ink::Muted, " this scenario has no clients").draw(inner, buf);
             return;
         }
         let calls = recent(moment);
@@ -170,7 +170,7 @@ fn row<'a>(client: Address, calls: &Calls, now: Instant, eyes: &Eyes<'a>) -> Row
     let ended = calls.iter().find(|call| call.state != State::Waits);
     let long = |call: &&Call| call.began.is_some_and(|began| now.since(began) >= LONG);
     match (ended, oldest) {
-        (None, None) => row.add(Ink::Muted, "has not called lately"),
+        (None, None) => row.add(Ink::Muted, "no recent requests"),
         (Some(call), None) => told(&mut row, call),
         (None, Some(call)) => waiting(&mut row, call, now),
         (Some(told_last), Some(waits)) => {
@@ -202,9 +202,9 @@ pub(super) fn told(row: &mut Row<'_>, call: &Call) {
             row.add(Ink::Muted, took.map_or_else(String::new, |took| format!(" in {took}")));
         }
         State::GivenUp => {
-            row.add(Ink::Failure, "✖ no answer");
-            row.add(Ink::Text, took.map_or_else(String::new, |took| format!(" in {took}")));
-            row.add(Ink::Muted, format!(" to {op}"));
+            row.add(Ink::Failure, "✖ timed out");
+            row.add(Ink::Text, took.map_or_else(String::new, |took| format!(" after {took}")));
+            row.add(Ink::Muted, format!(": {op}"));
         }
     }
 }
@@ -212,7 +212,7 @@ pub(super) fn told(row: &mut Row<'_>, call: &Call) {
 /// Adds how long an open call has been waiting.
 pub(super) fn waiting(row: &mut Row<'_>, call: &Call, now: Instant) {
     let began = call.began.unwrap_or(call.last);
-    row.add(Ink::Candidate, format!("… waits for {}", words::span(now.since(began))));
+    row.add(Ink::Candidate, format!("… pending for {}", words::span(now.since(began))));
     if call.id.attempt > 1 {
         row.add(Ink::Candidate, format!(", attempt {}", call.id.attempt));
     }
@@ -230,7 +230,7 @@ fn share<'a>(calls: &Calls, eyes: &Eyes<'a>, width: usize) -> Row<'a> {
     }
     let answered = ended.iter().filter(|answered| **answered).count();
     if !ended.is_empty() {
-        let word = if width >= COUNTED_FROM { " answered" } else { "" };
+        let word = if width >= COUNTED_FROM { " completed" } else { "" };
         row.add(Ink::Muted, format!(" {answered} of {}{word} ", ended.len()));
     }
     row

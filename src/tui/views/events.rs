@@ -5,7 +5,8 @@ use std::iter::Peekable;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::lab::{Kind, Milestone, Session};
+use crate::lab::{Happening, Kind, Milestone, Session};
+use crate::oracles::Grade;
 use crate::sim::{
     Because, ClientNote, EventId, FaultId, Instant, Nature, Note, Record, Role, What, Withheld,
     Words,
@@ -262,30 +263,32 @@ impl Quiet {
     fn row<'a>(&self, eyes: &Eyes<'a>) -> Row<'a> {
         let mut row = Row::new(eyes.theme).say(Ink::Muted, format!("{:>9} ", self.at));
         if self.lost > 0 {
-            let by = self.lost_by.map_or_else(String::new, |fault| format!(" to {fault}"));
-            row.add(Ink::Lost, format!("✖ {} lost{by}  ", count(self.lost, "message")));
+            let by = self.lost_by.map_or_else(String::new, |fault| format!(" by {fault}"));
+            row.add(Ink::Lost, format!("✖ {} dropped{by}  ", count(self.lost, "message")));
         }
         if self.contained > 0 {
-            let by = self.contained_by;
-            row.add(Ink::Contained, format!("▣ {} stopped by {by}  ", self.contained));
+            let by = crate::mechanisms::title(self.contained_by);
+            row.add(Ink::Contained, format!("▣ {} contained by {by}  ", self.contained));
         }
         let counted = [
-            (self.answers, "answer"),
+            (self.answers, "response"),
             (self.probes, "heartbeat"),
             (self.messages, "message"),
             (self.writes, "disk write"),
-            (self.steps, "log step"),
+            (self.steps, "log update"),
             (self.updates, "update"),
             (self.changes, "state change"),
-            (self.attempts, "attempt"),
+            (self.attempts, "repeated attempt"),
         ];
         let counted = counted.into_iter().filter(|(number, _)| *number > 0);
         let counts: Vec<String> = counted.map(|(number, one)| count(number, one)).collect();
         if !counts.is_empty() {
-            let lasted = words::span(self.at.since(self.oldest));
-            row.add(Ink::Muted, format!("· {} in {lasted}", counts.join(", ")));
+            row.add(Ink::Muted, format!("· {}", counts.join(", ")));
+            if self.at > self.oldest {
+                row.add(Ink::Muted, format!(" in {}", words::span(self.at.since(self.oldest))));
+            }
         } else if self.calls > 0 {
-            row.add(Ink::Muted, format!("· {}", count(self.calls, "call")));
+            row.add(Ink::Muted, format!("· {}", count(self.calls, "request")));
         } else if self.lost + self.contained == 0 {
             row.add(Ink::Muted, format!("· {}", count(self.timers, "timer")));
         }
@@ -307,7 +310,11 @@ impl Line<'_> {
         match self {
             Line::Quiet(quiet) => quiet.row(eyes),
             Line::Found(_, milestone) => {
+                let is_classified =
+                    matches!(milestone.what, Happening::Found(_, Grade::Failure, _));
                 let (ink, word) = match milestone.kind() {
+                    // A failure that clients see begins with its class.
+                    Kind::Failure if is_classified => (Ink::Failure, ""),
                     Kind::Failure => (Ink::Failure, "failure: "),
                     // It says itself what it is.
                     Kind::Gray => (Ink::Error, ""),
@@ -320,7 +327,7 @@ impl Line<'_> {
             }
             Line::Loud(record) => {
                 let (glyph, ink) = super::super::words::mark(record);
-                let text = if wants(record) { ": no message came" } else { "" };
+                let text = if wants(record) { ": no message arrived" } else { "" };
                 let plain = matches!(ink, Ink::Muted | Ink::Message);
                 row.say(Ink::Muted, format!("{:>9} ", record.at))
                     .say(ink, format!("{glyph} "))

@@ -4,11 +4,15 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Rect, Size};
 
-use crate::oracles::{Grade, State};
+use crate::faults;
+use crate::lab::{Session, outage, whiteboard};
+use crate::mechanisms;
+use crate::oracles::{Grade, Signal, State, Verdict, names};
+use crate::sim::names::timer_title;
 use crate::sim::{Address, Because, EventId, Inspection, Life, Span, What};
 
 use super::super::moment::{Eyes, Hit, Moment, Pane, Selection, View};
-use super::super::text::{Row, rows};
+use super::super::text::{Row, first_fit, rows};
 use super::super::theme::Ink;
 use super::super::words::{self, life_mark, role_mark};
 use super::chain::grade_mark;
@@ -20,7 +24,7 @@ const LOG_ROWS: usize = 64;
 const VALUES: usize = 15;
 
 /// In which column verdicts begin.
-const VERDICTS: usize = 25;
+const VERDICTS: usize = 27;
 
 /// The inspector.
 #[derive(Debug)]
@@ -97,7 +101,9 @@ fn lines<'a>(moment: &Moment<'_>, eyes: &Eyes<'a>, size: Size) -> (String, Lines
             (format!("{from} → {to}"), plain(link_rows(moment, eyes, from, to)))
         }
         Selection::Record(id) => (format!("event {id}"), record_rows(moment, eyes, id)),
-        Selection::Nothing => ("the run".to_owned(), plain(run_rows(moment, eyes))),
+        Selection::Nothing => {
+            ("checks and settings".to_owned(), plain(run_rows(moment, eyes, size)))
+        }
     }
 }
 
@@ -123,27 +129,29 @@ fn node_rows<'a>(
     let (glyph, ink) = if scene.life == Life::Up { role_mark(role) } else { life_mark(scene.life) };
     let state = match scene.life {
         Life::Up => format!("{glyph} {}", moment.words().role(role)),
-        life => format!("{glyph} {}, last {}", life.word(), moment.words().role(role)),
+        life => format!("{glyph} {}, was {}", life.word(), moment.words().role(role)),
     };
-    let mut lines = vec![pair(eyes, "is", ink, state)];
+    let mut lines = vec![pair(eyes, "state", ink, state)];
     for id in &scene.faults {
         if let Some((fault, stage)) = moment.faults.iter().find(|(fault, _)| fault.id == *id) {
-            let text = format!("{id} {} {}: {}", stage.glyph(), stage.word(), fault.spec);
+            let (class, variant) = (faults::class(&fault.spec), faults::variant(&fault.spec));
+            let (glyph, state) = (stage.glyph(), stage.word());
+            let text = format!("{id} {glyph} {state}: {}, {}", class.title(), variant.title());
             lines.push(pair(eyes, "fault", super::chain::stage_ink(*stage), text));
         }
     }
     lines.extend(watch::of_node(moment, eyes, scene.address, size));
     if scene.life == Life::Down {
-        lines.push(heading(eyes, "as it was when it went down"));
+        lines.push(heading(eyes, "last state before the crash"));
     }
     // The core's term stands among the protocol's own rows, which say it better.
     for (name, value) in &node.report.rows {
         lines.push(pair(eyes, name, Ink::Text, value.clone()));
     }
     for (name, due) in &node.timers {
-        let left = due.since(moment.scene.now);
+        let (name, left) = (timer_title(name), due.since(moment.scene.now));
         let text = match scene.life {
-            Life::Paused => format!("{name}, frozen"),
+            Life::Paused => format!("{name}, paused"),
             _ => format!("{name} in {}", words::span(left)),
         };
         lines.push(pair(eyes, "timer", Ink::Text, text));
@@ -170,7 +178,7 @@ fn disk_row<'a>(eyes: &Eyes<'a>, node: &Inspection) -> Row<'a> {
 fn clock_row<'a>(eyes: &Eyes<'a>, node: &Inspection) -> Row<'a> {
     let (offset, drift) = (node.node.clock_offset_us, node.node.clock_drift_ppm);
     if (offset, drift) == (0, 0) {
-        return pair(eyes, "clock", Ink::Text, "true");
+        return pair(eyes, "clock", Ink::Text, "accurate");
     }
     let sign = if offset < 0 { "behind" } else { "ahead" };
     let off = words::span(Span(offset.unsigned_abs()));
@@ -187,7 +195,7 @@ fn work_row<'a>(eyes: &Eyes<'a>, node: &Inspection) -> Option<Row<'a>> {
         Span::ZERO => String::new(),
         time => format!(", each event takes {}", words::span(time)),
     };
-    Some(pair(eyes, "inbox", Ink::Active, format!("{inbox} wait{slow}")))
+    Some(pair(eyes, "inbox", Ink::Active, format!("{inbox} queued{slow}")))
 }
 
 /// The newest of the log first: what is decided and what is not are told apart by glyph and word.
@@ -214,12 +222,12 @@ fn log_rows<'a>(moment: &Moment<'_>, eyes: &Eyes<'a>, node: &Inspection) -> Vec<
 fn client_rows<'a>(moment: &Moment<'_>, eyes: &Eyes<'a>, who: Address) -> Vec<Row<'a>> {
     let recent = clients::recent(moment);
     let calls = recent.get(who.index()).map(Vec::as_slice).unwrap_or_default();
-    let mut lines = vec![heading(eyes, "calls, newest first")];
+    let mut lines = vec![heading(eyes, "requests, newest first")];
     for call in calls {
-        let mut row = Row::new(eyes.theme).say(Ink::Muted, format!(" {:<8}", call.id));
+        let mut row = Row::new(eyes.theme).say(Ink::Muted, format!(" #{:<6}", call.id.serial));
         if call.state == clients::State::Waits {
             clients::waiting(&mut row, call, moment.scene.now);
-            let op = call.op.map_or_else(String::new, |op| format!(" for {op}"));
+            let op = call.op.map_or_else(String::new, |op| format!(": {op}"));
             row.add(Ink::Text, op);
         } else {
             clients::told(&mut row, call);
@@ -233,24 +241,24 @@ fn link_rows<'a>(moment: &Moment<'_>, eyes: &Eyes<'a>, from: Address, to: Addres
     let mut lines = Vec::new();
     let held = moment.scene.links.iter().filter(|link| (link.from, link.to) == (from, to));
     for link in held {
-        let (glyph, what) = if link.cut { ('⊘', "nothing passes") } else { ('≈', "bent") };
+        let (glyph, what) = if link.cut { ('⊘', "blocked") } else { ('≈', "degraded") };
         let known = moment.faults.iter().find(|(fault, _)| fault.id == link.fault);
         let spec = known.map_or_else(String::new, |(fault, _)| format!(", {}", fault.spec));
         lines.push(pair(
             eyes,
-            "held by",
+            "fault",
             Ink::Active,
             format!("{} {glyph} {what}{spec}", link.fault),
         ));
     }
     if lines.is_empty() {
-        lines.push(pair(eyes, "held by", Ink::Text, "no fault"));
+        lines.push(pair(eyes, "fault", Ink::Text, "none"));
     }
     let flights = moment.scene.flights.iter();
     for flight in flights.filter(|flight| (flight.from, flight.to) == (from, to)).take(32) {
         let left = words::span(flight.due.since(moment.scene.now));
-        let text = format!("{} {}, {left} to go", flight.detail.kind.glyph, flight.detail);
-        lines.push(pair(eyes, "on its way", Ink::Message, text));
+        let text = format!("{} {}, arrives in {left}", flight.detail.kind.glyph, flight.detail);
+        lines.push(pair(eyes, "in flight", Ink::Message, text));
     }
     let newest = moment.session.newest_records().take(super::RECORDS_READ_MAX);
     let lost = newest.filter_map(|record| match record.what {
@@ -263,8 +271,8 @@ fn link_rows<'a>(moment: &Moment<'_>, eyes: &Eyes<'a>, from: Address, to: Addres
     });
     for (at, detail, why) in lost.take(8) {
         let ago = words::ago(moment.scene.now, at);
-        let text = format!("✖ {} {ago}: {}", detail.kind.name, words::withheld(why));
-        lines.push(pair(eyes, "lost", Ink::Lost, text));
+        let text = format!("✖ {} {ago}: {}", whiteboard::word(&detail, None), words::withheld(why));
+        lines.push(pair(eyes, "dropped", Ink::Lost, text));
     }
     lines
 }
@@ -272,67 +280,84 @@ fn link_rows<'a>(moment: &Moment<'_>, eyes: &Eyes<'a>, from: Address, to: Addres
 /// A record and its causes, present and absent; a hit on a cause selects it.
 fn record_rows<'a>(moment: &Moment<'_>, eyes: &Eyes<'a>, id: EventId) -> Lines<'a> {
     let Some(record) = moment.session.record(id) else {
-        let row = Row::new(eyes.theme).say(Ink::Muted, " lies ahead, or is no longer remembered");
+        let row = Row::new(eyes.theme).say(Ink::Muted, " in the future, or no longer recorded");
         return vec![(row, Selection::Nothing)];
     };
     let (glyph, ink) = words::mark(record);
     let named = moment.words();
-    let when = format!("{} virtual, {}", record.at, words::ago(moment.scene.now, record.at));
+    let when = format!("{}, {}", record.at, words::ago(moment.scene.now, record.at));
     let mut lines = vec![
         (
-            pair(eyes, "what", ink, format!("{glyph} {}", words::describe(record, named))),
+            pair(eyes, "event", ink, format!("{glyph} {}", words::describe(record, named))),
             Selection::Nothing,
         ),
-        (pair(eyes, "when", Ink::Text, when), Selection::Nothing),
+        (pair(eyes, "time", Ink::Text, when), Selection::Nothing),
     ];
     for cause in &record.because {
         let name = match cause {
-            Because::Of(_) => "because",
+            Because::Of(_) => "caused by",
             Because::LackOf(_) => "missing",
         };
         let known = moment.session.record(cause.id());
-        let text = known.map_or_else(
-            || "no longer remembered".to_owned(),
-            |cause| words::describe(cause, named),
-        );
+        let text = known
+            .map_or_else(|| "no longer recorded".to_owned(), |cause| words::describe(cause, named));
         let row = pair(eyes, name, Ink::Text, format!("{} ", cause.id())).say(Ink::Text, text);
         lines.push((row, Selection::Record(cause.id())));
     }
     if record.because.is_empty() {
-        lines.push((pair(eyes, "because", Ink::Muted, "nothing before it"), Selection::Nothing));
+        lines.push((pair(eyes, "caused by", Ink::Muted, "no earlier event"), Selection::Nothing));
     }
     let found = moment.standing.iter().filter(|finding| finding.event == id);
-    for finding in found {
+    for finding in found.filter(|finding| !outage::explains(moment.session, finding)) {
         let (glyph, ink) = grade_mark(finding.grade);
-        let text = format!("{glyph} {}: {}", finding.grade.word(), finding.text);
-        lines.push((pair(eyes, "found", ink, text), Selection::Nothing));
+        let text = format!("{glyph} {}: {}", names::of(finding.property).violation, finding.text);
+        lines.push((pair(eyes, "violation", ink, text), Selection::Nothing));
     }
     lines
 }
 
 /// The verdicts so far, and how the switches stand.
-fn run_rows<'a>(moment: &Moment<'_>, eyes: &Eyes<'a>) -> Vec<Row<'a>> {
+fn run_rows<'a>(moment: &Moment<'_>, eyes: &Eyes<'a>, size: Size) -> Vec<Row<'a>> {
     let mut verdicts = moment.session.verdicts();
+    verdicts.retain(|verdict| !is_only_outages(moment.session, verdict));
     verdicts.sort_by_key(|verdict| verdict.state == State::Held);
     let mut lines = Vec::new();
     for verdict in &verdicts {
         let (glyph, ink) = grade_mark(verdict.grade);
         let times = if verdict.count > 1 { format!(" ×{}", verdict.count) } else { String::new() };
         let first = verdict.at.map_or_else(String::new, |at| format!(" at {at}"));
+        let room = usize::from(size.width).saturating_sub(VERDICTS);
+        let fit = |head: String| first_fit([format!("{head}{times}{first}"), head + &times], room);
         // A deviation is named by what is wrong; it is seen, or not.
         let (ink, text) = match (verdict.state, verdict.grade) {
             (State::Held, Grade::Deviation) => (Ink::Muted, "– not seen".to_owned()),
             (State::Held, _) => (Ink::Healthy, "✓ held".to_owned()),
-            (_, Grade::Deviation) => (ink, format!("{glyph} seen{first}{times}")),
-            (state, _) => (ink, format!("{glyph} {}{first}{times}", state.word())),
+            (_, Grade::Deviation) => (ink, fit(format!("{glyph} seen"))),
+            (state, _) => (ink, fit(format!("{glyph} {}", state.word()))),
         };
-        lines.push(verdict_row(eyes, verdict.property, ink, text));
+        let names = names::of(verdict.property);
+        let is_error = verdict.grade == Grade::Deviation;
+        let name = if is_error { names.violation } else { names.guarantee };
+        lines.push(verdict_row(eyes, name, ink, text));
     }
     for (switch, on) in &moment.scene.switches {
         let text = if *on { "on" } else { "off" };
-        lines.push(verdict_row(eyes, switch, Ink::Muted, text.to_owned()));
+        lines.push(verdict_row(
+            eyes,
+            &mechanisms::switch_title(switch),
+            Ink::Muted,
+            text.to_owned(),
+        ));
     }
     lines
+}
+
+/// Returns whether a check was violated only by nodes that were crashed, paused or partitioned.
+fn is_only_outages(session: &Session, verdict: &Verdict) -> bool {
+    let raised = session.signals().filter_map(Signal::raised);
+    let mut raised = raised.filter(|found| found.property == verdict.property);
+    verdict.state == State::Violated
+        && raised.all(|found| outage::explains_at(session, found.property, found.subject, found.at))
 }
 
 fn verdict_row<'a>(eyes: &Eyes<'a>, name: &str, ink: Ink, text: String) -> Row<'a> {

@@ -31,7 +31,7 @@ impl View for Log {
         buf: &mut Buffer,
         _hits: &mut Vec<Hit>,
     ) {
-        let note = Row::new(eyes.theme).say(Ink::Muted, " engine and program ");
+        let note = Row::new(eyes.theme).say(Ink::Muted, " diagnostics ");
         let inner = open(self, &note, eyes, area, buf);
         if inner.is_empty() {
             return;
@@ -63,6 +63,6 @@ fn lines(eyes: &Eyes<'_>, area: Rect, buf: &mut Buffer) {
 /// A page in a browser has no logger.
 #[cfg(not(feature = "terminal"))]
 fn lines(eyes: &Eyes<'_>, area: Rect, buf: &mut Buffer) {
-    let said = "Only the lab in a terminal keeps a log.";
+    let said = "The log is only available in a terminal.";
     super::super::frame::put(buf, area, 0, said, eyes.ink(Ink::Muted));
 }

@@ -158,7 +158,8 @@ fn note_room(view: &dyn View, area: Rect) -> usize {
 fn milestones_so_far(session: &Session) -> impl Iterator<Item = &Milestone> {
     let next = session.next_record();
     let newest_first = session.milestones().rev().take(MILESTONES_READ_MAX);
-    newest_first.skip_while(move |milestone| milestone.record >= next)
+    let so_far = newest_first.skip_while(move |milestone| milestone.record >= next);
+    so_far.filter(|milestone| !milestone.is_explained_by_outage(session))
 }
 
 /// Lists what was found up to the position, newest first, beyond what records say by themselves:

@@ -143,7 +143,7 @@ fn draw_axis(moment: &Moment<'_>, eyes: &Eyes<'_>, axis: Axis, area: Rect, buf: 
         let Some(column) = axis.column(milestone.at) else { continue };
         let kind = milestone.kind();
         let place = &mut heaviest[usize::from(column)];
-        if weight(kind) <= *place {
+        if weight(kind) <= *place || milestone.is_explained_by_outage(session) {
             continue;
         }
         *place = weight(kind);
@@ -197,11 +197,11 @@ fn label(moment: &Moment<'_>, eyes: &Eyes<'_>, area: Rect, buf: &mut Buffer) {
 fn scale(moment: &Moment<'_>, eyes: &Eyes<'_>, axis: Axis, area: Rect, buf: &mut Buffer) {
     let mut legend = Row::new(eyes.theme).say(Ink::Muted, " ");
     let kinds = [
-        (Kind::Input, "fault or heal"),
-        (Kind::Life, "life"),
+        (Kind::Input, "fault or repair"),
+        (Kind::Life, "crash or restart"),
         (Kind::Suspicion, "suspicion"),
         (Kind::Election, "new leader"),
-        (Kind::Gray, "gray"),
+        (Kind::Gray, "undetected"),
         (Kind::Error, "error"),
         (Kind::Failure, "failure"),
         (Kind::Commit, "commit"),
@@ -212,7 +212,7 @@ fn scale(moment: &Moment<'_>, eyes: &Eyes<'_>, axis: Axis, area: Rect, buf: &mut
         legend.add(Ink::Muted, format!(" {word}   "));
     }
     legend.draw(area, buf);
-    let ends = format!("axis {} to {} virtual ", axis.from, axis.from + axis.shown);
+    let ends = format!("{} to {} ", axis.from, axis.from + axis.shown);
     Row::new(eyes.theme).say(Ink::Muted, ends).draw_right(area, legend.width(), buf);
 }
 

@@ -1,29 +1,30 @@
-//! Who finds whom well: what users see of a node beside what each monitor judges of it.
+//! The health of each node as clients experience it and as each monitor reports it.
 //!
-//! A cell is drawn as a circle. Its left half is the users, its right half the monitor, and a half
-//! is filled where that side finds the node ill: in `◐` users suffer and nobody is told.
+//! The two views are drawn as a circle. Its left half is filled if clients see failures, its right
+//! half if the monitor reports the node unhealthy.
 
 use std::cmp::Reverse;
 
 use ratatui::layout::Size;
 
+use crate::lab::outage::{self, Outage};
+use crate::oracles::Subject;
+use crate::oracles::errors::gray_failure;
 use crate::oracles::views::{Cell, Eye, LATELY, Standing, Views};
 use crate::sim::{Address, Instant, Span};
 
 use super::super::moment::{Eyes, Moment};
-use super::super::text::Row;
+use super::super::text::{Row, count, first_fit};
 use super::super::theme::Ink;
 use super::super::words::{self, group};
 
 /// From which width the table has room for whole words.
 const WIDE: u16 = 79;
-/// From which height the table has room for a row that names its columns.
-const TALL: u16 = 8;
-/// How wide the columns are in the narrow table and in the wide one: a cell, and a time.
-const CELLS: [usize; 2] = [10, 24];
-const TIMES: [usize; 2] = [4, 9];
-/// The times' columns in words, in the order of `Cell::ALL`.
-const HEADS: [&str; 4] = ["healthy", "alarm", "gray", "detected"];
+/// The widths of the status column and of each time column in the wide table.
+const STATUS: usize = 24;
+const TIME: usize = 8;
+/// Which side sees a problem, in the order of `Cell::ALL`.
+const HEADS: [&str; 4] = ["neither", "monitor", "clients", "both"];
 
 /// Returns who finds whom well at a moment.
 pub(super) fn views<'a>(moment: &'a Moment<'_>) -> &'a Views {
@@ -50,6 +51,66 @@ const fn rank(cell: Cell) -> u8 {
     }
 }
 
+/// What the views of clients and one monitor mean, given the actual state of the node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Status {
+    Healthy,
+    /// The node is out or fails requests, and the monitor has not noticed yet.
+    Undetected,
+    /// The node runs and fails requests, and the monitor has had time to notice.
+    Gray,
+    Detected,
+    /// The monitor reports a node that has a fault, but clients are not affected.
+    Masked,
+    FalseAlarm,
+    /// The reports still describe an outage that has ended.
+    Recovering,
+}
+
+impl Status {
+    fn of(moment: &Moment<'_>, node: Address, monitor: Address, cell: Cell) -> Status {
+        let is_gray = || {
+            let wanted = (gray_failure::KIND.property, Subject::Pair(node, monitor));
+            moment.standing.iter().any(|found| (found.property, found.subject) == wanted)
+        };
+        let has_fault = || {
+            let truth = moment.session.panel().truth();
+            truth.held_within(node, moment.scene.now, LATELY)
+        };
+        match (outage::of(moment.session, node), cell) {
+            (None | Some(Outage::Recovering), Cell::Well) => Status::Healthy,
+            (Some(Outage::Recovering), _) => Status::Recovering,
+            (Some(_), Cell::Alarm) | (_, Cell::Detected) => Status::Detected,
+            (None, Cell::Gray) if is_gray() => Status::Gray,
+            (_, Cell::Well | Cell::Gray) => Status::Undetected,
+            (None, Cell::Alarm) if has_fault() => Status::Masked,
+            (None, Cell::Alarm) => Status::FalseAlarm,
+        }
+    }
+
+    const fn word(self) -> &'static str {
+        match self {
+            Status::Healthy => "healthy",
+            Status::Undetected => "undetected",
+            Status::Gray => "gray",
+            Status::Detected => "detected",
+            Status::Masked => "masked",
+            Status::FalseAlarm => "false alarm",
+            Status::Recovering => "recovering",
+        }
+    }
+
+    /// Returns the glyph and the ink that go with the word.
+    const fn mark(self) -> (char, Ink) {
+        match self {
+            Status::Healthy | Status::Recovering => mark(Cell::Well),
+            Status::Undetected | Status::Gray => mark(Cell::Gray),
+            Status::Detected => mark(Cell::Detected),
+            Status::Masked | Status::FalseAlarm => mark(Cell::Alarm),
+        }
+    }
+}
+
 /// Finds the monitor from whose view that of the users differs most.
 pub(super) fn furthest(views: &Views, node: Address) -> Option<(&Eye, &Standing)> {
     let of: Vec<_> = views.of(node).collect();
@@ -63,31 +124,19 @@ pub(super) fn brief<'a>(
     eyes: &Eyes<'a>,
     node: Address,
     width: usize,
-) -> Option<(Cell, Row<'a>)> {
+) -> Option<(Status, Row<'a>)> {
     let (eye, standing) = furthest(views(moment), node)?;
-    let (monitor, (glyph, ink)) = (eye.monitor, mark(standing.cell));
-    let forms = match standing.cell {
-        Cell::Well => {
-            ["healthy to clients and monitors", "all find it healthy", "healthy"].map(str::to_owned)
-        }
-        Cell::Alarm => [
-            format!("{monitor} says unhealthy, clients are served"),
-            format!("only {monitor} says unhealthy"),
-            "false alarm".to_owned(),
-        ],
-        Cell::Gray => [
-            format!("gray: fails clients, {monitor} sees nothing"),
-            format!("gray: {monitor} sees nothing"),
-            "gray".to_owned(),
-        ],
-        Cell::Detected => [
-            format!("detected: {monitor} sees it too"),
-            format!("detected by {monitor}"),
-            "detected".to_owned(),
-        ],
+    let monitor = eye.monitor;
+    let status = Status::of(moment, node, monitor, standing.cell);
+    let (word, (glyph, ink)) = (status.word(), status.mark());
+    let long = match status {
+        Status::Healthy | Status::Recovering => word.to_owned(),
+        Status::Undetected | Status::Detected => format!("{word} by {monitor}"),
+        Status::Gray => format!("gray: {monitor} reports healthy"),
+        Status::Masked | Status::FalseAlarm => format!("{word}: {monitor} reports unhealthy"),
     };
-    let fits = forms.iter().find(|text| text.len() + 2 <= width).unwrap_or(&forms[2]);
-    Some((standing.cell, Row::new(eyes.theme).say(ink, format!("{glyph} {fits}"))))
+    let text = first_fit([&long, word], width.saturating_sub(2));
+    Some((status, Row::new(eyes.theme).say(ink, format!("{glyph} {text}"))))
 }
 
 /// Says in full how users and monitors find a node: a table with a row for each monitor.
@@ -102,20 +151,20 @@ pub(super) fn of_node<'a>(
         return Vec::new();
     }
     let users = views.users(node);
-    let (ink, finds) =
-        if users.find_ill() { (Ink::Failure, "unhealthy") } else { (Ink::Text, "healthy") };
-    let lately = words::span(LATELY);
+    let ink = if users.find_ill() { Ink::Failure } else { Ink::Text };
+    let lately = words::exact(LATELY);
     let said = match users.all {
-        0 => format!("did not ask it in the last {lately}"),
-        all => format!("find it {finds}: {} of {all} attempts bad in {lately}", users.bad),
+        0 => format!("no attempts in the last {lately}"),
+        all => format!("{} of {} failed ({lately})", users.bad, count(all as usize, "attempt")),
     };
-    let mut row = Row::new(eyes.theme).say(Ink::Muted, " users");
+    let mut row = Row::new(eyes.theme).say(Ink::Muted, " clients");
     row.tab(NAMES);
     let mut lines = vec![row.say(ink, said)];
-    lines.extend(heading(eyes, "monitor", size));
+    lines.push(heading(eyes, "monitor", size));
     for (eye, standing) in views.of(node) {
         let name = format!("{} {}", eye.monitor, eye.probe);
-        lines.push(entry(eyes, &name, standing, moment.scene.now, size));
+        let status = Status::of(moment, node, eye.monitor, standing.cell);
+        lines.push(entry(eyes, &name, (standing, status), moment.scene.now, size));
     }
     lines
 }
@@ -139,9 +188,12 @@ pub(super) fn of_monitor<'a>(
     let mut lines = vec![pair("probe", format!("{}: {}", spec.probe.word(), spec.probe.says()))];
     let is_off = |(switch, on): &&(&str, bool)| spec.probe.switch() == Some(*switch) && !on;
     if let Some((switch, _)) = moment.scene.switches.iter().find(is_off) {
-        lines.push(pair("switched off", format!("{switch}: it only pings")));
+        lines.push(pair(
+            "disabled",
+            format!("{}: pings only", crate::mechanisms::switch_title(switch)),
+        ));
     }
-    lines.extend(heading(eyes, "node bad/all", size));
+    lines.push(heading(eyes, "failed/all", size));
     let views = views(moment);
     let nodes = moment.scene.nodes.iter().map(|node| node.address);
     let of_mine = |node| views.of(node).find(|(eye, _)| eye.monitor == monitor);
@@ -150,13 +202,14 @@ pub(super) fn of_monitor<'a>(
     for (node, standing) in found {
         let users = views.users(node);
         let name = format!("{:<4} {}/{}", node.to_string(), users.bad, users.all);
-        lines.push(entry(eyes, &name, standing, moment.scene.now, size));
+        let status = Status::of(moment, node, monitor, standing.cell);
+        lines.push(entry(eyes, &name, (standing, status), moment.scene.now, size));
     }
-    lines.push(pair("asks", format!("each node every {every}, waits {timeout}")));
+    lines.push(pair("interval", format!("{every}, timeout {timeout}")));
     let (misses, within) = (spec.misses, words::span(spec.within()));
     lines.push(pair(
         "unhealthy",
-        format!("after {misses} misses in a row: a dead node in {within}"),
+        format!("after {} in a row ({within})", count(misses as usize, "failed probe")),
     ));
     lines
 }
@@ -166,47 +219,40 @@ const NAMES: usize = 15;
 /// In which column of the table the judgement stands.
 const SAYS: usize = 14;
 
-/// Names the columns, where there is room for that.
-fn heading<'a>(eyes: &Eyes<'a>, name: &str, size: Size) -> Option<Row<'a>> {
+/// Names the columns of the table.
+fn heading<'a>(eyes: &Eyes<'a>, name: &str, size: Size) -> Row<'a> {
     let mut row = Row::new(eyes.theme).say(Ink::Title, format!(" {name}"));
     row.tab(SAYS);
-    let wide = usize::from(size.width >= WIDE);
-    let that = ["is, for s", "that is, for seconds:"][wide];
-    row.add(Ink::Title, format!("{:<5}{that:<1$}", "says", CELLS[wide]));
-    for (cell, head) in Cell::ALL.into_iter().zip(HEADS) {
-        let head = if wide == 1 { head.to_owned() } else { mark(cell).0.to_string() };
-        row.add(mark(cell).1, format!("{head:>0$}", TIMES[wide]));
+    row.add(Ink::Title, "probe status");
+    if size.width >= WIDE {
+        row.add(Ink::Muted, " / seconds seen by");
+        for (cell, head) in Cell::ALL.into_iter().zip(HEADS) {
+            row.add(mark(cell).1, format!("{head:>TIME$}"));
+        }
     }
-    (size.height >= TALL).then_some(row)
+    row
 }
 
-/// Says how a monitor finds a node, in which cell that is, and for how many seconds it was in
-/// each. Without a heading each time bears its cell's glyph, and what never was is left out.
+/// Shows a monitor's report on a node and the node's status. The wide table adds how long each side
+/// has seen a problem.
 fn entry<'a>(
     eyes: &Eyes<'a>,
     name: &str,
-    standing: &Standing,
+    (standing, status): (&Standing, Status),
     now: Instant,
     size: Size,
 ) -> Row<'a> {
-    let wide = usize::from(size.width >= WIDE);
-    let (glyph, ink) = mark(standing.cell);
-    let (said, judged) = if standing.ill { (Ink::Candidate, "bad") } else { (Ink::Text, "ok") };
-    let word = if wide == 1 { standing.cell.word() } else { HEADS[standing.cell as usize] };
+    let (glyph, ink) = status.mark();
+    let (said, judged) = if standing.ill { (Ink::Candidate, "fail") } else { (Ink::Text, "pass") };
     let mut row = Row::new(eyes.theme).say(Ink::Text, format!(" {name}"));
     row.tab(SAYS);
-    row.add(said, format!("{judged:<5}"));
-    row.add(ink, format!("{:<1$}", format!("{glyph} {word}"), CELLS[wide]));
-    for cell in Cell::ALL {
-        let spent = standing.time_in(cell, now);
+    row.add(said, format!("{judged:<6}"));
+    row.add(ink, format!("{:<STATUS$}", format!("{glyph} {}", status.word())));
+    for cell in Cell::ALL.into_iter().filter(|_| size.width >= WIDE) {
         let ink = if cell == standing.cell { Ink::Text } else { Ink::Muted };
-        if size.height >= TALL {
-            row.add(ink, format!("{:>1$}", seconds(spent), TIMES[wide]));
-        } else if spent > Span::ZERO {
-            row.add(ink, format!(" {}{}", mark(cell).0, seconds(spent)));
-        }
+        row.add(ink, format!("{:>TIME$}", seconds(standing.time_in(cell, now))));
     }
-    row.say(Ink::Muted, if size.height < TALL { " s" } else { "" })
+    row
 }
 
 /// Writes seconds in at most four columns, up to the longest run.
@@ -218,6 +264,16 @@ fn seconds(span: Span) -> String {
     }
 }
 
+/// The statuses that a monitor's row lists, in this order, with what its probe does in each.
+const REPORTS: [(Status, &str); 6] = [
+    (Status::Gray, "passes, client requests fail"),
+    (Status::Undetected, "has not raised an alarm"),
+    (Status::FalseAlarm, "fails, clients are served"),
+    (Status::Masked, "fails, clients are served"),
+    (Status::Detected, "fails"),
+    (Status::Recovering, "or clients saw recent failures"),
+];
+
 /// Says for each monitor in one row how what it finds differs from what users find.
 pub(super) fn of_all<'a>(moment: &Moment<'_>, eyes: &Eyes<'a>) -> Vec<(Address, Row<'a>)> {
     let views = views(moment);
@@ -225,44 +281,29 @@ pub(super) fn of_all<'a>(moment: &Moment<'_>, eyes: &Eyes<'a>) -> Vec<(Address, 
     let mut rows = Vec::new();
     for eye in views.eyes() {
         let (monitor, probe) = (eye.monitor, eye.probe);
-        let is_in = |node: &Address, cell| {
-            views.of(*node).any(|(eye, standing)| eye.monitor == monitor && standing.cell == cell)
+        let status = |node: &Address| {
+            let (_, standing) = views.of(*node).find(|(eye, _)| eye.monitor == monitor)?;
+            Some((*node, Status::of(moment, *node, monitor, standing.cell)))
         };
+        let statuses: Vec<(Address, Status)> = nodes.iter().filter_map(status).collect();
         let mut row = Row::new(eyes.theme).say(Ink::Text, format!(" {monitor} "));
         row.tab(5);
         let begins = row.width();
-        for cell in [Cell::Gray, Cell::Alarm, Cell::Detected] {
-            let those: Vec<Address> =
-                nodes.iter().copied().filter(|node| is_in(node, cell)).collect();
+        for (status, reason) in REPORTS {
+            let those = statuses.iter().filter(|(_, other)| *other == status);
+            let those: Vec<Address> = those.map(|(node, _)| *node).collect();
             if those.is_empty() {
                 continue;
             }
-            let bad = match those.as_slice() {
-                [one] => format!(" ({} of {} bad)", views.users(*one).bad, views.users(*one).all),
-                _ => String::new(),
-            };
-            let (names, (glyph, ink)) = (group(those.iter().copied(), 4), mark(cell));
             if row.width() > begins {
                 row.add(Ink::Muted, " · ");
             }
-            row.add(
-                ink,
-                match cell {
-                    Cell::Gray => {
-                        format!("{glyph} {names} gray: fails clients{bad}, {probe} says healthy")
-                    }
-                    Cell::Alarm => {
-                        format!("{glyph} {names}: {probe} says unhealthy, clients are served{bad}")
-                    }
-                    _ => format!("{glyph} {names} fails clients{bad}, {probe} says unhealthy"),
-                },
-            );
+            let (names, (glyph, ink)) = (group(those.into_iter(), 4), status.mark());
+            row.add(ink, format!("{glyph} {names} {}: {probe} {reason}", status.word()));
         }
         if row.width() == begins {
-            row.add(
-                Ink::Muted,
-                format!("{} {probe} and clients find all nodes healthy", mark(Cell::Well).0),
-            );
+            let (glyph, ink) = Status::Healthy.mark();
+            row.add(ink, format!("{glyph} {probe} passes on all nodes"));
         }
         rows.push((monitor, row));
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use crate::lab::whiteboard;
 use crate::sim::{Address, Detail, EventId, Flight, Instant, Nature, Span, What, Withheld};
 
 use super::super::moment::{Eyes, Hit, Moment, Pane, Selection};
@@ -66,9 +67,9 @@ pub(super) fn draw(
     let hidden: usize = wires.iter().skip(fits).map(|(_, number)| number).sum();
     if let Some(last) = left.get(fits).filter(|_| hidden > 0 || wires.is_empty()) {
         let text = match (hidden, fits) {
-            (0, _) => "no message is on its way".to_owned(),
-            (hidden, 0) => format!("{} on their way", text::count(hidden, "message")),
-            (hidden, _) => format!("… and {hidden} more on their way"),
+            (0, _) => "no messages in flight".to_owned(),
+            (hidden, 0) => format!("{} in flight", text::count(hidden, "message")),
+            (hidden, _) => format!("… and {hidden} more in flight"),
         };
         Row::new(eyes.theme).say(Ink::Muted, text).draw(*last, buf);
     }
@@ -155,7 +156,11 @@ fn loss_row<'a>(loss: &Loss, eyes: &Eyes<'a>, width: usize) -> Row<'a> {
     let times = if loss.number > 1 { format!(" ×{}", loss.number) } else { String::new() };
     row.add(
         Ink::Lost,
-        format!("{}{times} lost: {}", loss.detail.kind.name, words::withheld(loss.why)),
+        format!(
+            "{}{times} dropped: {}",
+            whiteboard::word(&loss.detail, None),
+            words::withheld(loss.why)
+        ),
     );
     row
 }
@@ -181,9 +186,9 @@ fn flight_row<'a>(
         .say(Ink::Text, format!(" {} ", flight.to));
     row.tab(track + 12);
     if number > 1 {
-        row.add(Ink::Text, format!("and {} others: ", number - 1));
+        row.add(Ink::Text, format!("and {}: ", text::count(number - 1, "other")));
     }
     row.add(Ink::Message, words::message(&flight.detail));
-    row.add(Ink::Muted, format!(", {} to go", words::span(flight.due.since(now))));
+    row.add(Ink::Muted, format!(", arrives in {}", words::span(flight.due.since(now))));
     row
 }

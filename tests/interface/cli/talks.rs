@@ -198,10 +198,10 @@ fn a_rehearsal_finds_what_would_surprise_a_speaker() {
     talk.beats[1].says = "After 777 ms nobody knows.".to_owned();
     let (_, surprises) = rehearse(&talk, 1);
     for what in [
-        "calm: the stage shows 1 LEADER",
-        "calm: the speaker has no notes",
-        "stop: 1",
-        "stop: its text says 777",
+        "calm: the headline is 1 LEADER",
+        "calm: no speaker notes",
+        "stop: a line takes 124 columns",
+        "stop: the text mentions 777",
     ] {
         assert!(surprises.iter().any(|found| found.starts_with(what)), "{what}: {surprises:?}");
     }

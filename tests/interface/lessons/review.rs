@@ -75,7 +75,7 @@ fn a_review_asks_what_is_due_and_then_asks_nothing_until_tomorrow() {
         }
     }
     let said = state.toast.as_ref().expect("it says how it went").text.clone();
-    assert!(state.lab.is_none() && said.contains("of 2 right"), "{said}");
+    assert!(state.lab.is_none() && said.contains("of 2 correct"), "{said}");
     state.open(Start::Review);
     let said = &state.toast.as_ref().expect("it says why it doesn't begin").text;
     assert!(state.lab.is_none() && said.contains("nothing is due"), "{said}");
@@ -100,7 +100,7 @@ fn another_member_sees_silence_and_no_crash() {
     press(&mut state, 'o');
     press(&mut state, 'o');
     let seen = text(&mut state);
-    assert!(seen.contains("as c1 sees it") && seen.contains("last said"), "{seen}");
+    assert!(seen.contains("as c1 sees it") && seen.contains("last message"), "{seen}");
     assert!(!seen.contains("stopped") && !seen.contains("NO LEADER"), "{seen}");
     let other = Address::Node(if leader == Address::Node(1) { 2 } else { 1 });
     let words = hearsay::last_words(&state.lab.expect("it is open").session, &[other]);

@@ -158,7 +158,7 @@ fn one_key_sets_the_same_run_without_its_fault_beside_it_and_both_go_on_together
     for (width, height) in [(80, 24), (120, 40), (200, 60)] {
         let screen = drawn(&state, width, height);
         assert!(screen.contains("this run") && screen.contains("without F1"), "{screen}");
-        assert!(screen.contains("Both are the same for"), "{screen}");
+        assert!(screen.contains("The runs diverge at"), "{screen}");
     }
     // What is done now is done to both.
     app::update(&mut state, Action::Inject('1', 's'));

@@ -61,7 +61,7 @@ fn grid(scene: &Scene, size: (u16, u16)) -> String {
 #[test]
 fn the_grid_names_who_leads_and_whom_the_others_follow() {
     let drawn = grid(&cluster(3), (80, 12));
-    assert!(drawn.contains("3 nodes") && drawn.contains("n1 leads"), "{drawn}");
+    assert!(drawn.contains("3 nodes") && drawn.contains("leader n1"), "{drawn}");
     assert!(drawn.contains("n1 ♛ leader") && drawn.contains("n2 ◦ follower"), "{drawn}");
     assert!(drawn.contains("term 3 log 7 ✓6"), "{drawn}");
 }
@@ -79,13 +79,13 @@ fn a_node_that_is_down_or_frozen_says_so_and_is_counted() {
 fn two_that_believe_they_lead_are_an_error() {
     let mut scene = cluster(3);
     scene.nodes[2].glance = Glance { role: Role::Leader, epoch: 2, ..scene.nodes[2].glance };
-    assert!(grid(&scene, (80, 12)).contains("2 believe they lead"));
+    assert!(grid(&scene, (80, 12)).contains("2 nodes claim leadership"));
 }
 
 #[test]
 fn the_more_nodes_the_less_is_said_of_each() {
     let drawn = grid(&cluster(200), (200, 40));
-    assert!((2..=200).all(|k| drawn.contains(&format!("n{k}◦foll"))), "each has its name: {drawn}");
+    assert!((2..=200).all(|k| drawn.contains(&format!("n{k}◦ 3"))), "each has its name: {drawn}");
     let drawn = grid(&cluster(1_000), (120, 24));
     let dots = drawn.matches('◦').count() + drawn.matches('♛').count();
     assert!(dots >= 1_000, "{dots} of 1000: {drawn}");

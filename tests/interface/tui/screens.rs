@@ -146,7 +146,7 @@ fn with_the_leader_cut_off_two_believe_that_they_lead() {
     let session = leader_cut_off();
     insta::assert_snapshot!("leader_cut_off_120x36", plain(&session, (120, 36)));
     for size in [(80, 24), (200, 60)] {
-        assert!(plain(&session, size).contains("2 believe they lead"));
+        assert!(plain(&session, size).contains("2 nodes claim leadership"));
     }
 }
 
@@ -192,7 +192,7 @@ fn what_is_selected_is_selected_in_every_view() {
     let record = |eyes: &mut Eyes<'_>| (eyes.event, eyes.focus) = (Some(event), Pane::Events);
     let screen_of_event = screen(&session, &[], (120, 36), record, &theme);
     let drawn = text(&screen_of_event);
-    assert!(drawn.contains(&format!("event {event}")) && drawn.contains("because"), "{drawn}");
+    assert!(drawn.contains(&format!("event {event}")) && drawn.contains("caused by"), "{drawn}");
     let link = |eyes: &mut Eyes<'_>| {
         eyes.target = Selection::Link(Address::Node(5), Address::Node(3));
         eyes.focus = Pane::Inspector;
@@ -223,18 +223,25 @@ fn a_gray_node_shows_what_users_see_beside_what_its_monitor_says() {
     let (node, monitor) = (leader(&session), Address::Monitor(1));
     for size in [(80, 24), (120, 36)] {
         let drawn = inspect(node, size);
-        assert!(drawn.contains("find it unhealthy: ") && drawn.contains("m1 ping"), "{drawn}");
+        assert!(
+            drawn.contains("122 of 252 attempts failed") && drawn.contains("m1 ping"),
+            "{drawn}"
+        );
     }
     let widest = inspect(node, (200, 60));
     let table = widest.lines().find(|line| line.contains("m1 ping")).expect("there is its row");
     assert!(table.ends_with('–'), "all four times are seen: {table}");
     for size in [(80, 24), (120, 36)] {
         let drawn = inspect(monitor, size);
-        assert!(drawn.contains("n1   122/252 ok   ◐ gray"), "{drawn}");
+        assert!(drawn.contains("n1   122/252 pass  ◐ gray"), "{drawn}");
     }
     let clients = |eyes: &mut Eyes<'_>| eyes.focus = Pane::Clients;
     let drawn = screen(&session, &[], (80, 24), clients, &Theme::default());
-    assert!(text(&drawn).contains("n1 gray: fails clients"), "{}", text(&drawn));
+    assert!(
+        text(&drawn).contains("n1 gray: ping passes, client requests fail"),
+        "{}",
+        text(&drawn)
+    );
 }
 
 #[test]
@@ -244,11 +251,12 @@ fn a_gray_node_that_a_synthetic_transaction_finds_is_gray_no_more() {
         matches!(milestone.kind(), faultlab::lab::Kind::Gray | faultlab::lab::Kind::Suspicion)
     });
     let told: Vec<String> = views.map(ToString::to_string).collect();
-    assert!(told[0].starts_with("n1 is gray: 2 of "), "{told:?}");
-    let found = [
-        "m1 reports n1 unhealthy (synthetic)",
-        "n1 is no longer gray: synthetic reports it unhealthy too",
-    ];
+    assert!(
+        told[0].starts_with("2 of ") && told[0].contains("requests to n1 failed, but"),
+        "{told:?}"
+    );
+    let found =
+        ["m1 reports n1 unhealthy (synthetic)", "failure detected: synthetic reports n1 unhealthy"];
     assert_eq!(told[1..3], found, "{told:?}");
     for size in [(80, 24), (120, 36)] {
         assert!(plain(&session, size).contains("● detected"));
@@ -260,7 +268,7 @@ fn without_unicode_every_glyph_is_ascii() {
     let theme = Theme::default().with_ascii(true);
     let buf = screen(&leader_cut_off(), &[], (120, 36), |_| (), &theme);
     let drawn = text(&buf);
-    assert!(drawn.is_ascii() && drawn.contains("2 believe they lead"));
+    assert!(drawn.is_ascii() && drawn.contains("2 nodes claim leadership"));
     assert!(text(&screen(&steady(), &[], (200, 60), |_| (), &theme)).is_ascii());
 }
 
@@ -354,7 +362,7 @@ fn a_picture_of_a_screen_is_the_same_each_time() {
     let paper = faultlab::tui::picture::Paper::DARK;
     let picture = faultlab::tui::picture::svg(&draw(), &paper);
     assert_eq!(picture, faultlab::tui::picture::svg(&draw(), &paper));
-    assert!(picture.contains("2 believe they lead"));
+    assert!(picture.contains("2 nodes claim leadership"));
 }
 
 /// A chain as causes would hand it over, around findings of a real run.
@@ -391,8 +399,11 @@ fn a_confirmed_chain_says_what_the_run_without_the_fault_has_shown() {
     let chains = explained(&session);
     let theme = Theme::default();
     let drawn = text(&screen(&session, &chains, (200, 60), |_| (), &theme));
-    assert!(drawn.contains("✓ F1 confirmed: cut off n3"), "{drawn}");
-    assert!(drawn.contains("not so without it: same seed, run again"), "{drawn}");
+    assert!(
+        drawn.contains("✓ F1 confirmed: partition") && drawn.contains("complete partition: "),
+        "{drawn}"
+    );
+    assert!(drawn.contains("a rerun without it passes"), "{drawn}");
     assert!(drawn.contains("▣ contained by quorum ✓"), "{drawn}");
     let small = screen(&session, &chains, (80, 24), |eyes| eyes.focus = Pane::Chain, &theme);
     insta::assert_snapshot!("explained_80x24", text(&small));
@@ -404,14 +415,14 @@ fn the_rule_of_the_cluster_tells_when_more_fail_than_the_algorithm_bears() {
     pbft.protocol = ron::from_str("Pbft(())").expect("the default");
     let mut session = Session::new(pbft, 1);
     goes_on(&mut session, 500);
-    assert!(plain(&session, (120, 36)).contains("4 nodes, tolerates 1 down or lying · n1 leads"));
+    assert!(plain(&session, (120, 36)).contains("4 nodes, tolerates 1 faulty · leader n1"));
     let node = |number| Target::Node(Address::Node(number));
     inject(&mut session, FaultSpec::Equivocate { nodes: node(2), second: None });
     goes_on(&mut session, 100);
-    assert!(plain(&session, (120, 36)).contains("4 nodes, 1 lied, tolerates 1 down or lying"));
+    assert!(plain(&session, (120, 36)).contains("4 nodes, 1 Byzantine, tolerates 1 faulty"));
     inject(&mut session, FaultSpec::CrashStop { node: node(3) });
     goes_on(&mut session, 100);
-    let passed = "1 down, 1 lied: it tolerates only 1";
+    let passed = "1 down, 1 Byzantine, tolerates only 1";
     for size in [(60, 20), (80, 24), (120, 36)] {
         let drawn = plain(&session, size);
         assert!(drawn.contains(passed), "{drawn}");
@@ -421,7 +432,7 @@ fn the_rule_of_the_cluster_tells_when_more_fail_than_the_algorithm_bears() {
 #[test]
 fn before_anything_is_wrong_the_chain_teaches_which_keys_break_something() {
     let session = Session::new(scenario(5, "At the beginning"), 7);
-    assert!(plain(&session, (80, 24)).contains("Press 1-9 to break something."));
-    let planned = "The next planned fault comes at 5.000s: ] goes on to it.";
+    assert!(plain(&session, (80, 24)).contains("Press 1-9 to inject one."));
+    let planned = "The next scheduled fault is at 5.000s; press ] to jump to it.";
     assert!(plain(&embedded("leader-crash", Span::secs(1)), (80, 24)).contains(planned));
 }

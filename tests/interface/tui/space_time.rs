@@ -46,9 +46,7 @@ fn a_key_goes_to_space_time_and_back() {
     assert!(!text(&mut state).contains("time runs down"));
     press(&mut state, KeyCode::Char('c'));
     let shown = text(&mut state);
-    for said in
-        ["time runs down", "n1 stops. Nobody is told.", "n3 leads term 2", "late answer for c3"]
-    {
+    for said in ["time runs down", "n1 crashes", "n3 is leader in term 2", "late answer for c3"] {
         assert!(shown.contains(said), "no `{said}` in\n{shown}");
     }
     press(&mut state, KeyCode::Char('c'));
@@ -90,10 +88,10 @@ fn enter_shows_what_lies_around_the_selected_row() {
     let lab = state.lab.as_mut().expect("a run is open");
     let stopped = lab.session.milestones().find(|one| matches!(one.what, Happening::Life(..)));
     lab.event = stopped.map(|stopped| stopped.record);
-    assert!(!text(&mut state).contains("n3 waited long enough"));
+    assert!(!text(&mut state).contains("n3: election timeout"));
     press(&mut state, KeyCode::Enter);
     let shown = text(&mut state);
-    assert!(shown.contains("n3 waited long enough"), "{shown}");
+    assert!(shown.contains("n3: election timeout"), "{shown}");
     press(&mut state, KeyCode::Enter);
-    assert!(!text(&mut state).contains("n3 waited long enough"));
+    assert!(!text(&mut state).contains("n3: election timeout"));
 }

@@ -1,17 +1,24 @@
 //! A system that is too large for boxes: a row for each part, those in trouble first.
 
 use ratatui::layout::Rect;
+use unicode_width::UnicodeWidthStr;
 
 use crate::lab::flow::Flow;
 use crate::sim::Address;
 
 use super::super::super::moment::{Hit, Pane, Selection};
+use super::super::super::text::{clip, count};
 use super::super::super::theme::Ink;
 use super::super::pen::Pen;
 use super::part::{Condition, rate};
 
 /// How wide a row is at least: two stand beside each other where there is room.
 const WIDE: u16 = 74;
+
+/// The columns after the name, most important first, with their widths. Those that do not fit are
+/// left out.
+const COLUMNS: [(&str, u16); 5] =
+    [("error rate", 13), ("healthy", 8), ("health check", 15), ("req/s", 7), ("busy", 10)];
 
 /// Draws the rows.
 pub(super) fn draw(
@@ -31,11 +38,21 @@ pub(super) fn draw(
         rows.sort_by_key(|part| !part.is_ill());
     }
     let wide = area.width / across;
-    let columns = [0, 18, 27, 36, 51, 67];
+    let names = parts.iter().map(|part| part.name.width() as u16 + 2).max().unwrap_or(0);
+    let names = names.max(9).min(wide);
+    let mut columns = vec![(0, "service", names)];
+    let mut x = names;
+    for (head, width) in COLUMNS {
+        if x + width > wide {
+            break;
+        }
+        columns.push((x, head, width));
+        x += width;
+    }
     for column in 0..across {
-        let heads = ["part", "copies", "calls/s", "callers get", "check", "busy"];
-        for (x, head) in columns.iter().zip(heads) {
-            pen.put(area.x + column * wide + x, area.y, head, Ink::Muted);
+        for (x, head, width) in &columns {
+            let head = clip(head, usize::from(*width));
+            pen.put(area.x + column * wide + x, area.y, &head, Ink::Muted);
         }
     }
     let high = usize::from(area.height.saturating_sub(2).max(1));
@@ -51,24 +68,26 @@ pub(super) fn draw(
         let [well, out, down] = part.count();
         let (taken, of) = part.workers();
         let busy = if of > 0 { format!("{taken}/{of}") } else { String::new() };
+        let all = well + out + down;
+        let healthy = if part.outside { String::new() } else { format!("{well}/{all}") };
         let cells = [
             (ink, format!("{mark}{}", part.name)),
-            (Ink::Text, format!("{well}/{}", well + out + down)),
+            part.served(12),
+            (Ink::Text, healthy),
+            part.checked(14),
             (Ink::Text, rate(part.calls)),
-            part.served(14),
-            part.checked(15),
             (Ink::Muted, busy),
         ];
-        for (x, (ink, text)) in columns.iter().zip(cells) {
-            pen.line(
-                Rect { x: at.x + x, width: at.width.saturating_sub(*x), ..at },
-                &[(ink, text)],
-            );
+        for ((x, _, width), (ink, text)) in columns.iter().zip(cells) {
+            pen.put(at.x + x, at.y, &clip(&text, usize::from(width.saturating_sub(1))), ink);
         }
         hits.push(Hit { area: at, pane: Pane::Grid, target: Selection::Member(part.first) });
     }
     if all > room {
-        let text = format!("and {} more, none worse off", all - room);
-        pen.put(area.x, area.bottom() - 1, &text, Ink::Muted);
+        let text = match rows[room..].iter().filter(|part| part.is_ill()).count() {
+            0 => format!("and {}", count(all - room, "more service")),
+            impaired => format!("and {} more, {impaired} impaired", all - room),
+        };
+        pen.put(area.x, area.bottom() - 1, &clip(&text, usize::from(area.width)), Ink::Muted);
     }
 }

@@ -11,6 +11,7 @@ use crate::lab::{Stage, words};
 use crate::oracles::views::Cell;
 use crate::sim::{Address, Life, Pressure};
 
+use super::super::super::text::{clip, first_fit};
 use super::super::super::theme::Ink;
 use super::super::account::Account;
 use super::super::pen::{Pen, Wall};
@@ -56,7 +57,7 @@ pub(super) struct Condition {
     pub first: Address,
     copies: Vec<Copy>,
     /// Whether it stands outside and only calls.
-    outside: bool,
+    pub outside: bool,
     /// Calls a second that reach it; those that users make, where it is they.
     pub calls: f64,
     /// How many of a hundred of them come to nothing.
@@ -154,36 +155,34 @@ impl Condition {
     pub fn served(&self, wide: u16) -> (Ink, String) {
         let bad = libm::round(self.bad_percent);
         let ink = if self.is_source || self.outside { Ink::Failure } else { Ink::Text };
-        match bad {
-            _ if self.calls <= 0.0 => (Ink::Muted, "no calls".to_owned()),
-            0.0 if self.waits_too_long => (Ink::Failure, "no answer yet".to_owned()),
+        let [serving, unhealthy, _] = self.count();
+        let (ink, forms) = match bad {
+            _ if self.calls <= 0.0 => (Ink::Muted, vec!["no requests".into(), "idle".into()]),
+            0.0 if self.waits_too_long || serving + unhealthy == 0 => {
+                (Ink::Failure, vec!["no response".into(), "no reply".into()])
+            }
             // Where more wait than call in a second, an answer takes longer than that.
             0.0 if self.outside && self.waiters as f64 > self.calls => {
-                (Ink::Text, format!("{} wait", self.waiters))
+                (Ink::Text, vec![format!("{} waiting", self.waiters), "waiting".into()])
             }
-            0.0 if self.outside => (Ink::Text, "all served".to_owned()),
-            0.0 if wide < 12 => (Ink::Text, "answers".to_owned()),
-            0.0 => (Ink::Text, "all answered".to_owned()),
-            _ if self.bad_percent < BAD_PERCENT => (Ink::Text, format!("{bad}% fail")),
-            100.0 => (ink, "✗ALL FAIL".to_owned()),
-            _ => (ink, format!("✗{bad}% FAIL")),
-        }
+            _ if self.bad_percent < BAD_PERCENT => {
+                (Ink::Text, vec![format!("{bad}% errors"), format!("{bad}%")])
+            }
+            _ => (ink, vec![format!("✗{bad}% errors"), format!("✗{bad}% err"), format!("✗{bad}%")]),
+        };
+        (ink, first_fit(forms, usize::from(wide)))
     }
 
-    /// Says what the health check finds.
+    /// Says what the health check finds. Clients have none.
     pub fn checked(&self, wide: u16) -> (Ink, String) {
-        let (ink, text) = match self.count() {
-            [_, 0, 0] => (Ink::Muted, "well".to_owned()),
-            [_, 0, down] => (Ink::Active, format!("{down} down")),
-            [0, ..] => (Ink::Error, "ALL OUT".to_owned()),
-            [_, out, _] => (Ink::Error, format!("{out} out")),
+        let (ink, forms) = match self.count() {
+            _ if self.outside => return (Ink::Muted, String::new()),
+            [_, 0, 0] => (Ink::Muted, ["check passes".to_owned(), "check ok".to_owned()]),
+            [_, 0, down] => (Ink::Active, [format!("{down} not running"), format!("{down} down")]),
+            [0, ..] => (Ink::Error, ["none healthy".to_owned(), "all fail".to_owned()]),
+            [_, out, _] => (Ink::Error, [format!("{out} unhealthy"), format!("{out} failing")]),
         };
-        let long = format!("check: {text}");
-        match () {
-            () if long.width() <= usize::from(wide) => (ink, long),
-            () if text == "well" => (ink, "check ok".to_owned()),
-            () => (ink, text),
-        }
+        (ink, first_fit(forms, usize::from(wide)))
     }
 
     /// Draws a square for each copy, or counts them.
@@ -207,25 +206,27 @@ impl Condition {
 
     /// Lists what its box says, the most important first.
     fn lines(&self, wide: u16) -> Vec<Vec<(Ink, String)>> {
-        let mut head = vec![(Ink::Title, format!("{} ", self.name))];
-        head.extend(self.squares());
+        let mut head = vec![(Ink::Title, clip(&self.name, usize::from(wide)).into_owned())];
+        let squares = self.squares();
+        let needed = squares.iter().map(|(_, text)| text.width()).sum::<usize>();
+        if self.name.width() + 1 + needed <= usize::from(wide) {
+            head.push((Ink::Title, " ".to_owned()));
+            head.extend(squares);
+        }
         let mut lines = vec![head, vec![self.served(wide)]];
         if self.outside {
             let calls = rate(self.calls);
-            let unit = if usize::from(wide) < calls.len() + 8 { "/s" } else { " calls/s" };
-            lines.push(vec![(Ink::Text, format!("{calls}{unit}"))]);
-            lines.extend(
-                (self.waiters > 0).then(|| vec![(Ink::Text, format!("{} wait", self.waiters))]),
-            );
+            let line = |forms: [String; 2]| vec![(Ink::Text, first_fit(forms, usize::from(wide)))];
+            lines.push(line([format!("{calls} req/s"), format!("{calls}/s")]));
+            let waiting = [format!("{} waiting", self.waiters), String::new()];
+            lines.extend((self.waiters > 0).then(|| line(waiting)));
             return lines;
         }
         lines.push(vec![self.checked(wide)]);
         let ink = |part| if is_full(part) { Ink::Error } else { Ink::Muted };
         let says = |word: &str, (taken, of): (u64, u64)| {
-            let long = format!("{word} {taken}/{of}");
-            let text =
-                if long.width() <= usize::from(wide) { long } else { format!("{taken}/{of}") };
-            vec![(ink((taken, of)), text)]
+            let forms = [format!("{word} {taken}/{of}"), format!("{word} {taken}")];
+            vec![(ink((taken, of)), first_fit(forms, usize::from(wide)))]
         };
         lines.push(says("busy", self.workers()));
         let queue = self.sum(|pressure| pressure.queue);
@@ -254,26 +255,28 @@ impl Condition {
             pen.line(Rect { y: inside.y + row, height: 1, ..inside }, &line);
         }
         if let Some(mark) = self.mark {
-            let wide = (mark.width() as u16 + 2).min(at.width - 2);
-            pen.put(at.right() - 1 - wide, at.y, &format!(" {mark} "), Ink::Active);
+            let forms = [&format!(" {mark} "), mark, " fault "];
+            let mark = first_fit(forms, usize::from(inside.width));
+            pen.put(at.right() - 1 - mark.width() as u16, at.y, &mark, Ink::Active);
         }
         if let Some(aimed) = aim.filter(|aim| self.copies.iter().any(|copy| copy.who == *aim)) {
             let name = format!("▸{}", pen.theme.tell(aimed.to_string()));
-            let wide = (name.width() as u16).min(at.width - 2);
+            let name = first_fit([&name, "▸"], usize::from(inside.width));
+            let wide = name.width() as u16;
             pen.put(at.right() - 1 - wide, at.bottom() - 1, &name, Ink::Accent);
         }
     }
 }
 
-/// Says how one of several copies fares: `■2 busy 24, 14 wait`.
+/// Says how one of several copies fares: `■2 busy 24, 14 queued`.
 fn each_copy((copy, number): (&Copy, usize), wide: u16) -> Vec<(Ink, String)> {
     let (ink, glyph) = copy.stands.square();
     let pressure = &copy.pressure;
     let waiting = pressure.queue.0 + pressure.pools.iter().map(|pool| pool.waiting).sum::<u64>();
     let busy = format!("{number} busy {}", pressure.workers.0);
-    let texts = [format!("{busy}, {waiting} wait"), format!("{busy} +{waiting}"), busy.clone()];
-    let fits = |text: &String| text.width() < usize::from(wide);
-    let text = if waiting > 0 { texts.into_iter().find(fits) } else { None }.unwrap_or(busy);
+    let queued = [format!("{busy}, {waiting} queued"), format!("{busy} +{waiting}")];
+    let forms = queued.into_iter().filter(|_| waiting > 0).chain([busy, number.to_string()]);
+    let text = first_fit(forms, usize::from(wide).saturating_sub(1));
     vec![(ink, glyph.to_owned()), (Ink::Muted, text)]
 }
 

@@ -78,7 +78,7 @@ pub(super) fn label(
     let (x, ink) = (start.right(), if stuck { Ink::Title } else { Ink::Muted });
     let calls = rate(way.calls);
     if plan.passes(from, to) {
-        pen.put(x + 3, plan.below, &format!(" {calls} calls/s "), ink);
+        pen.put(x + 3, plan.below, &format!(" {calls} req/s "), ink);
         return;
     }
     // Of several that it calls, each has its number at its own end.
@@ -91,16 +91,19 @@ pub(super) fn label(
             pen.put(x, y, text, ink);
         }
     };
-    say(y - 1, [format!("{calls} calls/s"), format!("{calls}/s"), calls], ink);
+    say(y - 1, [format!("{calls} req/s"), format!("{calls}/s"), calls], ink);
     if waiting > 0 {
         let full = format!("{taken}/{of}");
         say(y + 1, [format!("{taken} of {of} connections"), full, "full".into()], Ink::Failure);
-        let wait =
-            [format!("{waiting} wait for one"), format!("{waiting} wait"), format!("+{waiting}")];
+        let wait = [
+            format!("{waiting} waiting for one"),
+            format!("{waiting} queued"),
+            format!("+{waiting}"),
+        ];
         say(y + 2, wait, Ink::Failure);
     } else if stuck && way.timeouts >= 0.5 {
         let late = rate(way.timeouts);
-        let late = [format!("{late}/s time out"), format!("{late} late"), format!("✗{late}")];
+        let late = [format!("{late} timeouts/s"), format!("✗{late}/s"), format!("✗{late}")];
         say(y + 1, late, Ink::Failure);
     }
 }

@@ -12,18 +12,18 @@ use super::super::super::text::{self, Row, rows};
 use super::super::super::theme::Ink;
 use super::super::super::words::{self, awaits_leader, group, life_mark, role_mark};
 use super::super::chain::stage_ink;
-use super::super::watch;
+use super::super::watch::{self, Status};
 use super::about::{About, Known};
 use super::crowd::{Crowd, STRUCK};
 
 /// What each dot is.
 pub(super) const LEGEND: [(char, Ink, &str); 6] = [
-    ('♛', Ink::Leader, "leads"),
-    ('◇', Ink::Candidate, "stands"),
-    ('◦', Ink::Healthy, "follows"),
+    ('♛', Ink::Leader, "leader"),
+    ('◇', Ink::Candidate, "candidate"),
+    ('◦', Ink::Healthy, "follower"),
     ('‖', Ink::Paused, "paused"),
     ('↓', Ink::Down, "down"),
-    ('⊘', Ink::Active, "up, cut off"),
+    ('⊘', Ink::Active, "partitioned"),
 ];
 /// From which width a card has room for whole words.
 const ROOMY: usize = 29;
@@ -76,18 +76,13 @@ impl Node<'_> {
         }
     }
 
-    /// Draws it as a chip: `n12 ♛3 ●`.
+    /// Draws it as a chip: `n12♛ 3●`.
     pub fn chip(&self, eyes: &Eyes<'_>, area: Rect, buf: &mut Buffer) {
-        let (glyph, ink, word) = self.state();
-        let brief: String = word.chars().take(4).collect();
-        let mut row =
-            Row::new(eyes.theme).say(ink, format!("{}{glyph}{brief}", self.scene.address));
-        if area.width > 11 {
-            let glance = &self.scene.glance;
-            let crowd = self.about.crowd != Crowd::No;
-            let number = if crowd { glance.length } else { glance.epoch };
-            row.add(Ink::Muted, format!(" {number}"));
-        }
+        let (glyph, ink, _) = self.state();
+        let mut row = Row::new(eyes.theme).say(ink, format!("{}{glyph}", self.scene.address));
+        let glance = &self.scene.glance;
+        let number = if self.about.crowd == Crowd::No { glance.epoch } else { glance.length };
+        row.add(Ink::Muted, format!(" {number}"));
         if self.cut() > 0 {
             row.add(Ink::Active, "⊘");
         }
@@ -141,14 +136,14 @@ impl Node<'_> {
         rows.extend(Some(self.log(eyes, width)).filter(|row| !row.is_empty()));
         rows.extend(self.faults(eyes));
         let (well, ill) = match watch::brief(self.moment, eyes, self.scene.address, width) {
-            Some((Cell::Well, row)) => (Some(row), None),
+            Some((Status::Healthy, row)) => (Some(row), None),
             Some((_, row)) => (None, Some(row)),
             None => (None, None),
         };
         rows.extend(ill);
         rows.extend(self.links(eyes, width));
         rows.extend(self.suspicion(eyes, width));
-        rows.extend(self.reported(eyes));
+        rows.extend(self.reported(eyes, width));
         rows.extend(self.lead(eyes, width));
         rows.extend(self.disturbed(eyes));
         rows.extend(well);
@@ -161,11 +156,9 @@ impl Node<'_> {
         let name = self.scene.address.to_string();
         let selected = eyes.target == super::super::Selection::Member(self.scene.address);
         let mark = if selected { "▸" } else { "" };
-        let mut text = format!("{mark}{name} {glyph} {word}");
-        if text.chars().count() > width {
-            let first = word.split(' ').next().unwrap_or(word);
-            text = format!("{mark}{name} {glyph} {first}");
-        }
+        let forms = [format!("{mark}{name} {glyph} {word}"), format!("{mark}{name}{glyph}{word}")];
+        let text =
+            text::first_fit(forms.into_iter().chain([format!("{mark}{name} {glyph}")]), width);
         let mut row = Row::new(eyes.theme).say(ink, text);
         let place = self.moment.scene.places.get(self.scene.address.index());
         if let Some(place) = place.filter(|place| !place.rack.is_empty() && width >= ROOMY) {
@@ -185,29 +178,22 @@ impl Node<'_> {
             return row;
         }
         let forms = [ROOMY, WORDY, 0].into_iter().filter(|least| *least <= width);
-        let mut texts = forms.map(|room| format!("{was}{}", self.numbers(room)));
-        let fits = |text: &String| text.chars().count() <= width;
-        // Half a number would be another number: rather one less.
-        let fewer = || self.numbers(0).rsplit_once(" ✓").map(|(few, _)| few.to_owned());
-        row.say(Ink::Muted, texts.find(fits).or_else(fewer).unwrap_or_default())
+        let texts = forms.map(|room| format!("{was}{}", self.numbers(room)));
+        row.say(Ink::Muted, text::first_fit(texts, width))
     }
 
     /// Shows of its report what the algorithm turns on.
-    fn reported<'a>(&self, eyes: &Eyes<'a>) -> Vec<Row<'a>> {
+    fn reported<'a>(&self, eyes: &Eyes<'a>, width: usize) -> Vec<Row<'a>> {
         let (wanted, address) = (self.moment.words().card, self.scene.address);
         if wanted.is_empty() || self.scene.life == Life::Down {
             return Vec::new();
         }
         let node = self.moment.session.inspect(address, 0);
         let rows = node.map(|node| node.report.rows).unwrap_or_default();
-        let told = rows.iter().filter(|(name, value)| *name == wanted && value != "0");
-        told.map(|(name, value)| {
-            // A number says nothing without its name.
-            let bare = value.starts_with(|c: char| c.is_ascii_digit());
-            let text = if bare { format!("{name} {value}") } else { value.clone() };
-            Row::new(eyes.theme).say(Ink::Text, text)
-        })
-        .collect()
+        let told = rows.into_iter().filter(|(name, _)| *name == wanted);
+        let told =
+            told.map(|(name, value)| text::first_fit([format!("{name}: {value}"), value], width));
+        told.map(|text| Row::new(eyes.theme).say(Ink::Text, text)).collect()
     }
 
     /// Returns epoch, length and what is settled, in the algorithm's words and as briefly as so
@@ -258,18 +244,27 @@ impl Node<'_> {
         let name = |cut: &Vec<Address>| {
             if cut.len() >= peers { "all".to_owned() } else { group(cut.iter().copied(), most) }
         };
-        let both = known.cut_to == known.cut_from;
-        let (words, cut) = match (known.cut_to.is_empty(), known.cut_from.is_empty()) {
-            (true, true) => ("", None),
-            (false, false) if both && width >= WORDY => ("cut off: ", Some(&known.cut_to)),
-            (false, false) if both => ("cut: ", Some(&known.cut_to)),
-            (false, false) => ("cut off in part", None),
-            (false, true) => ("cut to ", Some(&known.cut_to)),
-            (true, false) => ("cut from ", Some(&known.cut_from)),
+        // The majority side of a partition is not itself partitioned: it only lost some links.
+        let forms = match (known.cut_to.is_empty(), known.cut_from.is_empty()) {
+            (true, true) => Vec::new(),
+            (false, false) if known.cut_to != known.cut_from => vec!["links down".to_owned()],
+            (false, false) if known.cut_to.len() * 2 > peers => {
+                vec![format!("partitioned from {}", name(&known.cut_to)), "partitioned".to_owned()]
+            }
+            (false, false) => {
+                let nodes = name(&known.cut_to);
+                vec![format!("no link to {nodes}"), format!("no link {nodes}"), "links down".into()]
+            }
+            (false, true) => {
+                vec![format!("can't send to {}", name(&known.cut_to)), "can't send".to_owned()]
+            }
+            (true, false) => {
+                let nodes = name(&known.cut_from);
+                vec![format!("can't receive from {nodes}"), format!("none from {nodes}")]
+            }
         };
-        if !words.is_empty() {
-            let names = cut.map_or_else(String::new, name);
-            row.add(Ink::Active, format!("⊘ {words}{names}"));
+        if !forms.is_empty() {
+            row.add(Ink::Active, format!("⊘ {}", text::first_fit(forms, width.saturating_sub(2))));
         }
         for fault in known.cutters.iter().take(2).map(|fault| format!(" {fault}")) {
             // Whom it is cut off from matters more.
@@ -278,7 +273,7 @@ impl Node<'_> {
             }
         }
         for fault in known.bent.iter().take(2) {
-            row.add(Ink::Active, format!("≈ link bent {fault}"));
+            row.add(Ink::Active, format!("≈ bad link {fault} "));
         }
         (!row.is_empty()).then_some(row)
     }
@@ -289,13 +284,9 @@ impl Node<'_> {
             return None;
         }
         let row = Row::new(eyes.theme);
-        let who = match who.as_slice() {
-            many if many.len() > 4 || (many.len() > 1 && width < ROOMY) => many.len().to_string(),
-            few => group(few.iter().copied(), 4),
-        };
-        let verb = if self.known().suspected_by.len() == 1 { "suspects" } else { "suspect" };
-        let whom = if width >= WORDY { " it" } else { "" };
-        Some(row.say(Ink::Candidate, format!("? {who} {verb}{whom}")))
+        let by = |most| format!("? suspected by {}", group(who.iter().copied(), most));
+        let text = text::first_fit([by(4), by(1), "? suspected".to_owned()], width);
+        Some(row.say(Ink::Candidate, text))
     }
 
     /// Says who believes that it leads, or whom it believes to lead.
@@ -307,9 +298,9 @@ impl Node<'_> {
         let down = self.scene.life == Life::Down;
         let role = self.scene.glance.role;
         if role.leads() && !down {
-            let nobody = if width >= WORDY { "nobody else" } else { "nobody" };
-            let who = if led.len() == 0 { nobody.to_owned() } else { group(led.clone(), most) };
+            let who = group(led.clone(), most);
             let text = match role {
+                _ if led.len() == 0 => "no followers".to_owned(),
                 Role::Proposer if led.len() < 2 => format!("{who} agrees"),
                 Role::Proposer => format!("{who} agree"),
                 _ => format!("leads {who}"),
@@ -331,7 +322,9 @@ impl Node<'_> {
         match self.scene.glance.leader.filter(|leader| *leader != self.scene.address) {
             _ if down || self.about.equals => None,
             Some(leader) => Some(row.say(Ink::Muted, format!("{one} {leader}"))),
-            None if awaits_leader(role) => Some(row.say(Ink::Candidate, "no leader known")),
+            None if awaits_leader(role) => Some(
+                row.say(Ink::Candidate, text::first_fit(["no leader known", "no leader"], width)),
+            ),
             None => None,
         }
     }
@@ -341,7 +334,7 @@ impl Node<'_> {
         let scene = self.scene;
         let mut row = Row::new(eyes.theme);
         if scene.inbox > 0 {
-            row.add(Ink::Paused, format!("{} wait ", scene.inbox));
+            row.add(Ink::Paused, format!("{} queued ", scene.inbox));
         }
         if scene.service > Span::ZERO {
             row.add(Ink::Active, format!("slow by {} ", words::span(scene.service)));

@@ -6,6 +6,7 @@ use crate::oracles::Subject;
 use crate::sim::{Glance, Life, Role, Scene};
 
 use super::super::super::moment::Moment;
+use super::super::super::text::count;
 use super::super::super::theme::Ink;
 use super::super::super::words;
 use super::about::Known;
@@ -18,23 +19,23 @@ type Mark = (char, Ink, &'static str);
 pub(super) const STRUCK: Mark = ('▲', Ink::Active, "faulty");
 /// What the dots of gossip are.
 const GOSSIP: [Mark; 7] = [
-    ('●', Ink::Leader, "has the newest, tells it"),
-    ('•', Ink::Healthy, "has it"),
-    ('○', Ink::Candidate, "lacks it"),
+    ('●', Ink::Leader, "spreading the update"),
+    ('•', Ink::Healthy, "current"),
+    ('○', Ink::Candidate, "stale"),
     ('‖', Ink::Paused, "paused"),
     ('↓', Ink::Down, "down"),
     STRUCK,
-    ('⊘', Ink::Active, "cut off"),
+    ('⊘', Ink::Active, "partitioned"),
 ];
 /// What the dots of membership are.
 const MEMBERS: [Mark; 7] = [
-    ('◦', Ink::Healthy, "suspects nobody"),
-    ('◇', Ink::Candidate, "suspects somebody"),
-    ('?', Ink::Error, "up and suspected"),
+    ('◦', Ink::Healthy, "member"),
+    ('◇', Ink::Candidate, "suspects a peer"),
+    ('?', Ink::Error, "falsely suspected"),
     ('‖', Ink::Paused, "paused"),
     ('↓', Ink::Down, "down"),
     STRUCK,
-    ('⊘', Ink::Active, "cut off"),
+    ('⊘', Ink::Active, "partitioned"),
 ];
 
 /// What kind of equals the nodes are.
@@ -70,18 +71,16 @@ impl Crowd {
         match self {
             Crowd::No => None,
             Crowd::Gossip { newest } if glance.epoch < newest => {
-                Some(('○', Ink::Candidate, "lacks the newest"))
+                Some(('○', Ink::Candidate, "stale"))
             }
             Crowd::Gossip { .. } if glance.role == Role::Spreader => {
-                Some(('●', Ink::Leader, "tells the newest"))
+                Some(('●', Ink::Leader, "spreading"))
             }
-            Crowd::Gossip { .. } => Some(('•', Ink::Healthy, "has the newest")),
+            Crowd::Gossip { .. } => Some(('•', Ink::Healthy, "current")),
             Crowd::Members if !known.suspected_by.is_empty() => {
                 Some(('?', Ink::Error, "suspected"))
             }
-            Crowd::Members if glance.decided > 0 => {
-                Some(('◇', Ink::Candidate, "member that suspects"))
-            }
+            Crowd::Members if glance.decided > 0 => Some(('◇', Ink::Candidate, "suspecting")),
             Crowd::Members => Some(('◦', Ink::Healthy, "member")),
         }
     }
@@ -92,10 +91,12 @@ impl Crowd {
         let roomy = width >= WORDY;
         match self {
             Crowd::No => None,
-            Crowd::Gossip { .. } if !roomy => Some(format!("{length} keys, {decided} hot")),
+            Crowd::Gossip { .. } if !roomy => {
+                Some(format!("{}, {decided} hot", count(length as usize, "key")))
+            }
             Crowd::Gossip { .. } => {
                 let newest = words::span(crate::sim::Span(epoch));
-                Some(format!("{length} keys to {newest}, {decided} hot"))
+                Some(format!("{} at {newest}, {decided} hot", count(length as usize, "key")))
             }
             Crowd::Members if !roomy => Some(format!("{length} alive, ?{decided}")),
             Crowd::Members => Some(format!("{length} alive, suspects {decided}")),
@@ -116,11 +117,11 @@ impl Crowd {
         let up = || scene.nodes.iter().filter(|node| node.life == Life::Up);
         match self {
             Crowd::No => None,
-            _ if up().next().is_none() => Some(" · nobody is up".to_owned()),
-            Crowd::Gossip { newest: 0 } => Some(" · nothing new yet".to_owned()),
+            _ if up().next().is_none() => Some("no node is up".to_owned()),
+            Crowd::Gossip { newest: 0 } => Some("no updates yet".to_owned()),
             Crowd::Gossip { newest } => {
                 let have = up().filter(|node| node.glance.epoch >= newest).count();
-                Some(format!(" · {have} of {} up have the newest", up().count()))
+                Some(format!("latest update on {have} of {}", up().count()))
             }
             Crowd::Members => {
                 let suspect = up().filter(|node| node.glance.decided > 0).count();
@@ -128,9 +129,9 @@ impl Crowd {
                 let buried = up().filter(|node| node.glance.length < alive).count();
                 let dead = match buried {
                     0 => String::new(),
-                    many => format!(", {many} think a member is dead"),
+                    many => format!(", {many} declared a peer dead"),
                 };
-                Some(format!(" · {suspect} suspect somebody{dead}"))
+                Some(format!("{suspect} suspecting{dead}"))
             }
         }
     }

@@ -90,13 +90,19 @@ struct Part {
     /// How soon it gives way where there is no room: what tells of trouble has 0.
     spare: u8,
     ink: Ink,
-    /// Its words, after what parts them from those before.
+    /// What separates it from the part before it.
+    separator: &'static str,
     text: String,
 }
 
 impl Part {
     fn new(spare: u8, ink: Ink, text: impl Into<String>) -> Part {
-        Part { spare, ink, text: text.into() }
+        Part { spare, ink, separator: ", ", text: text.into() }
+    }
+
+    /// Makes a part that begins a new topic.
+    fn topic(spare: u8, ink: Ink, text: impl Into<String>) -> Part {
+        Part { separator: " · ", ..Part::new(spare, ink, text) }
     }
 }
 
@@ -105,12 +111,14 @@ impl Part {
 fn summary<'a>(moment: &Moment<'_>, eyes: &Eyes<'a>, room: usize) -> Row<'a> {
     let mut parts = lives(moment);
     if let Some(said) = Crowd::of(moment).summary(moment.scene) {
-        parts.push(Part::new(0, Ink::Accent, said));
+        parts.push(Part::topic(0, Ink::Accent, said));
     } else {
         parts.extend(bound(moment));
         parts.extend(leaders(&moment.scene.nodes));
     }
-    let width = |parts: &[Part]| 2 + parts.iter().map(|part| part.text.width()).sum::<usize>();
+    let width = |parts: &[Part]| {
+        parts.iter().map(|part| part.separator.width() + part.text.width()).sum::<usize>()
+    };
     while parts.len() > 1 && width(&parts) > room {
         let most = parts.iter().map(|part| part.spare).max();
         let place = parts.iter().rposition(|part| Some(part.spare) == most);
@@ -118,8 +126,8 @@ fn summary<'a>(moment: &Moment<'_>, eyes: &Eyes<'a>, room: usize) -> Row<'a> {
     }
     let mut row = Row::new(eyes.theme).say(Ink::Muted, " ");
     for (place, part) in parts.into_iter().enumerate() {
-        let first = |text: &str| text.trim_start_matches([',', ':', '·', ' ']).to_owned();
-        row.add(part.ink, if place == 0 { first(&part.text) } else { part.text });
+        row.add(part.ink, if place == 0 { "" } else { part.separator });
+        row.add(part.ink, part.text);
     }
     row.say(Ink::Muted, " ")
 }
@@ -132,7 +140,7 @@ fn lives(moment: &Moment<'_>) -> Vec<Part> {
     {
         let number = nodes.iter().filter(|node| node.life == life).count();
         if number > 0 && (number < nodes.len() || life != Life::Up) {
-            parts.push(Part::new(spare, ink, format!(", {number} {}", life.word())));
+            parts.push(Part::new(spare, ink, format!("{number} {}", life.word())));
         }
     }
     parts
@@ -148,20 +156,19 @@ fn bound(moment: &Moment<'_>) -> Vec<Part> {
     let mut faulty: BTreeSet<Address> = down.collect();
     let mut parts = Vec::new();
     if !liars.is_empty() {
-        parts.push(Part::new(1, Ink::Active, format!(", {} lied", liars.len())));
+        parts.push(Part::new(1, Ink::Active, format!("{} Byzantine", liars.len())));
     }
     if bound.liars > 0 {
         faulty.extend(liars);
     }
-    parts.push(if bound.liars == 0 && !liars.is_empty() {
-        Part::new(0, Ink::Error, ": it tolerates no liar")
-    } else if bound.down == 0 && !faulty.is_empty() {
-        Part::new(0, Ink::Error, ": it tolerates none")
+    let has_untolerated_liar = bound.liars == 0 && !liars.is_empty();
+    parts.push(if has_untolerated_liar || bound.down == 0 && !faulty.is_empty() {
+        Part::new(0, Ink::Error, "tolerates none")
     } else if faulty.len() > usize::from(bound.down) {
-        Part::new(0, Ink::Error, format!(": it tolerates only {}", bound.down))
+        Part::new(0, Ink::Error, format!("tolerates only {}", bound.down))
     } else {
-        let how = if bound.liars > 0 { "down or lying" } else { "down" };
-        Part::new(5, Ink::Muted, format!(", tolerates {} {how}", bound.down))
+        let how = if bound.liars > 0 { "faulty" } else { "down" };
+        Part::new(5, Ink::Muted, format!("tolerates {} {how}", bound.down))
     });
     parts
 }
@@ -175,17 +182,19 @@ fn leaders(nodes: &[NodeScene]) -> Option<Part> {
     let waits = |node: &NodeScene| words::awaits_leader(node.glance.role);
     let mut leaders = nodes.iter().filter(leads);
     Some(match (leaders.next(), leaders.count()) {
-        (None, _) if nodes.iter().any(waits) => Part::new(0, Ink::Candidate, " · nobody leads"),
+        (None, _) if nodes.iter().any(waits) => Part::topic(0, Ink::Candidate, "no leader"),
         (None, _) => return None,
         (Some(leader), 0) => {
-            let verb = if leader.glance.role == Role::Proposer { "proposes" } else { "leads" };
-            Part::new(3, Ink::Leader, format!(" · {} {verb}", leader.address))
+            let role = if leader.glance.role == Role::Proposer { "proposer" } else { "leader" };
+            Part::topic(3, Ink::Leader, format!("{role} {}", leader.address))
         }
         // Proposers may well be several: a height ends for one node before it does for another.
         (Some(leader), more) if leader.glance.role == Role::Proposer => {
-            Part::new(3, Ink::Leader, format!(" · {} propose", more + 1))
+            Part::topic(3, Ink::Leader, format!("{} proposers", more + 1))
         }
-        (Some(_), more) => Part::new(0, Ink::Error, format!(" · {} believe they lead", more + 1)),
+        (Some(_), more) => {
+            Part::topic(0, Ink::Error, format!("{} nodes claim leadership", more + 1))
+        }
     })
 }
 
@@ -220,7 +229,7 @@ fn draw_nodes(
         used = used.max(place.bottom());
     }
     let left = moment.scene.nodes.len() - flow.cells.len();
-    if flow.density == Density::Dot && used < area.bottom() {
+    if flow.density != Density::Card && used < area.bottom() {
         legend(eyes, about.crowd, left, Rect { y: used, height: 1, ..area }, buf);
         used += 1;
     }
@@ -231,7 +240,7 @@ fn draw_nodes(
 fn legend(eyes: &Eyes<'_>, crowd: Crowd, left: usize, area: Rect, buf: &mut Buffer) {
     let mut row = Row::new(eyes.theme);
     if left > 0 {
-        row.add(Ink::Accent, format!("{left} more do not fit. "));
+        row.add(Ink::Accent, format!("{left} not shown. "));
     }
     for &(glyph, ink, word) in crowd.legend().unwrap_or(&card::LEGEND) {
         row.add(ink, glyph.to_string());

@@ -72,11 +72,6 @@ impl Message<'_> {
         self.to.iter().all(|journey| matches!(journey.end, End::Lost { .. }))
     }
 
-    /// Returns whether it goes to one alone.
-    pub(super) fn is_to_one(&self) -> bool {
-        self.to.iter().all(|journey| journey.to == self.to[0].to)
-    }
-
     /// Returns whether it goes to one alone and is still on its way.
     pub(super) fn travels(&self) -> bool {
         matches!(self.to, [Journey { end: End::Open { .. }, .. }])

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use ratatui::layout::Rect;
+use unicode_width::UnicodeWidthStr;
 
 use crate::sim::{Address, Scene};
 
+use super::super::super::theme::Theme;
 use super::beats::Act;
 use super::fold::Line;
 use super::lives::{Lives, Stand};
@@ -47,7 +49,13 @@ pub(super) struct Columns {
 
 impl Columns {
     /// Finds room for the clients and for the nodes that matter in what is shown.
-    pub(super) fn of(past: &Past<'_>, lives: &Lives, lines: &[Line<'_>], area: Rect) -> Columns {
+    pub(super) fn of(
+        past: &Past<'_>,
+        lives: &Lives,
+        lines: &[Line<'_>],
+        area: Rect,
+        theme: &Theme,
+    ) -> Columns {
         let scene = past.scene;
         let mut all = Vec::new();
         if scene.clients > 0 {
@@ -59,7 +67,11 @@ impl Columns {
         let wide = |from: u16, words: u16| if area.width >= from { words } else { 0 };
         let words = wide(WORDS_FROM, WORDS).max(wide(96, WORDS_WIDE));
         let room = area.width.saturating_sub(TIME + 2 + words + 2);
-        let most = usize::from(room / APART.0) + 1;
+        // Instances of services have longer names than nodes.
+        let names =
+            scene.nodes.iter().map(|node| theme.tell(node.address.to_string()).width() as u16 + 1);
+        let least = names.max().unwrap_or(0).clamp(APART.0, APART.1);
+        let most = usize::from(room / least) + 1;
         let nodes: Vec<Address> = scene.nodes.iter().map(|node| node.address).collect();
         if all.len() + nodes.len() <= most {
             all.extend(nodes.into_iter().map(Column::Node));
@@ -71,7 +83,7 @@ impl Columns {
             all.push(Column::Others(left));
         }
         let gaps = (all.len() as u16).saturating_sub(1).max(1);
-        let apart = (room / gaps).clamp(APART.0, APART.1);
+        let apart = (room / gaps).clamp(least, APART.1);
         let first = area.x + TIME + 2;
         let all: Vec<(Column, u16)> = (0..).map(|k| first + k * apart).zip(all).map(swap).collect();
         let last = all.last().map_or(first, |(_, x)| *x);

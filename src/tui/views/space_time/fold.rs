@@ -4,8 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::sim::client::ANSWER;
-use crate::sim::{EventId, Instant, Life, Span, What};
+use crate::sim::{ClientNote, EventId, Instant, Life, Record, Span, What};
 
+use super::super::super::text::count;
 use super::super::super::theme::Ink;
 use super::super::super::words::span;
 use super::beats::{Act, Beat};
@@ -87,23 +88,22 @@ impl Fold {
     /// Says how long it was, and what it hides most that matters.
     pub(super) fn text(&self, beats: &[Beat<'_>]) -> String {
         let lasted = span(self.lasts);
-        if self.hidden.is_err() {
-            return format!("{lasted} later");
-        }
-        let mut kinds = [("answered call", 0), ("heartbeat", 0), ("ping", 0), ("message", 0)];
+        let mut kinds = ["timeout", "response", "heartbeat", "ping", "message"].map(|one| (one, 0));
         for beat in self.hides(beats) {
             let kind = match &beat.act {
-                Act::Says(message) if *message.detail.kind == ANSWER => 0,
-                Act::Says(message) if message.detail.kind.name == "Heartbeat" => 1,
-                Act::Says(message) if message.detail.kind.name.eq_ignore_ascii_case("ping") => 2,
-                _ => 3,
+                Act::Happens(Record { what: What::Client(ClientNote::GaveUp { .. }), .. }) => 0,
+                Act::Says(message) if message.is_lost() => 4,
+                Act::Says(message) if *message.detail.kind == ANSWER => 1,
+                Act::Says(message) if message.detail.kind.name == "Heartbeat" => 2,
+                Act::Says(message) if message.detail.kind.name.eq_ignore_ascii_case("ping") => 3,
+                Act::Says(_) => 4,
+                Act::Happens(_) | Act::Remarked(_) => continue,
             };
             kinds[kind].1 += 1;
         }
         match kinds.into_iter().find(|(_, number)| *number > 0) {
-            None => format!("{lasted} of silence"),
-            Some((one, 1)) => format!("{lasted}: 1 {one}"),
-            Some((one, number)) => format!("{lasted}: {number} {one}s"),
+            None => format!("{lasted} later"),
+            Some((one, number)) => format!("{lasted}: {}", count(number, one)),
         }
     }
 }

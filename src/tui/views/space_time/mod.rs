@@ -69,7 +69,7 @@ fn picture(
     let (selected, opened) = (find(eyes.event), find(opened));
     let page = Page::of(past, &beats, rows);
     let View { lines, above, below } = fold::view(past, page, selected, opened);
-    let columns = Columns::of(past, &lives, &lines, area);
+    let columns = Columns::of(past, &lives, &lines, area, eyes.theme);
     let (beats, selected) = (&beats[..], selected.map(|place| beats[place].record));
     let mut paint =
         Paint { past, beats, lives: &lives, columns: &columns, eyes, selected, area, buf };

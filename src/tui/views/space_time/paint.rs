@@ -62,8 +62,10 @@ impl Paint<'_> {
                 Column::Clients(1) => ("client".to_owned(), Some(Address::Client(1))),
                 Column::Clients(_) => ("clients".to_owned(), None),
                 Column::Monitors => ("monitor".to_owned(), None),
-                Column::Node(node) => (node.to_string(), Some(*node)),
-                Column::Others(left) => (format!("{left} others"), None),
+                Column::Node(node) => {
+                    (self.eyes.theme.tell(node.to_string()).into_owned(), Some(*node))
+                }
+                Column::Others(left) => (text::count(*left, "other"), None),
             };
             let (state, ink) = match column {
                 Column::Node(node) => self.state(*node),
@@ -76,7 +78,7 @@ impl Paint<'_> {
                 Column::Others(_) => _ = self.put(x - 1, y, &name, named),
                 _ => self.centred(*x, y, &name, named),
             }
-            self.centred(*x, y + 1, cut(&state, apart), ink);
+            self.centred(*x, y + 1, cut(&state, ink, apart), ink);
             if let Some(who) = who {
                 let target = Selection::Member(who);
                 let left = x.saturating_sub(apart / 2);
@@ -102,7 +104,7 @@ impl Paint<'_> {
         let glance = scene.map(|node| node.glance).unwrap_or_default();
         match stand.life {
             Life::Down => return ("DOWN".to_owned(), Ink::Active),
-            Life::Paused => return ("FROZEN".to_owned(), Ink::Active),
+            Life::Paused => return ("PAUSED".to_owned(), Ink::Active),
             Life::Up => {}
         }
         if stand.leads.is_some() {
@@ -116,15 +118,9 @@ impl Paint<'_> {
         match glance.role {
             _ if !self.past.is_now => (String::new(), Ink::Muted),
             _ if own.is_some() => (self.past.words.role(glance.role).to_owned(), Ink::Muted),
-            Role::Candidate | Role::PreCandidate => ("ASKS".to_owned(), Ink::Title),
-            Role::Follower | Role::Backup => ("follows".to_owned(), Ink::Muted),
-            Role::Coordinator => ("asks".to_owned(), Ink::Title),
-            Role::Proposer => ("proposes".to_owned(), Ink::Title),
-            Role::Spreader => ("knows".to_owned(), Ink::Leader),
-            Role::Participant | Role::Validator | Role::Acceptor => {
-                ("votes".to_owned(), Ink::Muted)
-            }
-            _ => (String::new(), Ink::Muted),
+            Role::Candidate | Role::PreCandidate => ("CANDIDATE".to_owned(), Ink::Title),
+            Role::Member | Role::Listener => (String::new(), Ink::Muted),
+            role => (role.word().to_owned(), Ink::Muted),
         }
     }
 
@@ -161,7 +157,9 @@ impl Paint<'_> {
             Line::Blank(after) => self.lifelines(*after, row, false),
             Line::Fold(fold) => {
                 self.lifelines(fold.after, row, true);
-                self.put(self.columns.words, row, &fold.text(self.beats), Ink::Muted);
+                let room = usize::from(self.area.right().saturating_sub(self.columns.words));
+                let caption = fold.text(self.beats);
+                self.put(self.columns.words, row, &text::clip(&caption, room), Ink::Muted);
             }
             Line::Beat(beat) => {
                 self.lifelines(beat.record, row, false);
@@ -190,14 +188,15 @@ impl Paint<'_> {
             }
             Act::Happens(record) => {
                 self.happening(record, row);
-                (say::happening(record, words), None)
+                let (ink, caption) = say::happening(record, words);
+                ((ink, vec![caption]), None)
             }
             Act::Remarked(remark) => {
                 for who in &remark.marks {
                     let x = self.columns.x(*who);
                     x.into_iter().for_each(|x| self.glyph(x, row, '▲', remark.ink));
                 }
-                ((remark.ink, remark.text.clone()), None)
+                ((remark.ink, remark.captions.clone()), None)
             }
         };
         if matches!(&beat.act, Act::Says(message) if message.travels()) {
@@ -212,7 +211,8 @@ impl Paint<'_> {
             None => self.columns.words,
         };
         let room = usize::from(self.area.right().saturating_sub(x));
-        self.put(x, row, &say::shortened(&says, room), ink);
+        let says = says.iter().map(|caption| self.eyes.theme.tell(caption));
+        self.put(x, row, &text::first_fit(says, room), ink);
     }
 
     /// Draws votes or copies as squares, or in numbers where they are many.
@@ -269,7 +269,13 @@ impl Paint<'_> {
     /// Draws a message from its sender to all who hear it.
     fn message(&mut self, message: &Message<'_>, record: EventId, row: u16) {
         let Some(from) = self.columns.x(message.from) else { return };
-        let word = whiteboard::word(&message.detail, message.answers());
+        let (detail, cause) = (&message.detail, message.answers());
+        let names = [whiteboard::word(detail, cause), whiteboard::short(detail, cause)];
+        let payload = whiteboard::payload(detail, cause);
+        let with_payload = payload
+            .iter()
+            .flat_map(|payload| names.iter().map(move |name| format!("{name} {payload}")));
+        let labels: Vec<String> = with_payload.chain(names.clone()).collect();
         for right in [false, true] {
             let reached = message.to.iter().filter_map(|one| {
                 let x = self.columns.x(one.to)?;
@@ -278,7 +284,7 @@ impl Paint<'_> {
             let mut reached: Vec<(u16, Journey)> = reached.collect();
             reached.sort_by_key(|(x, _)| x.abs_diff(from));
             if !reached.is_empty() {
-                self.arrows(from, right, &reached, &word, (record, row));
+                self.arrows(from, right, &reached, &labels, (record, row));
             }
         }
         self.glyph(from, row, '●', Ink::Text);
@@ -290,7 +296,7 @@ impl Paint<'_> {
         from: u16,
         right: bool,
         reached: &[(u16, Journey)],
-        word: &str,
+        labels: &[String],
         (record, row): (EventId, u16),
     ) {
         let near = |x: u16, cells: u16| if right { x - cells } else { x + cells };
@@ -327,7 +333,7 @@ impl Paint<'_> {
             let x = if x == from { if right { from + 1 } else { from - 1 } } else { x };
             self.glyph(x, row, glyph, if lost { Ink::Active } else { Ink::Muted });
         }
-        self.word(from, far, &heard, word, row);
+        self.label(from, far, &heard, labels, row);
     }
 
     fn is_down(&self, who: Address, record: EventId) -> bool {
@@ -348,10 +354,28 @@ impl Paint<'_> {
         }
     }
 
-    /// Writes the word on the way, as near to its sender as it fits between two lifelines.
-    fn word(&mut self, from: u16, to: u16, heard: &[u16], word: &str, row: u16) {
+    /// Writes the first label that fits between two receivers, as near to the sender as possible.
+    /// It covers other lifelines only if no label fits between two of them.
+    fn label(&mut self, from: u16, to: u16, heard: &[u16], labels: &[String], row: u16) {
+        let all: Vec<u16> = self.columns.all.iter().map(|(_, x)| *x).collect();
+        for stops in [&all[..], heard] {
+            if labels.iter().any(|label| self.try_label((from, to), stops, heard, label, row)) {
+                return;
+            }
+        }
+    }
+
+    /// Writes a label between two neighbouring `stops`; returns whether it fitted.
+    fn try_label(
+        &mut self,
+        (from, to): (u16, u16),
+        stops: &[u16],
+        heard: &[u16],
+        word: &str,
+        row: u16,
+    ) -> bool {
         let (low, high) = (from.min(to), from.max(to));
-        let mut stops: Vec<u16> = self.columns.all.iter().map(|(_, x)| *x).collect();
+        let mut stops = stops.to_vec();
         stops.retain(|x| *x > low && *x < high);
         stops.extend([low, high]);
         stops.sort_unstable();
@@ -370,6 +394,7 @@ impl Paint<'_> {
         if let Some((left, room)) = gap {
             self.put(left + (room - width).div_ceil(2), row, word, Ink::Text);
         }
+        gap.is_some()
     }
 }
 
@@ -377,14 +402,11 @@ const fn head(right: bool) -> char {
     if right { '►' } else { '◄' }
 }
 
-/// Shortens what a node is so that it leaves a blank beside the next, or says nothing.
-fn cut(state: &str, apart: u16) -> &str {
-    match state {
-        state if state.width() < usize::from(apart) => state,
-        "LEADER" | "PRIMARY" => "LEADS",
-        "FROZEN" => "STUCK",
-        _ => "",
-    }
+/// Returns the state of a node if it leaves a blank beside the next column. Highlighted states are
+/// rare, so they may use the whole column.
+fn cut(state: &str, ink: Ink, apart: u16) -> &str {
+    let is_rare = ink != Ink::Muted;
+    if state.width() < usize::from(apart) + 2 * usize::from(is_rare) { state } else { "" }
 }
 
 /// Writes an instant in seconds, in at most six columns.

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::lab::{Happening, Session, Stage, words};
-use crate::oracles::{Finding, Grade, Signal};
+use crate::faults;
+use crate::lab::{Happening, Session, Stage, outage, words};
+use crate::oracles::{Finding, Grade, Signal, names};
 use crate::sim::{Address, EventId, Instant, Record, Scene, Span, What, Words};
 
 use super::super::super::moment::{Eyes, Moment};
@@ -58,8 +59,8 @@ impl<'a> Memory<'a> {
 pub(super) struct Remark {
     /// The record.
     pub(super) on: EventId,
-    /// The sentence.
-    pub(super) text: String,
+    /// Its wordings, the longest first.
+    pub(super) captions: Vec<String>,
     /// Whom it is about, where lifelines are marked.
     pub(super) marks: Vec<Address>,
     /// Its ink: that of a fault, an error or a failure.
@@ -169,15 +170,19 @@ fn remarks(moment: &Moment<'_>, first: EventId, until: EventId) -> Vec<Remark> {
         if is_old || changes_a_life(session, on) {
             continue;
         }
-        let text = words::broke(session, fault);
-        let (text, ink) =
-            if heals { (format!("healed: {text}"), Ink::Healed) } else { (text, Ink::Active) };
+        let variant = faults::variant(&fault.spec).title();
+        let (captions, ink) = if heals {
+            (vec![format!("healed: {variant}"), format!("{id} is healed")], Ink::Healed)
+        } else {
+            (vec![words::broke(session, fault), variant.to_owned()], Ink::Active)
+        };
         let marks = session.struck(id).unwrap_or_default().to_vec();
-        remarks.push(Remark { on, text, marks, ink });
+        remarks.push(Remark { on, captions, marks, ink });
     }
     let found = session.signals_before(until).take(SIGNALS_MAX).filter_map(Signal::raised);
     let mut found: Vec<&Finding> =
         found.filter(|found| !TOLD_OTHERWISE.contains(&found.property)).collect();
+    found.retain(|found| !outage::explains_at(session, found.property, found.subject, found.at));
     found.reverse();
     let mut told: BTreeMap<(usize, &str), Instant> = BTreeMap::new();
     for finding in found {
@@ -188,9 +193,10 @@ fn remarks(moment: &Moment<'_>, first: EventId, until: EventId) -> Vec<Remark> {
         let is_new = |before| finding.event >= first && finding.at.since(before) >= CROWD;
         if before.is_none_or(is_new) {
             let ink = if finding.grade < Grade::Failure { Ink::Error } else { Ink::Failure };
-            let text = words::headline(&session.evidence(finding));
+            let violation = names::of(finding.property).violation.to_owned();
+            let captions = vec![words::headline(&session.evidence(finding)), violation];
             let on = finding.event;
-            remarks.push(Remark { on, text, marks: Vec::new(), ink });
+            remarks.push(Remark { on, captions, marks: Vec::new(), ink });
         }
     }
     remarks.sort_by_key(|remark| remark.on);

@@ -161,14 +161,14 @@ fn a_write_counts_once_a_majority_has_it() {
         write().frame(80, 10, false),
         r"
         client          n1            n2            n3
-                      LEADER       follows       follows
-  0.000   │             ★             │             │  n1 leads term 1
-          ┊             ┊             ┊             ┊  635 ms of silence
-  0.635   ●────k2=5────►┃             │             │  client 1 writes k2 = 5
-  0.637   │             ●────k2=5────►│────────────►│  ■□□  n1 sends copies
-  0.644   │             ┃◄────────────┼──────ok─────●  ■■□  MAJORITY has it
-  0.649   │             ┃◄─────ok─────●             │  ■■■  all have it
-  0.657   │◄────done────●             │             │  client 1 hears: done
+                      LEADER      follower      follower
+  0.000   │             ★             │             │  n1 is leader in term 1
+          ┊             ┊             ┊             ┊  635 ms later
+  0.635   ●─write k2=5─►┃             │             │  c1: write k2=5
+  0.637   │             ●─append k2=5►│────────────►│  ■□□  n1: AppendEntries
+  0.644   │             ┃◄────────────┼─────ack─────●  ■■□  quorum: committed
+  0.649   │             ┃◄─────ack────●             │  ■■■  n2: ack, term 1
+  0.657   │◄─────ok─────●             │             │  n1: ok
           │             ┃             │             │
 "
     );
@@ -180,14 +180,14 @@ fn without_unicode_the_picture_says_the_same() {
         write().frame(80, 10, true),
         r"
         client          n1            n2            n3
-                      LEADER       follows       follows
-  0.000   |             *             |             |  n1 leads term 1
-          :             :             :             :  635 ms of silence
-  0.635   *----k2=5---->#             |             |  client 1 writes k2 = 5
-  0.637   |             *----k2=5---->|------------>|  #..  n1 sends copies
-  0.644   |             #<------------+------ok-----*  ##.  MAJORITY has it
-  0.649   |             #<-----ok-----*             |  ###  all have it
-  0.657   |<----done----*             |             |  client 1 hears: done
+                      LEADER      follower      follower
+  0.000   |             *             |             |  n1 is leader in term 1
+          :             :             :             :  635 ms later
+  0.635   *-write k2=5->#             |             |  c1: write k2=5
+  0.637   |             *-append k2=5>|------------>|  #..  n1: AppendEntries
+  0.644   |             #<------------+-----ack-----*  ##.  quorum: committed
+  0.649   |             #<-----ack----*             |  ###  n2: ack, term 1
+  0.657   |<-----ok-----*             |             |  n1: ok
           |             #             |             |
 "
     );
@@ -215,7 +215,7 @@ fn silence_is_folded_and_a_lifeline_ends_where_its_node_stops() {
     tale.scene.now = Instant(460_000);
     tale.remarks.push(Remark {
         on: EventId(2),
-        text: "nobody leads".to_owned(),
+        captions: vec!["no leader".to_owned()],
         marks: Vec::new(),
         ink: Ink::Error,
     });
@@ -223,16 +223,16 @@ fn silence_is_folded_and_a_lifeline_ends_where_its_node_stops() {
         tale.frame(100, 16, false),
         r#"
         client          n1            n2            n3
-                       DOWN        follows       follows
-  0.000   │             ★             │             │  n1 leads term 1
-          ┊             ┊             ┊             ┊  286 ms of silence
+                       DOWN       follower      follower
+  0.000   │             ★             │             │  n1 is leader in term 1
+          ┊             ┊             ┊             ┊  286 ms later
           │           ▀▄ ▄▀           │             │
-  0.286   │             █             │             │  n1 stops. Nobody is told.
+  0.286   │             █             │             │  n1 crashes
           │           ▄▀ ▀▄           │             │
   0.286   │                           │             │  nobody leads
-          ┊                           ┊             ┊  132 ms of silence
+          ┊                           ┊             ┊  132 ms later
   0.418   ●────read?────╳             │             │  client 1 waits for n1
-          ┊                           ┊             ┊  32 ms of silence
+          ┊                           ┊             ┊  32 ms later
   0.450   │                           │             ◆  n3 waited long enough
   0.450   │             ╳─────────────│◄────vote?───●  ■□□  n3 asks for votes
  now      │                           ●──yes─►      │  n2's "yes" is on its way
@@ -270,8 +270,8 @@ fn long_after_a_crash_its_story_still_stands_above_the_newest_calls() {
     let session = crash(4_000);
     let (frame, _) = drawn(&session, None, None);
     let place = |text: &str| frame.find(text).unwrap_or_else(|| panic!("no `{text}` in\n{frame}"));
-    assert!(place("n1 stops") < place("n3 leads term 2"));
-    assert!(place("n3 leads term 2") < place("answered calls"));
+    assert!(place("n1 crashes") < place("n3 is leader in term 2"));
+    assert!(place("n3 is leader in term 2") < place("responses"));
 }
 
 #[test]
@@ -283,10 +283,10 @@ fn what_is_selected_is_in_view_however_long_ago_it_was() {
         _ => None,
     });
     let (frame, _) = drawn(&session, stopped, None);
-    assert!(frame.contains("n1 stops"), "{frame}");
+    assert!(frame.contains("n1 crashes"), "{frame}");
     // And the same from wherever one stands after it.
     session.seek(Seek::Time(Instant(5_000_000)));
-    assert!(drawn(&session, stopped, None).0.contains("n1 stops"));
+    assert!(drawn(&session, stopped, None).0.contains("n1 crashes"));
 }
 
 #[test]
@@ -304,5 +304,5 @@ fn an_opened_fold_shows_what_it_hid() {
     let Some(Hit { target: Selection::Record(id), .. }) = hit else { panic!("{hit:?}") };
     assert!(hidden.into_iter().any(|other| other == *id));
     let (open, _) = drawn(&session, Some(*id), Some(*id));
-    assert!(!folded.contains("asks for votes") && open.contains("asks for votes"), "{open}");
+    assert!(!folded.contains("RequestVote") && open.contains("RequestVote"), "{open}");
 }

@@ -1,0 +1,83 @@
+//! No view calls a crashed, paused or partitioned node gray, or its alarm false.
+
+use faultlab::faults::{Cut, FaultSpec, Target};
+use faultlab::lab::{Act, Session, embedded, read_scenario};
+use faultlab::sim::{Address, Span};
+use faultlab::tui::lab::Lab;
+use faultlab::tui::{Eyes, Moment, Pane, Selection, Theme, views};
+use ratatui::buffer::{Buffer, Cell};
+use ratatui::layout::Rect;
+
+const N1: Address = Address::Node(1);
+
+/// Returns the text of the details panes, the sequence diagram and the narration.
+fn shown(lab: &Lab) -> String {
+    let (session, standing) = (&lab.session, lab.session.standing());
+    let (scene, faults) = (&lab.scene, &lab.faults);
+    let moment = Moment { session, scene, standing: &standing, faults, chains: &[] };
+    let theme = Theme::default();
+    let mut eyes = Eyes::at_rest(&theme);
+    eyes.target = Selection::Member(N1);
+    let mut text = lab.news.text.clone();
+    let mut add = |draw: &dyn Fn(Rect, &mut Buffer)| {
+        let mut buf = Buffer::empty(Rect::new(0, 0, 120, 24));
+        draw(buf.area, &mut buf);
+        for row in buf.content.chunks(120) {
+            text += &format!("\n{}", row.iter().map(Cell::symbol).collect::<String>().trim_end());
+        }
+    };
+    // The log is shared between all tests of the process.
+    for view in views::VIEWS.iter().filter(|view| view.pane() != Pane::Log) {
+        add(&|area, buf| view.render(&moment, &eyes, area, buf, &mut Vec::new()));
+    }
+    add(&|area, buf| views::space_time::draw(&moment, &eyes, None, area, buf, &mut Vec::new()));
+    text
+}
+
+/// Injects a fault for 4 s, and returns what is shown every 400 ms until well after its end, and
+/// whether an oracle reported a gray failure.
+fn frames(fault: FaultSpec) -> (Vec<String>, bool) {
+    let text = embedded::find("steady").expect("it is built in");
+    let mut session = Session::new(read_scenario("steady", text).expect("it is valid"), 1);
+    session.advance_to(session.clock() + Span::millis(600), u64::MAX);
+    session.make(Act::Inject { fault, heal_after: Some(Span::secs(4)) });
+    let mut lab = Lab::new(session, "outage".to_owned());
+    let frames = (0..20).map(|_| {
+        lab.session.advance_to(lab.session.clock() + Span::millis(400), u64::MAX);
+        lab.refresh();
+        shown(&lab)
+    });
+    let frames = frames.collect();
+    (frames, lab.session.signals().any(|signal| signal.property() == "gray failure"))
+}
+
+#[test]
+fn a_node_with_a_plain_outage_is_never_gray_or_a_false_alarm() {
+    let cuts = [Cut::Complete, Cut::CannotSend, Cut::CannotReceive];
+    let partitions = cuts.map(|kind| FaultSpec::Partition { kind, isolate: Target::Node(N1) });
+    let pause = FaultSpec::Pause { node: Target::Node(N1), lasts: None };
+    let crash = FaultSpec::CrashStop { node: Target::Node(N1) };
+    let mut was_gray_to_an_oracle = false;
+    for fault in partitions.into_iter().chain([pause, crash]) {
+        let (frames, is_reported) = frames(fault.clone());
+        was_gray_to_an_oracle |= is_reported;
+        for frame in frames {
+            let mislabels = frame.contains("gray") || frame.contains("false alarm");
+            assert!(!mislabels, "{fault}:\n{frame}");
+            assert!(
+                !frame.contains(" on time") && !frame.contains("0 us ago"),
+                "{fault}:\n{frame}"
+            );
+        }
+    }
+    assert!(was_gray_to_an_oracle, "the faults no longer provoke the label");
+}
+
+#[test]
+fn the_chain_names_the_class_and_variant_of_a_fault_and_the_class_of_a_failure() {
+    let fault = FaultSpec::Partition { kind: Cut::Complete, isolate: Target::Leader };
+    let frame = &frames(fault).0[1];
+    for name in ["F1 ● partition", "complete partition", "✖ slow request", "  timing failure"] {
+        assert!(frame.contains(name), "no `{name}` in\n{frame}");
+    }
+}
