@@ -239,7 +239,7 @@ pub static ACTIONS: &[Entry] = &[
     entry(Action::PreviousPane, "previous-pane", "previous pane", None, Looking,
         "Focuses the previous pane."),
     entry(Action::Zoom, "view", "zoom", Some("zoom"), Looking,
-        "Maximizes the focused pane, or shows all panes again."),
+        "Maximises the focused pane, or shows all panes again."),
     entry(Action::Details, "details", "details", Some("overview"), Looking,
         "Switches between the overview and the details: events, clients, inspector and log."),
     entry(Action::Picture, "space-time", "sequence diagram", None, Looking,

@@ -47,6 +47,11 @@ impl<'a> Prose<'a> {
         self.paragraphs.push((rank, rows));
     }
 
+    /// Adds all paragraphs of another text.
+    pub(super) fn append(&mut self, other: Prose<'a>) {
+        self.paragraphs.extend(other.paragraphs);
+    }
+
     /// Returns the number of rows that all paragraphs need.
     pub(super) fn height(&self) -> u16 {
         self.paragraphs.iter().map(|(_, rows)| rows.len() as u16).sum()

@@ -279,9 +279,11 @@ impl State {
         self.place == Place::Lab && self.lab.as_ref().is_some_and(|lab| lab.is_busy())
     }
 
-    /// Returns whether virtual time stands, and only a question is being answered.
+    /// Returns whether a result is being computed while virtual time is stopped. Nothing is
+    /// animated then, so a frame can spend longer on the computation.
     pub fn only_asks(&self) -> bool {
-        self.is_busy() && self.lab.as_ref().is_some_and(|lab| !lab.running)
+        let is_board = matches!(&self.over, Some(Over::Board(board)) if board.is_busy());
+        is_board || self.is_busy() && self.lab.as_ref().is_some_and(|lab| !lab.running)
     }
 
     /// Takes the theme of this name; says where there is none.

@@ -41,7 +41,7 @@ impl Outcome {
     }
 }
 
-/// Summarizes the runs of one table cell; `None` is a run that has not finished.
+/// Summarises the runs of one table cell; `None` is a run that has not finished.
 pub(super) fn summary(runs: &[Option<Outcome>]) -> (Ink, String) {
     if runs.contains(&None) {
         return (Ink::Muted, "…".to_owned());

@@ -104,9 +104,10 @@ impl Remedies {
     pub(super) fn draw(&self, state: &State, area: Rect, buf: &mut Buffer) {
         let theme = &state.theme;
         let done = self.played.iter().filter(|run| run.is_over()).count();
-        let progress = format!("{done} of {} runs done", self.played.len());
-        let title = format!("Which mechanisms help {}", display_name(self.protocol));
-        let area = super::title(theme, &title, &progress, area, buf);
+        let progress =
+            self.runs.as_ref().map(|runs| format!("{done} of {} runs done", runs.count()));
+        let title = format!("Effect of each mechanism: {}", display_name(self.protocol));
+        let area = super::title(theme, &title, &progress.unwrap_or_default(), area, buf);
         let mut prose = Prose::new(theme, area.width);
         let runs = match &self.runs {
             Ok(runs) => runs,

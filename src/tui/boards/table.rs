@@ -218,11 +218,16 @@ impl Table {
             let result = result.as_deref().unwrap_or("Not finished yet.");
             prose.hanging(0, (Ink::Text, ""), 8, (Ink::Accent, result));
         }
-        let entry = cell.scenario.protocol.entry();
-        prose.gap(5);
-        prose.hanging(2, (Ink::Title, "Tolerates"), 11, (Ink::Text, entry.bears));
-        prose.hanging(3, (Ink::Title, "Broken by"), 11, (Ink::Text, entry.breaks));
+        describe_assumptions(cell.protocol, prose);
     }
+}
+
+/// Adds what an algorithm tolerates and what breaks it to a panel.
+pub(super) fn describe_assumptions(protocol: &str, prose: &mut Prose<'_>) {
+    let Ok(entry) = named::protocol(protocol) else { return };
+    prose.gap(5);
+    prose.hanging(2, (Ink::Title, "Tolerates"), 11, (Ink::Text, entry.bears));
+    prose.hanging(3, (Ink::Title, "Broken by"), 11, (Ink::Text, entry.breaks));
 }
 
 /// Returns the name of an algorithm as it is written in prose: `PBFT`.

@@ -15,7 +15,7 @@ pub(super) struct Profile {
     /// The name of its glossary entry.
     term: &'static str,
     /// What a component may do: a long form and a short form.
-    pub(super) behavior: [&'static str; 2],
+    pub(super) behaviour: [&'static str; 2],
     pub(super) peers_see: &'static str,
     pub(super) monitor_sees: &'static str,
     pub(super) clients_see: &'static str,
@@ -47,7 +47,7 @@ pub(super) static PROFILES: [Profile; 9] = [
     Profile {
         digit: '6',
         term: "Byzantine failure",
-        behavior: ["may do anything, including lying", "may do anything"],
+        behaviour: ["may do anything, including lying", "may do anything"],
         peers_see: "valid but false messages",
         monitor_sees: "usually healthy",
         clients_see: "wrong values",
@@ -61,7 +61,7 @@ pub(super) static PROFILES: [Profile; 9] = [
     Profile {
         digit: '4',
         term: "timing failure",
-        behavior: ["may respond too late or too early", "may be late"],
+        behaviour: ["may respond too late or too early", "may be late"],
         peers_see: "late heartbeats",
         monitor_sees: "slow or timed-out checks",
         clients_see: "slow responses",
@@ -75,7 +75,7 @@ pub(super) static PROFILES: [Profile; 9] = [
     Profile {
         digit: '3',
         term: "omission failure",
-        behavior: ["may drop messages", "may drop messages"],
+        behaviour: ["may drop messages", "may drop messages"],
         peers_see: "gaps between messages",
         monitor_sees: "occasional missed checks",
         clients_see: "timeouts and retries",
@@ -89,7 +89,7 @@ pub(super) static PROFILES: [Profile; 9] = [
     Profile {
         digit: '2',
         term: "crash-recovery",
-        behavior: ["may stop, then restart", "restarts"],
+        behaviour: ["may stop, then restart", "restarts"],
         peers_see: "silence, then old state",
         monitor_sees: "unhealthy, then healthy",
         clients_see: "a delay; lost writes if the disk lost data",
@@ -103,7 +103,7 @@ pub(super) static PROFILES: [Profile; 9] = [
     Profile {
         digit: '1',
         term: "crash-stop",
-        behavior: ["may stop forever", "stops"],
+        behaviour: ["may stop forever", "stops"],
         peers_see: "no more heartbeats",
         monitor_sees: "unhealthy",
         clients_see: "a delay during failover",
@@ -117,7 +117,7 @@ pub(super) static PROFILES: [Profile; 9] = [
     Profile {
         digit: '5',
         term: "gray failure",
-        behavior: ["passes health checks, fails clients", "fails undetected"],
+        behaviour: ["passes health checks, fails clients", "fails undetected"],
         peers_see: "heartbeats, on time",
         monitor_sees: "healthy",
         clients_see: "some slow or wrong responses",
@@ -131,7 +131,7 @@ pub(super) static PROFILES: [Profile; 9] = [
     Profile {
         digit: '7',
         term: "correlated failure",
-        behavior: ["one cause takes down many replicas", "one cause, many nodes"],
+        behaviour: ["one cause takes down many replicas", "one cause, many nodes"],
         peers_see: "several nodes fail at once",
         monitor_sees: "a whole domain unhealthy",
         clients_see: "an outage if the quorum is lost",
@@ -145,21 +145,21 @@ pub(super) static PROFILES: [Profile; 9] = [
     Profile {
         digit: '8',
         term: "network partition",
-        behavior: ["running nodes cannot reach each other", "network is split"],
+        behaviour: ["running nodes cannot reach each other", "network is split"],
         peers_see: "silence, as after a crash",
         monitor_sees: "healthy, if it can reach the node",
         clients_see: "timeouts or stale reads",
         detected_by: "probes between all nodes",
         missed_by: "checks from one location",
         remedies: "quorums, or reconciliation",
-        example: "a failed link between two data centers",
+        example: "a failed link between two data centres",
         incident: FACEBOOK,
         source: "Alquraan et al., OSDI 2018",
     },
     Profile {
         digit: '9',
         term: "overload",
-        behavior: ["more work arrives than can be done", "too much work"],
+        behaviour: ["more work arrives than can be done", "too much work"],
         peers_see: "heartbeats delayed in queues",
         monitor_sees: "healthy, or slow checks",
         clients_see: "rising latency, timeouts",

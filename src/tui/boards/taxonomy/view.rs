@@ -5,11 +5,11 @@ use ratatui::layout::{Margin, Rect};
 use ratatui::widgets::{Block, BorderType, Widget};
 use unicode_width::UnicodeWidthStr;
 
-use crate::faults::Class;
+use crate::faults::{Class, Variant};
 use crate::lessons::glossary::See;
 use crate::tui::boards::grid::Grid;
 use crate::tui::boards::outcome::LEGEND;
-use crate::tui::boards::table::display_name;
+use crate::tui::boards::table::{describe_assumptions, display_name};
 use crate::tui::frame::put;
 use crate::tui::prose::{Prose, split};
 use crate::tui::state::{Drawn, State};
@@ -28,6 +28,8 @@ const TABLE_MIN: u16 = 8;
 const TABLE_MAX: u16 = 21;
 /// Minimum height of the panel below the classes on a narrow screen.
 const PANEL_MIN: u16 = 12;
+/// Minimum width of the panel for the descriptions of the variants.
+const VARIANTS_FROM: u16 = 60;
 /// Where the textbook nesting does not hold.
 const EXCEPTIONS: &str = "Exceptions: a restart that loses state is not an omission, and timing \
      failures need a time bound. Press L for the lattice.";
@@ -93,7 +95,7 @@ impl Taxonomy {
             let name = format!(" {} {} ", profile.digit, profile.class().title());
             if roomy {
                 self.label(theme, index, name, None, label.width).draw(label, buf);
-                put(buf, label, 1, &format!(" {}", profile.behavior[0]), theme.ink(Ink::Muted));
+                put(buf, label, 1, &format!(" {}", profile.behaviour[0]), theme.ink(Ink::Muted));
             } else {
                 self.label(theme, index, name, Some(profile), label.width).draw(label, buf);
             }
@@ -115,7 +117,7 @@ impl Taxonomy {
         }
     }
 
-    /// Builds a class's label, followed by the longest description of its behavior that fits.
+    /// Builds a class's label, followed by the longest description of its behaviour that fits.
     fn label<'a>(
         &self,
         theme: &'a Theme,
@@ -127,9 +129,9 @@ impl Taxonomy {
         let room = usize::from(width).saturating_sub(name.width() + 2);
         let ink = if index == self.selected { Ink::Selection } else { Ink::Title };
         let mut row = Row::new(theme).say(ink, name);
-        let mut forms = profile.into_iter().flat_map(|profile| profile.behavior);
-        if let Some(behavior) = forms.find(|form| form.width() <= room) {
-            row.add(Ink::Muted, format!(" {behavior} "));
+        let mut forms = profile.into_iter().flat_map(|profile| profile.behaviour);
+        if let Some(behaviour) = forms.find(|form| form.width() <= room) {
+            row.add(Ink::Muted, format!(" {behaviour} "));
         }
         row
     }
@@ -150,9 +152,10 @@ impl Taxonomy {
             if prose.height() > inner.height {
                 prose.text(0, Ink::Muted, &format!("Press t to see all {} runs.", runs.len()));
             }
+            describe_assumptions(protocol, &mut prose);
             format!(" {} against {} ", display_name(protocol), profile.class().title())
         } else {
-            describe(state, profile, &mut prose, inner.height);
+            describe(state, profile, &mut prose, inner);
             format!(" {} ", listing::capitalized(&profile.term().name))
         };
         let block = Block::bordered().border_type(BorderType::Rounded).title(title);
@@ -192,8 +195,8 @@ fn exceptions(theme: &Theme, width: u16) -> Prose<'_> {
     prose
 }
 
-/// Describes a class and the keys that lead from it. Lists its variants if all of them fit.
-fn describe(state: &State, profile: &Profile, prose: &mut Prose<'_>, height: u16) {
+/// Describes a class and the keys that lead from it. Describes its variants too if they fit.
+fn describe<'a>(state: &'a State, profile: &Profile, prose: &mut Prose<'a>, area: Rect) {
     let term = profile.term();
     prose.text(0, Ink::Text, &term.definition);
     let groups: [&[(u8, &str, &str)]; 3] = [
@@ -225,11 +228,22 @@ fn describe(state: &State, profile: &Profile, prose: &mut Prose<'_>, height: u16
         offer("i", &format!("replay {}", listing::incident_title(name)));
     }
     let key = state.keymap.key(action::Action::Class(profile.digit));
-    let variants = action::variants(profile.digit);
-    let variants: Vec<String> =
-        variants.map(|variant| format!("{} ({key}{})", variant.title(), variant.letter)).collect();
-    if variants.len() > 1 && prose.height() + 3 < height {
-        prose.gap(8);
-        prose.hanging(8, (Ink::Title, "Variants"), 13, (Ink::Muted, &variants.join(", ")));
+    let keyed = |variant: &Variant| format!("{key} {}  {}", variant.letter, variant.title());
+    let variants: Vec<&Variant> = action::variants(profile.digit).collect();
+    if variants.len() == 1 {
+        return;
     }
+    let indent = variants.iter().map(|variant| keyed(variant).width() + 2).max().unwrap_or(0);
+    let mut list = Prose::new(&state.theme, area.width);
+    list.gap(8);
+    list.text(8, Ink::Title, "Variants, with their keys in the lab");
+    for variant in &variants {
+        list.hanging(8, (Ink::Text, &keyed(variant)), indent, (Ink::Muted, variant.summary));
+    }
+    if area.width >= VARIANTS_FROM && prose.height() + list.height() <= area.height {
+        return prose.append(list);
+    }
+    let titles: Vec<&str> = variants.iter().map(|variant| variant.title()).collect();
+    prose.gap(8);
+    prose.hanging(8, (Ink::Title, "Variants"), 13, (Ink::Muted, &titles.join("; ")));
 }
