@@ -83,7 +83,7 @@ fn a_step_goes_on_with_a_run_that_was_compared() {
     let (mut tutor, mut run) = until("wakes");
     assert_eq!(run.scene().nodes[0].life, Life::Paused);
     tutor.step(&mut run, Input::Skip).expect("it wakes up");
-    assert!(plain(&tutor, &run).contains("heard n1 say"), "{}", plain(&tutor, &run));
+    assert!(plain(&tutor, &run).contains("\" from n1"), "{}", plain(&tutor, &run));
 }
 
 #[test]
