@@ -18,7 +18,7 @@ pub static CORRELATED: Class = Class {
     name: "correlated",
     digit: '7',
     summary: "One cause hits all nodes in a rack, zone or region, or with one version.",
-    variants: &[RACK, ZONE, REGION, VERSION],
+    variants: &[ZONE, RACK, REGION, VERSION],
 };
 
 /// One power strip.

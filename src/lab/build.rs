@@ -20,7 +20,7 @@ use crate::protocols::{
 use crate::sim::corrupt::{CHECKSUM, SCRUB};
 use crate::sim::disk::DiskSpec as SimDisk;
 use crate::sim::rollout::STAGED_ROLLOUT;
-use crate::sim::service::INBOX_FIRST;
+use crate::sim::service::{BULKHEAD, CAPACITY_LIMIT, DEADLINES, INBOX_FIRST, SHEDDING};
 use crate::sim::writes::WATCHDOG;
 use crate::sim::{
     Address, FaultId, Input, Instant, Keep, Latency, Lever, Network, Place, Placed, Plan, Protocol,
@@ -192,6 +192,19 @@ pub fn panel(scenario: &Scenario) -> Panel {
     Panel::new(&bounds(scenario), scenario.nodes, &judged(scenario)).bearing(borne)
 }
 
+impl Scenario {
+    /// Returns whether nodes serve requests in no time, so that no load can overload them.
+    pub(crate) fn has_unlimited_capacity(&self) -> bool {
+        self.service.is_none() && self.services().is_none()
+    }
+
+    /// Returns the latency SLO, if the scenario is checked against one.
+    pub(crate) fn slo(&self) -> Option<Span> {
+        let property = crate::oracles::failures::on_time::KIND.property;
+        judged(self).contains(&property).then_some(self.bounds.on_time)
+    }
+}
+
 /// Lists the properties by which a scenario is judged.
 pub fn judged(scenario: &Scenario) -> Vec<&'static str> {
     let own = scenario.protocol.entry().judged.iter();
@@ -245,6 +258,12 @@ pub fn switches(scenario: &Scenario) -> Vec<&'static str> {
     let watchdog = hampers_disks(scenario).then_some(WATCHDOG);
     let known = world.scene().switches.into_iter().map(|(name, _)| name);
     let mut names: Vec<&str> = known.chain(guard).collect();
+    // A run in which the overload key limited the capacity becomes a scenario with this switch.
+    if scenario.has_unlimited_capacity()
+        && scenario.switches.iter().any(|planned| planned.switch == CAPACITY_LIMIT)
+    {
+        names.extend([CAPACITY_LIMIT, SHEDDING, BULKHEAD, DEADLINES]);
+    }
     let inbox_first = holds_up(scenario).then_some(INBOX_FIRST);
     for name in watchdog.into_iter().chain(inbox_first) {
         if !names.contains(&name) {

@@ -25,6 +25,7 @@ pub mod reading;
 mod reel;
 mod reopen;
 pub mod replay;
+pub(crate) mod requests;
 pub mod scenario;
 mod session;
 pub mod setting;

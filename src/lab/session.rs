@@ -8,6 +8,7 @@ mod look;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use crate::sim::service::CAPACITY_LIMIT;
 use crate::sim::{EventId, FaultId, Input, Instant, Keep, Placed, Record, Span, Tape};
 
 use super::act::{Act, Fault, Origin};
@@ -102,7 +103,7 @@ impl Session {
             plan: plan.into(),
             faults,
             acts: Vec::new(),
-            current: Timeline::begin("main".to_owned(), course, panel, &mut tape),
+            current: Timeline::begin("main".to_owned(), course, panel, scenario.slo(), &mut tape),
             others: Vec::new(),
             past: None,
             clock: Instant::ZERO,
@@ -372,6 +373,9 @@ impl Session {
 
 /// Finds the protocol's own name of a switch, which lives as long as the program.
 fn intern(session: &Session, name: &str) -> &'static str {
+    if name == CAPACITY_LIMIT && session.scenario.has_unlimited_capacity() {
+        return CAPACITY_LIMIT;
+    }
     let switches = session.scene().switches;
     let found = switches.into_iter().find(|(switch, _)| *switch == name);
     found.map_or("", |(switch, _)| switch)

@@ -6,12 +6,13 @@ use std::sync::Arc;
 use imbl::{OrdMap, Vector};
 
 use crate::oracles::{Panel, Signal, Subject};
-use crate::sim::{Address, EventId, FaultId, Instant, Keep, Record, Tape, What};
+use crate::sim::{Address, EventId, FaultId, Instant, Keep, Record, Span, Tape, What};
 
 use super::act::Stage;
 use super::course::{Course, Position};
 use super::milestone::{Milestone, Told};
 use super::reel::Reel;
+use super::requests::RequestLog;
 
 /// How many moves lie between two snapshots at first, for each so many nodes: a snapshot of a large
 /// cluster is large, and so there are fewer of them.
@@ -47,6 +48,7 @@ pub(super) struct Timeline {
     pub reel: Reel,
     pub signals: Vector<Signal>,
     pub milestones: Vector<Milestone>,
+    pub requests: RequestLog,
     /// Where faults were injected and healed.
     pub fates: Vector<(EventId, FaultId, Stage)>,
     /// Whom each fault took hold of first, and with which record.
@@ -115,7 +117,13 @@ impl Snapshot {
 
 impl Timeline {
     /// Begins a run: what happened at instant zero is on the tape.
-    pub fn begin(name: String, course: Course, panel: Panel, tape: &mut Tape) -> Timeline {
+    pub fn begin(
+        name: String,
+        course: Course,
+        panel: Panel,
+        slo: Option<Span>,
+        tape: &mut Tape,
+    ) -> Timeline {
         let nodes = usize::from(panel.truth().nodes()).max(1);
         let stride = STRIDE * nodes.div_ceil(STRIDE_NODES).next_power_of_two() as u64;
         let start = Snapshot {
@@ -131,6 +139,7 @@ impl Timeline {
             reel: Reel::default(),
             signals: Vector::new(),
             milestones: Vector::new(),
+            requests: RequestLog::new(slo),
             fates: Vector::new(),
             struck: BTreeMap::new(),
             snapshots: BTreeMap::new(),
@@ -182,6 +191,9 @@ impl Timeline {
             self.milestones.extend(milestone);
             let truth = here.panel.truth();
             self.milestones.extend(Milestone::of_views(&record, moves, truth));
+            if let Some(request) = truth.history().closed().filter(|r| r.ended == Some(record.id)) {
+                self.requests.push(request, &record);
+            }
             match &record.what {
                 What::Injected(fault) => {
                     self.fates.push_back((record.id, *fault, Stage::Dormant));
@@ -215,6 +227,7 @@ impl Timeline {
         branch.name = name;
         branch.forked_at = Some(position);
         branch.reel.truncate(next);
+        branch.requests.truncate(next);
         let signals = self.signals.iter().take_while(|signal| signal.event() < next).count();
         branch.signals.truncate(signals);
         let milestones = self.milestones.iter().take_while(|m| m.record < next).count();

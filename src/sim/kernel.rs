@@ -22,7 +22,7 @@ use super::program::{Program, Standpoint, Told, Want};
 use super::queue::Queue;
 use super::record::{Causes, EventId, Tape, What};
 use super::rollout::Changed;
-use super::scene::{Inspection, Pressure, Scene};
+use super::scene::{Inspection, Pressure, RunningTimer, Scene};
 use super::seam::Sim;
 use super::service::Service;
 use super::time::{Instant, Span};
@@ -272,6 +272,10 @@ impl Sim for Kernel {
 
     fn inspect(&self, who: Address, rows: usize) -> Option<Inspection> {
         self.look_into(who, rows)
+    }
+
+    fn timers(&self, who: Address) -> Vec<RunningTimer> {
+        self.running_timers(who)
     }
 
     fn pressure(&self, who: Address) -> Option<Pressure> {

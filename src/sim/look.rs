@@ -9,7 +9,7 @@ use super::node::{Life, Node};
 use super::pending::{Load, Pending};
 use super::protocol::Detail;
 use super::rollout::STAGED_ROLLOUT;
-use super::scene::{Flight, Inspection, LinkScene, NodeScene, Scene};
+use super::scene::{Flight, Inspection, LinkScene, NodeScene, RunningTimer, Scene};
 use super::service::{INBOX_FIRST, Line};
 use super::time::{Instant, Span};
 use super::writes::WATCHDOG;
@@ -140,12 +140,20 @@ impl Kernel {
         }
     }
 
+    pub(super) fn running_timers(&self, who: Address) -> Vec<RunningTimer> {
+        if !who.is_node() || who.index() >= self.size {
+            return Vec::new();
+        }
+        let mut timers = self.program.timers(who.index());
+        timers.sort_by_key(|timer| (timer.due, timer.name));
+        timers
+    }
+
     pub(super) fn look_into(&self, who: Address, rows: usize) -> Option<Inspection> {
         if !who.is_node() || who.index() >= self.size {
             return None;
         }
-        let mut timers = self.program.timers(who.index());
-        timers.sort_by_key(|(name, due)| (*due, *name));
+        let timers = self.running_timers(who).iter().map(|timer| (timer.name, timer.due)).collect();
         let report = self.program.report(who.index(), rows);
         Some(Inspection { node: self.draw_node(who), report, timers })
     }

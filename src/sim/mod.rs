@@ -71,7 +71,7 @@ pub use protocol::{
 };
 pub use record::{Because, EventId, Keep, Record, Tape, What, Withheld};
 pub use rollout::Setting;
-pub use scene::{Flight, Inspection, NodeScene, Pool, Pressure, Scene};
+pub use scene::{Flight, Inspection, NodeScene, Pool, Pressure, RunningTimer, Scene};
 pub use seam::Sim;
 pub use service::Service;
 pub use signed::{Liar, Signed, Untruth};

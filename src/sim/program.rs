@@ -15,7 +15,7 @@ use super::holds::TurnHold;
 use super::node::Armed;
 use super::note::Note;
 use super::protocol::{Detail, Glance, Report, Ticket, TimerKind};
-use super::scene::Pressure;
+use super::scene::{Pressure, RunningTimer};
 use super::signed::Liar;
 use super::time::{Instant, Span};
 
@@ -134,7 +134,7 @@ pub(super) trait Program: Any + Debug + Send + Sync {
     /// Lets go of a key; its timer stays as it is.
     fn forget(&mut self, timer: TimerKey);
     /// Names the timers that are armed, each with when it runs out.
-    fn timers(&self, body: usize) -> Vec<(&'static str, Instant)>;
+    fn timers(&self, body: usize) -> Vec<RunningTimer>;
     /// Returns how many parcels and keys are kept.
     fn kept(&self) -> usize;
 

@@ -13,7 +13,7 @@ use super::node::{Armed, Mood};
 use super::outbox::Outbox;
 use super::program::{Parcel, Program, Standpoint, Stepped, TimerKey, Told, Want};
 use super::protocol::{Detail, Event, Flip, Glance, Protocol, Report, Ticket, TimerKind};
-use super::scene::Pressure;
+use super::scene::{Pressure, RunningTimer};
 use super::signed::Liar;
 use super::time::Instant;
 use super::timers::Timers;
@@ -202,10 +202,11 @@ impl<P: Protocol> Program for Running<P> {
         self.outbox.keys.remove(timer.0);
     }
 
-    fn timers(&self, body: usize) -> Vec<(&'static str, Instant)> {
+    fn timers(&self, body: usize) -> Vec<RunningTimer> {
         let mut timers = Vec::new();
         for (timer, armed) in self.bodies[body].timers.iter() {
-            timers.push((P::timer(timer).name, armed.due));
+            let name = P::timer(timer).name;
+            timers.push(RunningTimer { name, started: armed.since, due: armed.due });
         }
         timers
     }

@@ -109,6 +109,17 @@ pub struct Pool {
     pub out: Vec<Address>,
 }
 
+/// A timer that has been started and has not expired.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RunningTimer {
+    /// The protocol's name for it, such as `election timeout`.
+    pub name: &'static str,
+    /// When it was last started or reset.
+    pub started: Instant,
+    /// When it expires.
+    pub due: Instant,
+}
+
 /// One node in full.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Inspection {

@@ -5,7 +5,7 @@ use std::fmt::Debug;
 use super::address::Address;
 use super::lever::Input;
 use super::record::{EventId, Tape};
-use super::scene::{Inspection, Pressure, Scene};
+use super::scene::{Inspection, Pressure, RunningTimer, Scene};
 use super::time::Instant;
 
 /// The object-safe face of a world.
@@ -45,6 +45,11 @@ pub trait Sim: Debug + Send + Sync {
 
     /// Looks into one node, with at most `rows` of its log; `None` for what is no node.
     fn inspect(&self, who: Address, rows: usize) -> Option<Inspection>;
+
+    /// Lists a node's running timers, the one that expires first at the front.
+    fn timers(&self, _who: Address) -> Vec<RunningTimer> {
+        Vec::new()
+    }
 
     /// Says how hard pressed a node is; `None` for what is no service.
     fn pressure(&self, _who: Address) -> Option<Pressure> {

@@ -60,6 +60,14 @@ pub const INBOX_FIRST: &str = "inbox_first";
 /// The switch of deadlines that travel with a call.
 pub const DEADLINES: &str = "deadlines";
 
+/// The switch that gives nodes a finite capacity in a scenario without `service`, where requests
+/// otherwise take no time and no load can overload anything.
+pub(crate) const CAPACITY_LIMIT: &str = "capacity_limit";
+/// The service time per request under [`CAPACITY_LIMIT`]: 100 requests per second.
+pub(crate) const LIMITED_SERVICE_TIME: Span = Span::millis(10);
+/// The queue length under [`CAPACITY_LIMIT`].
+const LIMITED_QUEUE: usize = 64;
+
 impl Service {
     /// Returns whether anything takes time.
     pub fn takes_time(&self) -> bool {
@@ -69,6 +77,11 @@ impl Service {
     /// Turns a switch by name; returns whether there is one of that name, which there is only where
     /// something takes time.
     pub fn set(&mut self, switch: &str, on: bool) -> bool {
+        if switch == CAPACITY_LIMIT {
+            (self.call, self.room) =
+                if on { (LIMITED_SERVICE_TIME, LIMITED_QUEUE) } else { (Span::ZERO, INBOX_MAX) };
+            return true;
+        }
         let place = match switch {
             SHEDDING => &mut self.shedding,
             BULKHEAD => &mut self.bulkhead,

@@ -14,7 +14,7 @@ use super::network::Network;
 use super::protocol::Protocol;
 use super::record::{EventId, Tape};
 use super::running::Running;
-use super::scene::{Inspection, Pressure, Scene};
+use super::scene::{Inspection, Pressure, RunningTimer, Scene};
 use super::seam::Sim;
 use super::service::Service;
 use super::time::Instant;
@@ -127,6 +127,10 @@ impl<P: Protocol, C: Client> Sim for World<P, C> {
 
     fn inspect(&self, who: Address, rows: usize) -> Option<Inspection> {
         self.kernel.inspect(who, rows)
+    }
+
+    fn timers(&self, who: Address) -> Vec<RunningTimer> {
+        self.kernel.timers(who)
     }
 
     fn pressure(&self, who: Address) -> Option<Pressure> {

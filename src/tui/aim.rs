@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::faults::{Aim, Class, Effect, FaultSpec, Target, Variant};
 use crate::lab::{Act, Fault, Stage};
-use crate::sim::{Address, Life, NodeScene, What};
+use crate::sim::service::{CAPACITY_LIMIT, LIMITED_SERVICE_TIME, SHEDDING};
+use crate::sim::{Address, Domain, Life, NodeScene, Span, What};
 
 use super::lab::{Lab, new_future};
 use super::moment::Selection;
@@ -76,21 +77,14 @@ impl Lab {
         match (&fault.spec, fault.spec.target()) {
             (_, Some(Target::Leader | Target::NextLeader | Target::Chosen(_))) => {
                 let waits = self.session.struck(fault.id).is_none();
-                waits.then_some("No leader yet. The fault will hit the next one.")
+                waits.then_some("There is no leader yet. The fault applies to the next one.")
             }
             (
                 FaultSpec::Gray { .. } | FaultSpec::GrayContent { .. } | FaultSpec::GrayLink { .. },
                 Some(Target::Node(node)),
             ) => {
                 let waits = stage == Stage::Dormant && !self.called().contains(node);
-                waits.then_some("No client has called it lately: nothing shows until one does.")
-            }
-            (FaultSpec::Surge { .. } | FaultSpec::Burst { .. }, _) => {
-                let is_free = self.session.scenario().service.is_none();
-                is_free.then_some(
-                    "Calls take no time in this run, so they do no harm: open the scenario \
-                     overload-no-bulkhead.",
-                )
+                waits.then_some("The fault is latent until a client sends this node a request.")
             }
             _ => None,
         }
@@ -106,10 +100,19 @@ impl Lab {
             target = Target::Node(leader);
         }
         let mut fault = (variant.make)(&target, scenario.nodes);
+        if let FaultSpec::Correlated { domain, of, .. } = &mut fault
+            && self.aim == Selection::Nothing
+            && let Some(node) = self.in_shared_domain(*domain)
+        {
+            *of = Some(Target::Node(node));
+        }
         if let FaultSpec::Correlated { domain, effect: Effect::CutOff, .. } = fault
             && scenario.is_one(domain)
         {
-            return Some(format!("all nodes share one {}: none is outside", domain.word()));
+            return Some(format!(
+                "All nodes are in one {}, so there is nothing to partition it from.",
+                domain.word()
+            ));
         }
         if let (Selection::Link(_, peer), true) = (self.aim, self.aims_at_node()) {
             match &mut fault {
@@ -131,15 +134,47 @@ impl Lab {
             FaultSpec::CrashStop { .. } | FaultSpec::CrashRecovery { .. } | FaultSpec::Pause { .. }
         );
         if let Some(node) = down.filter(|_| stops) {
-            return Some(format!("{node} is down already. The arrows choose another node."));
+            return Some(format!(
+                "{node} has already crashed. Choose another node with the arrow keys."
+            ));
         }
         if self.aim == Selection::Nothing && fault.target().is_some() {
             self.mark = self.aimed();
         }
-        let branched = self.make(Act::Inject { fault, heal_after: None });
-        let down =
-            || down.map(|node| format!("{node} is down: you'll see the effect once it restarts"));
-        branched.map(|branch| new_future(&branch)).or_else(down)
+        let is_load = matches!(fault, FaultSpec::Surge { .. } | FaultSpec::Burst { .. });
+        let limits = is_load && self.is_unlimited();
+        let limit = Act::Set { switch: CAPACITY_LIMIT.to_owned(), on: true };
+        let branched = limits.then(|| self.make(limit)).flatten();
+        let branched = self.make(Act::Inject { fault, heal_after: None }).or(branched);
+        let limited = limits.then(|| {
+            let capacity = Span::secs(1).0 / LIMITED_SERVICE_TIME.0;
+            format!("From now on, each node can serve {capacity} requests per second.")
+        });
+        let down = || {
+            down.map(|node| {
+                format!("{node} has crashed, so the fault is latent until it restarts.")
+            })
+        };
+        branched.map(|branch| new_future(&branch)).or_else(down).or(limited)
+    }
+
+    /// Returns whether no load could overload the nodes. A lesson's scenario is left as it is.
+    fn is_unlimited(&self) -> bool {
+        let is_limited = self.scene.switches.iter().any(|(switch, _)| *switch == SHEDDING);
+        let in_lesson = self.guide.as_ref().is_some_and(|guide| guide.leads());
+        self.session.scenario().has_unlimited_capacity() && !is_limited && !in_lesson
+    }
+
+    /// Returns another target for a correlated fault if the default target is alone in its failure
+    /// domain, where the fault would look like a single crash.
+    fn in_shared_domain(&self, domain: Domain) -> Option<Address> {
+        let name = |node: Address| self.scene.places.get(node.index()).map(|at| at.name(domain));
+        let up = || self.scene.nodes.iter().filter(|node| node.life != Life::Down);
+        let is_shared = |node: Address| up().filter(|n| name(n.address) == name(node)).count() > 1;
+        if is_shared(self.aimed()?) {
+            return None;
+        }
+        up().map(|node| node.address).find(|node| is_shared(*node))
     }
 
     fn aims_at_node(&self) -> bool {
@@ -187,7 +222,7 @@ mod tests {
             lab.refresh();
             assert_eq!(lab.aimed(), aimed, "{name}");
             let said = lab.inject(&crash_stop::HALTING).expect("the same key says why not");
-            assert!(said.contains("is down already"), "{said}");
+            assert!(said.contains("has already crashed"), "{said}");
             let down = lab.scene.nodes.iter().filter(|node| node.life == Life::Down).count();
             assert_eq!(down, 1, "{name}");
         }
@@ -205,17 +240,41 @@ mod tests {
         lab.aim = Selection::Member(idle);
         assert_eq!(lab.inject(&gray::NODE), None);
         lab.refresh();
-        assert!(lab.news.text.contains("nothing shows until one does"), "{}", lab.news.text);
+        assert!(lab.news.text.contains("latent until a client sends"), "{}", lab.news.text);
     }
 
     #[test]
-    fn a_surge_says_where_it_harms_nobody() {
-        for (name, is_free) in [("steady", true), ("overload-no-bulkhead", false)] {
+    fn a_load_spike_overloads_the_nodes_and_its_replay_does_too() {
+        for (name, had_no_limit) in [("steady", true), ("overload-no-bulkhead", false)] {
             let mut lab = opened(name);
-            assert_eq!(lab.inject(&overload::SURGE), None);
+            lab.session.advance_to(Instant(1_000_000), u64::MAX);
             lab.refresh();
-            assert_eq!(lab.news.text.contains("they do no harm"), is_free, "{}", lab.news.text);
+            let notice = lab.inject(&overload::SURGE);
+            assert_eq!(notice.is_some(), had_no_limit, "{name}: {notice:?}");
+            lab.session.advance_to(Instant(2_000_000), u64::MAX);
+            let counts = lab.session.requests().counts(Instant::ZERO, lab.session.next_record());
+            assert!(counts.slow + counts.failed > 10, "{name}: {counts:?}");
+            let token = crate::lab::Replay::of(&lab.session).to_token();
+            let replay = crate::lab::Replay::from_token(&token).expect("a valid token");
+            assert_eq!(replay.open().expect("it replays").digest(), lab.session.digest());
         }
+    }
+
+    #[test]
+    fn the_default_correlated_fault_crashes_several_nodes_whichever_node_leads() {
+        let scenario = opened("steady").session.scenario().clone();
+        let mut leaders = BTreeSet::new();
+        for seed in 1..=20 {
+            let mut lab = Lab::new(Session::new(scenario.clone(), seed), String::new());
+            lab.session.advance_to(Instant(1_000_000), u64::MAX);
+            lab.refresh();
+            leaders.extend(lab.leader());
+            lab.inject(crate::tui::action::variants('7').next().expect("a default variant"));
+            lab.refresh();
+            let down = lab.scene.nodes.iter().filter(|node| node.life == Life::Down);
+            assert_eq!(down.count(), 2, "seed {seed}");
+        }
+        assert!(leaders.contains(&Address::Node(3)), "n3 is alone in its zone");
     }
 
     #[test]

@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 
 use crate::lab::act::{Fault, Stage};
 use crate::lab::milestone::Milestone;
+use crate::lab::requests::RequestLog;
 use crate::oracles::evidence::Evidence;
 use crate::oracles::{Finding, Panel, Signal, Verdict};
+use crate::sim::scene::RunningTimer;
 use crate::sim::{Address, EventId, FaultId, Inspection, Pressure, Record, Scene};
 
 use super::Session;
@@ -21,6 +23,16 @@ impl Session {
     /// Looks into one node.
     pub fn inspect(&self, who: Address, rows: usize) -> Option<Inspection> {
         self.here().course.world().inspect(who, rows)
+    }
+
+    /// Lists a node's running timers, the one that expires first at the front.
+    pub(crate) fn timers(&self, who: Address) -> Vec<RunningTimer> {
+        self.here().course.world().timers(who)
+    }
+
+    /// Returns the finished requests of this timeline, including those after the position.
+    pub(crate) fn requests(&self) -> &RequestLog {
+        &self.current.requests
     }
 
     /// Says how hard pressed a node is; `None` for what is no service.
