@@ -11,7 +11,9 @@ use faultlab::lab::{Act, Scenario, Session};
 use faultlab::protocols::ProtocolSpec;
 use faultlab::protocols::raft::RaftSpec;
 use faultlab::sim::Span;
-use faultlab::tui::{Eyes, Moment, Theme, views};
+use faultlab::tui::keys::Keymap;
+use faultlab::tui::stage::{self, Hand};
+use faultlab::tui::{Eyes, Moment, Theme, hand, views};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -31,12 +33,16 @@ fn session(nodes: u16) -> Session {
     session
 }
 
-/// Draws one frame, and all that it is gathered from.
-fn frame(session: &Session, theme: &Theme, buffer: &mut Buffer) {
+/// Gathers and draws one frame of the overview, or of the details if there is no `hand`.
+fn frame(session: &Session, theme: &Theme, hand: Option<&Hand<'_>>, buffer: &mut Buffer) {
     let (scene, standing, faults) = (session.scene(), session.standing(), session.faults());
     let chains = &[];
     let moment = Moment { session, scene: &scene, standing: &standing, faults: &faults, chains };
-    views::draw(&moment, &Eyes::at_rest(theme), buffer.area, buffer, &mut Vec::new());
+    let (eyes, hits) = (Eyes::at_rest(theme), &mut Vec::new());
+    match hand {
+        Some(hand) => stage::draw(&moment, &eyes, hand, buffer.area, buffer, hits),
+        None => views::draw(&moment, &eyes, buffer.area, buffer, hits),
+    }
 }
 
 fn measured(name: &str, mut work: impl FnMut() -> Duration) {
@@ -53,14 +59,18 @@ fn main() {
         buffer.reset();
         start.elapsed()
     });
-    for nodes in [5, 200, 1_000] {
-        let mut session = session(nodes);
-        measured(&format!("a frame of {nodes} nodes"), || {
-            session.advance_to(session.clock() + STEP, 100_000);
-            buffer.reset();
-            let start = Wall::now();
-            frame(&session, &theme, &mut buffer);
-            start.elapsed()
-        });
+    let keymap = Keymap::default();
+    let overview = hand::of_picture(&keymap);
+    for (view, hand) in [("overview", Some(&overview)), ("details", None)] {
+        for nodes in [5, 200, 1_000] {
+            let mut session = session(nodes);
+            measured(&format!("{view} of {nodes} nodes"), || {
+                session.advance_to(session.clock() + STEP, 100_000);
+                buffer.reset();
+                let start = Wall::now();
+                frame(&session, &theme, hand, &mut buffer);
+                start.elapsed()
+            });
+        }
     }
 }

@@ -1,13 +1,11 @@
-//! The voice of the lab: what broke and what went wrong, in plain words and few.
-//!
-//! Here: sentences that name somebody and say what that one did or got. They are short enough for
-//! a column of the screen, and mean the same in a lesson, a picture and a report. Absent on
-//! purpose: colours and glyphs, and the names of properties, which are for files.
+//! Short descriptions of faults and findings, shared by the screen, the lessons and the reports.
 
 use std::fmt::Display;
 
-use crate::faults::{Change, Cut, Effect, FaultSpec, Target};
+use crate::faults::{self, Change, Cut, Effect, FaultSpec, Target};
+use crate::mechanisms;
 use crate::oracles::evidence::Evidence;
+use crate::oracles::finding::counted;
 use crate::oracles::{Finding, Subject};
 use crate::protocols::raft::NEXT_MEMBERS;
 use crate::sim::{Address, Content, Mood, Note, Rate, Span, Spot, Untruth};
@@ -15,52 +13,46 @@ use crate::sim::{Address, Content, Mood, Note, Rate, Span, Spot, Untruth};
 use super::act::Fault;
 use super::session::Session;
 
-/// Tells what a fault did, and to whom: `n1 stopped`. Who led when it struck is named, since
-/// another node may lead by now.
+/// Describes what a fault did: `n1 crashed`. A fault aimed at the leader names the node that was
+/// leader at the time.
 pub fn broke(session: &Session, fault: &Fault) -> String {
     let struck = session.struck(fault.id).filter(|struck| !struck.is_empty());
     if let (FaultSpec::After { event, .. }, None) = (&fault.spec, struck) {
         return format!("a fault waits until {}", event.words());
     }
-    let whom = match (struck, fault.spec.target()) {
+    let (who, count) = match (struck, fault.spec.target()) {
         (Some(struck), Some(Target::Leader | Target::NextLeader | Target::Chosen(_))) => {
-            names(struck, 3)
+            (names(struck, 3), struck.len())
         }
-        (_, Some(Target::Node(node))) => node.to_string(),
-        (_, Some(Target::Nodes(nodes))) => names(nodes, 3),
-        (_, Some(target)) => target.to_string(),
-        (_, None) => String::new(),
+        (_, Some(Target::Nodes(nodes))) => (names(nodes, 3), nodes.len()),
+        (_, Some(target)) => (target.to_string(), 1),
+        (_, None) => (String::new(), 1),
     };
-    let is_system = session.scenario().services().is_some();
-    if is_system && matches!(fault.spec, FaultSpec::Lie { .. }) {
-        // A part of a system has a flaw rather than a will.
-        return agreeing(&format!("{whom} gives wrong answers"), &whom);
+    if session.scenario().services().is_some() && matches!(fault.spec, FaultSpec::Lie { .. }) {
+        return format!("{who} {} wrong responses", if count > 1 { "return" } else { "returns" });
     }
-    agreeing(&told(&fault.spec, &whom, struck.unwrap_or_default()), &whom)
+    effect(&fault.spec, (&who, count > 1), struck.unwrap_or_default())
 }
 
-/// Puts the verb of a sentence into the plural where several did it: `n1 and n2 are cut off`.
-fn agreeing(text: &str, whom: &str) -> String {
-    let several = whom.contains(" and ") || whom.ends_with(" nodes");
-    let rest = text.strip_prefix(whom).and_then(|rest| rest.strip_prefix(' '));
-    let Some(rest) = rest.filter(|_| several) else { return text.to_owned() };
-    let (verb, more) = rest.split_at(rest.find([' ', ':', ',']).unwrap_or(rest.len()));
-    let plural = match verb {
-        "is" => "are",
-        "was" => "were",
-        "has" => "have",
-        "denies" => "deny",
-        "misses" => "miss",
-        verb => verb.strip_suffix('s').unwrap_or(verb),
-    };
-    format!("{whom} {plural}{more}")
+/// Names a fault's class and variant: `receive omission`, `timing: GC pause`.
+pub(crate) fn fault_name(spec: &FaultSpec) -> String {
+    let variant = faults::variant(spec).title();
+    match spec.inner() {
+        // These variants are named after their class.
+        FaultSpec::CrashStop { .. }
+        | FaultSpec::SendOmission { .. }
+        | FaultSpec::ReceiveOmission { .. }
+        | FaultSpec::ChannelOmission { .. }
+        | FaultSpec::Partition { kind: Cut::Complete | Cut::Partial, .. } => variant.to_owned(),
+        _ => format!("{}: {variant}", faults::class(spec).title()),
+    }
 }
 
-/// Names some members as a sentence does, and counts them where they are more than `most`.
+/// Lists some members, or counts them if there are more than `most`.
 pub fn names(members: &[Address], most: usize) -> String {
     match members {
-        many if many.len() > most => format!("{} nodes", many.len()),
-        [] => "nobody".to_owned(),
+        many if many.len() > most => counted(many.len(), "node"),
+        [] => "no node".to_owned(),
         [one] => one.to_string(),
         [rest @ .., last] => {
             let rest: Vec<String> = rest.iter().map(ToString::to_string).collect();
@@ -69,21 +61,9 @@ pub fn names(members: &[Address], most: usize) -> String {
     }
 }
 
-/// Writes a share of something as a person says it: `half of`.
-fn of(rate: Rate) -> String {
-    match rate.to_string().as_str() {
-        "100%" => "all of".to_owned(),
-        "50%" => "half of".to_owned(),
-        other => format!("{other} of"),
-    }
-}
-
-/// Says how many of all calls: `half of all calls`, `all calls`.
-fn calls(rate: Rate) -> String {
-    match of(rate).as_str() {
-        "all of" => "all calls".to_owned(),
-        of => format!("{of} all calls"),
-    }
+/// Writes a share as a quantifier: `50% of`, `all`.
+fn share(rate: Rate) -> String {
+    if rate == Rate::ALWAYS { "all".to_owned() } else { format!("{rate} of") }
 }
 
 /// Returns whether a fault is over in an instant, so that one may say how long ago it was.
@@ -102,122 +82,94 @@ pub const fn is_sudden(spec: &FaultSpec) -> bool {
     }
 }
 
-fn told(spec: &FaultSpec, who: &str, struck: &[Address]) -> String {
+/// Describes a fault's effect on `who`, which may be several nodes.
+fn effect(spec: &FaultSpec, (who, several): (&str, bool), struck: &[Address]) -> String {
+    use FaultSpec as F;
+    let (s, is) = if several { ("", "are") } else { ("s", "is") };
+    let has = if several { "have" } else { "has" };
     match spec {
-        FaultSpec::CrashStop { .. } => format!("{who} stopped"),
-        FaultSpec::CrashRecovery { disk, .. } => match disk {
-            Mood::Durable => format!("{who} crashed"),
-            Mood::UnsyncedLost => format!("{who} lost power and its newest writes"),
-            Mood::Wiped => format!("{who} crashed and lost its disk"),
+        F::CrashStop { .. } | F::CrashRecovery { disk: Mood::Durable, .. } => {
+            format!("{who} crashed")
+        }
+        F::CrashRecovery { disk: Mood::UnsyncedLost, .. } => format!("{who} lost power"),
+        F::CrashRecovery { disk: Mood::Wiped, .. } => format!("{who} crashed and lost all data"),
+        F::ForgetfulDisk { .. } => format!("{who} {has} a disk that ignores fsync"),
+        F::SendOmission { rate, .. } => format!("{who} drop{s} {} outgoing messages", share(*rate)),
+        F::ReceiveOmission { rate, .. } => {
+            format!("{who} drop{s} {} incoming messages", share(*rate))
+        }
+        F::ChannelOmission { to, rate, .. } => format!("the link from {who} to {to} drops {rate}"),
+        F::Slow { by, .. } => format!("{who} take{s} {by} longer per message"),
+        F::Pause { .. } => format!("{who} paused"),
+        F::ClockStep { by, .. } => format!("the clock on {who} jumped by {by}"),
+        F::ClockDrift { ppm, .. } => {
+            format!("the clock on {who} runs {}", if *ppm > 0 { "fast" } else { "slow" })
+        }
+        F::SlowLink { to, .. } => format!("the link from {who} to {to} is slow"),
+        F::SlowDisk { by, .. } => format!("disk writes on {who} take {by} longer"),
+        F::FrozenDisk { .. } => format!("the disk on {who} stalled"),
+        F::FullDisk { .. } => format!("the disk on {who} is full"),
+        F::EarlyAnswer { .. } => format!("{who} acknowledge{s} before fsync"),
+        F::Gray { rate, delay: None, .. } => format!("{who} drop{s} {} requests", share(*rate)),
+        F::Gray { rate, .. } => format!("{who} delay{s} {} requests", share(*rate)),
+        F::Leak { .. } => format!("{who} leak{s} memory"),
+        F::GrayContent { content: Content::Stale, .. } => format!("{who} serve{s} stale data"),
+        F::GrayContent { .. } => format!("{who} serve{s} corrupt data"),
+        F::GrayLink { rate, .. } => format!("{} requests to {who} are lost", share(*rate)),
+        F::Equivocate { .. } => format!("{who} send{s} conflicting messages"),
+        F::Lie { says: Untruth::Denial, .. } => format!("{who} retract{s} earlier messages"),
+        F::Lie { .. } => format!("{who} send{s} false messages"),
+        F::Withhold { .. } => format!("{who} withhold{s} messages from some nodes"),
+        F::Replay { .. } => format!("{who} replay{s} old messages"),
+        F::FlipBit { place: Spot::Memory, .. } => format!("a bit flipped in memory on {who}"),
+        F::FlipBit { place: Spot::Disk, .. } => format!("a bit flipped on the disk of {who}"),
+        F::FlipBit { .. } => format!("bits flip in messages from {who}"),
+        F::WrongCore { .. } => format!("a CPU core on {who} miscalculates"),
+        F::Correlated { domain, name, effect, .. } => {
+            correlated((domain.word(), name.as_deref()), *effect, struck)
+        }
+        F::Config { change, .. } => match change {
+            Change::DropPeers => format!("{who} {has} an empty peer list"),
+            Change::NoSync => format!("fsync is disabled on {who}"),
+            Change::SlowTimers(factor) => format!("timeouts on {who} are {factor} times too long"),
+            Change::BadVersion => format!("{who} run{s} a release that crashes"),
         },
-        FaultSpec::ForgetfulDisk { .. } => format!("{who}'s disk won't keep what it confirms"),
-        FaultSpec::SendOmission { rate, .. } => format!("{} what {who} says is lost", of(*rate)),
-        FaultSpec::ReceiveOmission { rate, .. } => {
-            format!("{who} misses {} its messages", of(*rate))
-        }
-        FaultSpec::ChannelOmission { to, rate, .. } => {
-            format!("the link from {who} to {to} loses {rate}")
-        }
-        FaultSpec::Slow { by, .. } => format!("{who} is slow: {by} a step"),
-        FaultSpec::Pause { .. } => format!("{who} froze"),
-        FaultSpec::ClockStep { by, .. } if struck.len() > 1 => {
-            format!("{who}'s clocks jumped {by}")
-        }
-        FaultSpec::ClockStep { by, .. } => format!("{who}'s clock jumped {by}"),
-        FaultSpec::ClockDrift { ppm, .. } => {
-            let runs = if struck.len() > 1 { "clocks run" } else { "clock runs" };
-            format!("{who}'s {runs} too {}", if *ppm > 0 { "fast" } else { "slow" })
-        }
-        FaultSpec::SlowLink { to, .. } => format!("the link from {who} to {to} is slow"),
-        FaultSpec::SlowDisk { .. } | FaultSpec::FrozenDisk { .. } | FaultSpec::FullDisk { .. } => {
-            written(spec, who)
-        }
-        FaultSpec::EarlyAnswer { .. } => format!("{who} answers before its disk has it"),
-        FaultSpec::Gray { rate, delay: None, .. } => format!("{who} ignores {}", calls(*rate)),
-        FaultSpec::Gray { rate, delay: Some(_), .. } => format!("{who} delays {}", calls(*rate)),
-        FaultSpec::Leak { .. } => format!("{who} leaks memory"),
-        FaultSpec::GrayContent { content: Content::Stale, .. } => {
-            format!("{who} answers some keys from an old copy")
-        }
-        FaultSpec::GrayContent { content: Content::Wrong, .. } => {
-            format!("{who} answers some keys wrongly")
-        }
-        FaultSpec::GrayLink { rate, .. } => format!("{} to {who} are lost", calls(*rate)),
-        FaultSpec::Equivocate { .. } => format!("{who} tells two stories"),
-        FaultSpec::Lie { says: Untruth::Denial, .. } => format!("{who} denies what it promised"),
-        FaultSpec::Lie { .. } => format!("{who} lies"),
-        FaultSpec::Withhold { .. } => format!("{who} says nothing to some"),
-        FaultSpec::Replay { .. } => format!("{who} repeats old messages"),
-        FaultSpec::FlipBit { place, .. } => match place {
-            Spot::Memory => format!("a bit flipped in {who}'s memory"),
-            Spot::Disk => format!("a bit flipped on {who}'s disk"),
-            Spot::Transit | Spot::Core => format!("bits flip in what {who} sends"),
+        F::OwnSetting { .. } => format!("{who} {has} different settings"),
+        F::Surge { factor } => format!("clients send {factor} times as many requests"),
+        F::Burst { calls } => format!("{calls} requests arrived at once"),
+        F::Partition { kind, .. } => match kind {
+            Cut::Complete => format!("{who} {is} partitioned from the rest"),
+            Cut::Partial => format!("{who} can reach only one other node"),
+            Cut::CannotSend => format!("{who} can receive but not send"),
+            Cut::CannotReceive => format!("{who} can send but not receive"),
         },
-        FaultSpec::WrongCore { .. } => format!("a core of {who} miscalculates"),
-        FaultSpec::Correlated { domain, name, effect, .. } => {
-            struck_together((domain.word(), name.as_deref()), *effect, who, struck)
-        }
-        FaultSpec::Config { change, .. } => changed(*change, who),
-        FaultSpec::OwnSetting { .. } => format!("{who} has settings of its own"),
-        FaultSpec::Surge { factor } => format!("clients call {factor} times as often"),
-        FaultSpec::Burst { calls } => format!("{calls} calls came at once"),
-        FaultSpec::Partition { kind, .. } => match kind {
-            Cut::Complete => format!("{who} is cut off"),
-            Cut::Partial => format!("{who} is cut off from all but one"),
-            Cut::CannotSend => format!("{who} can hear, but can't speak"),
-            Cut::CannotReceive => format!("{who} can speak, but can't hear"),
-        },
-        FaultSpec::After { fault, .. } => told(fault, who, struck),
+        F::After { fault, .. } => effect(fault, (who, several), struck),
     }
 }
 
-/// Tells what was set wrongly.
-fn changed(change: Change, who: &str) -> String {
-    match change {
-        Change::DropPeers => format!("{who} was told of no peers"),
-        Change::NoSync => format!("{who} was set not to wait for its disk"),
-        Change::SlowTimers(factor) => format!("{who}'s timers run {factor} times as long"),
-        Change::BadVersion => format!("{who} got a version that crashes"),
-    }
-}
-
-/// Tells what is wrong with a disk.
-fn written(spec: &FaultSpec, who: &str) -> String {
-    match spec {
-        FaultSpec::SlowDisk { by, .. } => format!("{who}'s disk is slow: {by} a write"),
-        FaultSpec::FrozenDisk { .. } => format!("{who}'s disk froze"),
-        _ => format!("{who}'s disk is full"),
-    }
-}
-
-/// Tells what one cause did to a whole place or version.
-fn struck_together(
-    (what, name): (&str, Option<&str>),
-    effect: Effect,
-    who: &str,
-    struck: &[Address],
-) -> String {
-    let which = match name {
-        Some(name) => format!("{what} {name}"),
-        None if struck.len() < 2 => format!("{who}'s {what}"),
-        None => format!("{who}'s {what} ({} nodes)", struck.len()),
+/// Describes what one cause did to a whole failure domain.
+fn correlated((domain, name): (&str, Option<&str>), effect: Effect, struck: &[Address]) -> String {
+    let which = match (name, struck) {
+        (Some(name), _) => format!("{domain} {name}"),
+        (None, []) => format!("a {domain}"),
+        (None, nodes) => format!("the {domain} of {}", names(nodes, 2)),
     };
     let did = match effect {
         Effect::PowerLoss => "lost power",
-        Effect::CutOff => "is cut off",
+        Effect::CutOff => "is partitioned",
         Effect::Slow(_) => "is slow",
-        Effect::Poison => "crashes again and again",
+        Effect::Poison => "is in a crash loop",
     };
     format!("{which} {did}")
 }
 
 /// Says what a rule has stopped, on whom; `verb` is `stops` or `stopped`.
 pub fn contained(who: impl Display, by: &str, from: Address, verb: &str) -> String {
-    let (who, from) = (who.to_string(), from.to_string());
+    let (who, from, by) = (who.to_string(), from.to_string(), mechanisms::title(by));
     if who == from {
         format!("{by} {verb} an error within {who}")
     } else {
-        format!("{who}: {by} {verb} what {from} sent")
+        format!("{who}: {by} {verb} a message from {from}")
     }
 }
 
@@ -243,10 +195,10 @@ pub(crate) fn headline(evidence: &Evidence<'_>) -> String {
     let finding = evidence.finding;
     let text = || finding.text.clone();
     match (finding.property, finding.subject) {
-        ("available", Subject::Call(client, _)) => format!("no answer for {client}"),
-        ("on time", Subject::Call(client, _)) => format!("late answer for {client}"),
+        ("available", Subject::Call(client, _)) => format!("a request from {client} timed out"),
+        ("on time", Subject::Call(client, _)) => format!("slow response to {client}"),
         ("linearizable" | "regular", Subject::Key(key)) if evidence.is_invented_value() => {
-            format!("read of k{key}: a value that nobody wrote")
+            format!("a read of k{key} returned a value never written")
         }
         ("linearizable" | "regular", Subject::Key(key)) => format!("stale read of k{key}"),
         ("regular", Subject::Call(client, _)) => format!("stale read for {client}"),
@@ -255,142 +207,120 @@ pub(crate) fn headline(evidence: &Evidence<'_>) -> String {
             "acknowledged writes are lost".to_owned()
         }
         ("no lost write", _) => "1 acknowledged write is lost".to_owned(),
-        ("no leader", _) => "nobody leads".to_owned(),
-        ("two leaders", Subject::Pair(a, b)) => format!("{a} and {b} both lead"),
-        ("stale leader", Subject::Node(who)) => format!("{who} thinks it still leads"),
-        ("false suspicion", Subject::Pair(who, whom)) => format!("{who} thinks {whom} is dead"),
+        ("no leader", _) => "no leader".to_owned(),
+        ("two leaders", Subject::Pair(a, b)) => format!("{a} and {b} both act as leader"),
+        ("stale leader", Subject::Node(who)) => format!("{who} is a stale leader"),
+        ("false suspicion", Subject::Pair(who, whom)) => format!("{who} falsely suspects {whom}"),
         ("gray failure", Subject::Pair(who, _) | Subject::Node(who)) => {
-            format!("{who} fails its users, and its monitor sees nothing")
+            format!("{who} fails requests but passes health checks")
         }
         ("lacks acknowledged data", Subject::Pair(who, _) | Subject::Node(who)) => {
             format!("{who} lacks acknowledged writes")
         }
         ("diverged log", Subject::Pair(who, _) | Subject::Node(who)) => {
-            format!("{who} holds entries that won't last")
+            format!("{who} has a divergent log")
         }
-        ("resurrection", Subject::Key(key)) => format!("deleted k{key} came back"),
+        ("resurrection", Subject::Key(key)) => format!("deleted key k{key} reappeared"),
         ("in doubt" | "AC5 termination" | "non-blocking", Subject::Node(who)) => {
-            format!("{who} is left in doubt")
+            format!("{who} is in doubt")
         }
-        ("AC1 agreement", _) => "one committed, one aborted".to_owned(),
+        ("AC1 agreement", _) => "one node committed and another aborted".to_owned(),
         ("overloaded", Subject::Node(who))
             if matches!(evidence.note(), Some(Note::Taken { .. })) =>
         {
-            format!("{who} has no connection left")
+            format!("{who}'s connection pool is exhausted")
         }
-        ("overloaded", Subject::Node(who)) => format!("{who} turns calls away"),
-        ("locked out", Subject::Node(who)) => format!("{who} can't get in to mend it"),
+        ("overloaded", Subject::Node(who)) => format!("{who}'s queue is full"),
+        ("locked out", Subject::Node(who)) => format!("{who} cannot reach the system to repair it"),
         ("agreement" | "state machine safety" | "one certificate a number" | "log matching", _) => {
             match evidence.nodes().as_slice() {
                 [one, other, ..] if one != other => {
-                    format!("{one} and {other} hold different writes")
+                    format!("{one} and {other} have conflicting entries")
                 }
-                _ => "two nodes hold different writes".to_owned(),
+                _ => "two nodes have conflicting entries".to_owned(),
             }
         }
-        ("proven culprit", Subject::Pair(who, whom)) => format!("{who} can prove that {whom} lied"),
+        ("proven culprit", Subject::Pair(who, whom)) => {
+            format!("{who} can prove that {whom} misbehaved")
+        }
         _ => text(),
     }
 }
 
-/// Says in ten letters at most what a fault has made of what it struck, as loud as a headline.
+/// Returns the headline for a fault that was just injected, in at most ten letters.
 pub fn loud(spec: &FaultSpec) -> &'static str {
+    use FaultSpec as F;
     match spec {
-        FaultSpec::CrashStop { .. } => "STOPPED",
-        FaultSpec::CrashRecovery { disk: Mood::Durable, .. } => "CRASHED",
-        FaultSpec::CrashRecovery { disk: Mood::UnsyncedLost, .. } => "NO POWER",
-        FaultSpec::CrashRecovery { disk: Mood::Wiped, .. } => "DISK GONE",
-        FaultSpec::ForgetfulDisk { .. } => "BAD DISK",
-        FaultSpec::SendOmission { rate, .. } if *rate == Rate::ALWAYS => "MUTE",
-        FaultSpec::ReceiveOmission { rate, .. } if *rate == Rate::ALWAYS => "DEAF",
-        FaultSpec::SendOmission { .. } | FaultSpec::ReceiveOmission { .. } => "LOST MAIL",
-        FaultSpec::ChannelOmission { .. } => "BAD LINK",
-        FaultSpec::Slow { .. } => "SLOW",
-        FaultSpec::Pause { .. } => "FROZEN",
-        FaultSpec::ClockStep { .. } | FaultSpec::ClockDrift { .. } => "BAD CLOCK",
-        FaultSpec::SlowLink { .. } => "SLOW LINK",
-        FaultSpec::EarlyAnswer { .. } => "TOO EARLY",
-        FaultSpec::SlowDisk { .. } => "SLOW DISK",
-        FaultSpec::FrozenDisk { .. } => "DISK HANGS",
-        FaultSpec::FullDisk { .. } => "DISK FULL",
-        FaultSpec::Gray { .. } | FaultSpec::GrayLink { .. } => "HALF DEAD",
-        FaultSpec::GrayContent { content: Content::Stale, .. } => "STALE DATA",
-        FaultSpec::GrayContent { content: Content::Wrong, .. } => "WRONG DATA",
-        FaultSpec::Leak { .. } => "IT LEAKS",
-        FaultSpec::Equivocate { .. } | FaultSpec::Lie { .. } => "IT LIES",
-        FaultSpec::Withhold { .. } => "HALF MUTE",
-        FaultSpec::Replay { .. } => "OLD WORDS",
-        FaultSpec::FlipBit { .. } => "BIT FLIP",
-        FaultSpec::WrongCore { .. } => "BAD SUMS",
-        FaultSpec::Correlated { effect, .. } => match effect {
-            Effect::PowerLoss => "NO POWER",
-            Effect::CutOff => "CUT OFF",
-            Effect::Slow(_) => "SLOW",
-            Effect::Poison => "CRASH LOOP",
-        },
-        FaultSpec::Config { change: Change::BadVersion, .. } => "BAD BUILD",
-        FaultSpec::Config { .. } => "BAD SETUP",
-        FaultSpec::OwnSetting { .. } => "MIXED",
-        FaultSpec::Surge { .. } | FaultSpec::Burst { .. } => "RUSH HOUR",
-        FaultSpec::Partition { kind, .. } => match kind {
-            Cut::Complete | Cut::Partial => "CUT OFF",
-            Cut::CannotSend => "MUTE",
-            Cut::CannotReceive => "DEAF",
-        },
-        FaultSpec::After { fault, .. } => loud(fault),
+        F::CrashStop { .. } | F::CrashRecovery { .. } => "CRASHED",
+        F::ForgetfulDisk { .. } => "BAD DISK",
+        F::FullDisk { .. } => "DISK FULL",
+        F::SendOmission { .. } | F::ReceiveOmission { .. } | F::ChannelOmission { .. } => {
+            "OMISSION"
+        }
+        F::Slow { .. } => "SLOW",
+        F::Pause { .. } => "PAUSED",
+        F::ClockStep { .. } | F::ClockDrift { .. } => "CLOCK SKEW",
+        F::SlowLink { .. } => "SLOW LINK",
+        F::EarlyAnswer { .. } => "TOO EARLY",
+        F::SlowDisk { .. } => "SLOW DISK",
+        F::FrozenDisk { .. } => "DISK STALL",
+        F::Gray { .. } | F::GrayLink { .. } | F::GrayContent { .. } | F::Leak { .. } => "GRAY",
+        F::Equivocate { .. } | F::Lie { .. } | F::Withhold { .. } | F::Replay { .. } => "BYZANTINE",
+        F::FlipBit { .. } => "BIT FLIP",
+        F::WrongCore { .. } => "CORRUPTION",
+        F::Correlated { .. } => "CORRELATED",
+        F::Config { .. } | F::OwnSetting { .. } => "BAD CONFIG",
+        F::Surge { .. } | F::Burst { .. } => "OVERLOAD",
+        F::Partition { .. } => "PARTITION",
+        F::After { fault, .. } => loud(fault),
     }
 }
 
-/// Says in two words what a fault has made of a node, for the wall of its box.
+/// Names a fault's variant in at most twelve characters, for the smallest boxes.
 pub const fn mark(spec: &FaultSpec) -> &'static str {
+    use FaultSpec as F;
     match spec {
-        FaultSpec::CrashStop { .. } => "stopped",
-        FaultSpec::CrashRecovery { disk: Mood::Durable, .. } => "crashed",
-        FaultSpec::CrashRecovery { disk: Mood::UnsyncedLost, .. } => "lost power",
-        FaultSpec::CrashRecovery { disk: Mood::Wiped, .. } => "disk lost",
-        FaultSpec::ForgetfulDisk { .. } => "forgets",
-        FaultSpec::SendOmission { .. } => "loses output",
-        FaultSpec::ReceiveOmission { .. } => "loses input",
-        FaultSpec::ChannelOmission { .. } => "lossy link",
-        FaultSpec::Slow { .. } => "slow",
-        FaultSpec::Pause { .. } => "frozen",
-        FaultSpec::ClockStep { .. } | FaultSpec::ClockDrift { .. } => "wrong clock",
-        FaultSpec::SlowLink { .. } => "slow link",
-        FaultSpec::EarlyAnswer { .. } => "too early",
-        FaultSpec::SlowDisk { .. } => "slow disk",
-        FaultSpec::FrozenDisk { .. } => "disk frozen",
-        FaultSpec::FullDisk { .. } => "disk full",
-        FaultSpec::Gray { .. } | FaultSpec::GrayLink { .. } => "fails users",
-        FaultSpec::GrayContent { content: Content::Stale, .. } => "stale data",
-        FaultSpec::GrayContent { content: Content::Wrong, .. } => "wrong data",
-        FaultSpec::Leak { .. } => "leaks",
-        FaultSpec::Equivocate { .. } => "two stories",
-        FaultSpec::Lie { .. } => "lies",
-        FaultSpec::Withhold { .. } => "half silent",
-        FaultSpec::Replay { .. } => "repeats",
-        FaultSpec::FlipBit { .. } => "bit flipped",
-        FaultSpec::WrongCore { .. } => "wrong sums",
-        FaultSpec::Correlated { effect, .. } => match effect {
-            Effect::PowerLoss => "lost power",
-            Effect::CutOff => "cut off",
-            Effect::Slow(_) => "slow",
-            Effect::Poison => "crash loop",
-        },
-        FaultSpec::Config { change, .. } => match change {
-            Change::DropPeers => "no peers",
-            Change::NoSync => "no sync",
-            Change::SlowTimers(_) => "slow timers",
-            Change::BadVersion => "bad version",
-        },
-        FaultSpec::OwnSetting { .. } => "own setting",
-        FaultSpec::Surge { .. } | FaultSpec::Burst { .. } => "overloaded",
-        FaultSpec::Partition { kind, .. } => match kind {
-            Cut::Complete => "cut off",
-            Cut::Partial => "half cut off",
-            Cut::CannotSend => "can't speak",
-            Cut::CannotReceive => "can't hear",
-        },
-        FaultSpec::After { fault, .. } => mark(fault),
+        F::CrashStop { .. } => "crash-stop",
+        F::CrashRecovery { disk: Mood::Durable, .. } => "restart",
+        F::CrashRecovery { disk: Mood::UnsyncedLost, .. } => "power loss",
+        F::CrashRecovery { disk: Mood::Wiped, .. } => "amnesia",
+        F::ForgetfulDisk { .. } => "lost fsync",
+        F::SendOmission { .. } => "send loss",
+        F::ReceiveOmission { .. } => "receive loss",
+        F::ChannelOmission { .. } | F::GrayLink { .. } => "lossy link",
+        F::Slow { .. } | F::Correlated { effect: Effect::Slow(_), .. } => "slow",
+        F::Pause { .. } => "GC pause",
+        F::ClockStep { .. } => "clock jump",
+        F::ClockDrift { .. } => "clock drift",
+        F::SlowLink { .. } => "slow link",
+        F::EarlyAnswer { .. } => "early ack",
+        F::SlowDisk { .. } => "slow disk",
+        F::FrozenDisk { .. } => "disk stall",
+        F::FullDisk { .. } => "disk full",
+        F::Gray { .. } => "flaky",
+        F::GrayContent { content: Content::Stale, .. } => "stale data",
+        F::GrayContent { content: Content::Wrong, .. } => "corrupt data",
+        F::Leak { .. } => "memory leak",
+        F::Equivocate { .. } => "equivocation",
+        F::Lie { .. } => "false data",
+        F::Withhold { .. } => "withholding",
+        F::Replay { .. } => "replay",
+        F::FlipBit { .. } => "bit flip",
+        F::WrongCore { .. } => "faulty core",
+        F::Correlated { effect: Effect::PowerLoss, .. } => "power loss",
+        F::Correlated { effect: Effect::CutOff, .. } => "partitioned",
+        F::Correlated { effect: Effect::Poison, .. } => "crash loop",
+        F::Config { change: Change::DropPeers, .. } => "no peers",
+        F::Config { change: Change::NoSync, .. } => "no fsync",
+        F::Config { change: Change::SlowTimers(_), .. } => "slow timers",
+        F::Config { change: Change::BadVersion, .. } => "bad release",
+        F::OwnSetting { .. } => "config drift",
+        F::Surge { .. } | F::Burst { .. } => "overload",
+        F::Partition { kind: Cut::Complete, .. } => "isolated",
+        F::Partition { kind: Cut::Partial, .. } => "partial",
+        F::Partition { kind: Cut::CannotSend, .. } => "no outbound",
+        F::Partition { kind: Cut::CannotReceive, .. } => "no inbound",
+        F::After { fault, .. } => mark(fault),
     }
 }
 
@@ -403,7 +333,7 @@ pub fn remark(who: &str, name: &str, numbers: [u64; 2]) -> Option<String> {
 
 /// Says what is asked for where that is no switch of a mechanism: other members.
 pub fn asked_for(switch: &str, on: bool) -> Option<&'static str> {
-    let wish = if on { "others are to be members" } else { "the last members are to be back" };
+    let wish = if on { "membership change requested" } else { "membership change reverted" };
     (switch == NEXT_MEMBERS).then_some(wish)
 }
 
@@ -417,7 +347,7 @@ mod tests {
         let n1 = Address::Node(1);
         for variant in FAULTS.iter().flat_map(|class| class.variants) {
             let spec = (variant.make)(&Target::Node(n1), 5);
-            let text = told(&spec, "n1", &[n1]);
+            let text = effect(&spec, ("n1", false), &[n1]);
             let is_of_all = matches!(spec, FaultSpec::Surge { .. } | FaultSpec::Burst { .. });
             assert!(text.contains("n1") || is_of_all, "{text}");
             assert!(text.len() <= 44, "{text}");
@@ -428,12 +358,11 @@ mod tests {
 
     #[test]
     fn several_have_a_verb_in_the_plural() {
-        let told = |text: &str, whom| agreeing(text, whom);
-        assert_eq!(told("n1 and n2 is cut off", "n1 and n2"), "n1 and n2 are cut off");
-        assert_eq!(told("n1 and n2 lies", "n1 and n2"), "n1 and n2 lie");
-        assert_eq!(told("6 nodes lost power", "6 nodes"), "6 nodes lost power");
-        assert_eq!(told("n1 is cut off", "n1"), "n1 is cut off");
-        assert_eq!(told("n1 and n2's clock jumped", "n1 and n2"), "n1 and n2's clock jumped");
+        let partition = FaultSpec::Partition { kind: Cut::Complete, isolate: Target::All };
+        let replay = (crate::faults::byzantine::REPLAY.make)(&Target::All, 5);
+        assert!(effect(&partition, ("n1 and n2", true), &[]).starts_with("n1 and n2 are "));
+        assert!(effect(&partition, ("n1", false), &[]).starts_with("n1 is "));
+        assert_eq!(effect(&replay, ("6 nodes", true), &[]), "6 nodes replay old messages");
     }
 
     #[test]

@@ -3,34 +3,40 @@
 use crate::faults::Target;
 use crate::lab::Incident;
 
-use super::action::Action;
+use super::action::{Action, Way};
 use super::guide::Guide;
 use super::keys::Keymap;
 use super::lab::Lab;
 use super::stage::{Hand, Picture, next};
 use super::state::State;
 
-/// The keys that the stage names, each with its word, the most useful first.
-const KEYS: [(&[Action], &str); 11] = [
+/// The keys that the overview lists, most useful first.
+const KEYS: [(&[Action], &str); 12] = [
+    (&[Action::Heal], "heal"),
     (&[Action::Run], "run"),
     (&[Action::Previous, Action::Next], "step"),
     (&[Action::Why], "why"),
-    (&[Action::Heal], "heal"),
-    (&[Action::Compare], "compare"),
-    (&[Action::Picture], "space-time"),
+    (&[Action::Taxonomy], "taxonomy"),
     (&[Action::Help], "help"),
-    (&[Action::PreviousMilestone, Action::NextMilestone], "jump"),
+    (&[Action::Compare], "compare"),
+    (&[Action::Picture], "sequence diagram"),
     (&[Action::Details], "details"),
-    (&[Action::Again], "start again"),
+    (&[Action::PreviousMilestone, Action::NextMilestone], "jump"),
+    (&[Action::Again], "restart"),
     (&[Action::Quit], "quit"),
 ];
 
-/// What comes first where another run stands beside this one.
+/// The keys that come first while two runs are compared.
 const BESIDE: [(&[Action], &str); 3] = [
-    (&[Action::Open], "where they part"),
-    (&[Action::Compare], "another"),
-    (&[Action::Back], "this run alone"),
+    (&[Action::Open], "go to divergence"),
+    (&[Action::Compare], "change"),
+    (&[Action::Back], "close"),
 ];
+
+/// Returns the keys that choose the target of the next fault.
+fn target(keymap: &Keymap, aim: &Target) -> (String, String) {
+    ([Way::Left, Way::Right].map(|way| keymap.key(Action::Move(way))).concat(), next::breaks(aim))
+}
 
 /// Writes keys one after the other with their word, if any of them is one.
 fn named(keys: impl Iterator<Item = String>, word: &str) -> Option<(String, String)> {
@@ -40,12 +46,11 @@ fn named(keys: impl Iterator<Item = String>, word: &str) -> Option<(String, Stri
 
 /// Makes the hand of a picture, which nobody holds.
 pub fn of_picture(keymap: &Keymap) -> Hand<'_> {
-    let (aim, key) = (Target::Leader, |action| keymap.key(action));
-    let digits = format!("{}-{}", key(Action::Class('1')), key(Action::Class('9')));
+    let aim = Target::Leader;
     let named = KEYS.iter().filter_map(|(actions, word)| {
         named(actions.iter().map(|action| keymap.key(*action)), word)
     });
-    let keys = std::iter::once((digits, "break".to_owned())).chain(named).collect();
+    let keys = named.collect();
     let picture = Picture::Cluster;
     Hand { keymap, aim, picture, said: None, keys, time: String::new(), card: None }
 }
@@ -53,14 +58,10 @@ pub fn of_picture(keymap: &Keymap) -> Hand<'_> {
 /// Gathers it.
 pub(super) fn of<'a>(state: &'a State, lab: &Lab) -> Hand<'a> {
     let aim = lab.aimed().map_or(Target::Leader, Target::Node);
-    let classes = |digit: char| state.keymap.key(Action::Class(digit));
     let guide = lab.guide.as_deref().filter(|guide| guide.leads());
     let mut keys = Vec::new();
     if Action::Class('1').unavailable(state).is_none() {
-        keys.push((
-            format!("{}-{}", classes('1'), classes('9')),
-            format!("ways to {}", next::breaks(&aim)),
-        ));
+        keys.push(target(&state.keymap, &aim));
     }
     let beside: &[(&[Action], &str)] = if lab.other.is_some() { &BESIDE } else { &[] };
     let is_said = |actions: &[Action]| beside.iter().any(|(known, _)| *known == actions);

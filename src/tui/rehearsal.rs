@@ -15,6 +15,7 @@ use super::moment::Moment;
 use super::show::Show;
 use super::stage::account::Account;
 use super::stage::card::{self, Card};
+use super::stage::former_headlines;
 use super::stage::verdict::Verdict;
 use super::start::{Options, Start};
 use super::state::State;
@@ -154,7 +155,7 @@ pub fn surprises(talk: &Talk, shown: &[Shown]) -> Vec<String> {
         let beat = &talk.beats[shown.stop.beat];
         let name = &beat.name;
         let is_told = shown.stop.phase == Phase::Stands && !beat.shows.is_empty();
-        if is_told && shown.verdict != beat.shows {
+        if is_told && !former_headlines::satisfies(&shown.verdict, &beat.shows) {
             let (found_word, told) = (&shown.verdict, &beat.shows);
             found.push(format!("{name}: the headline is {found_word}; the talk expects {told}"));
         }

@@ -35,7 +35,7 @@ const fn arms(glyph: char) -> Option<[u8; 4]> {
 /// Returns whether a glyph is drawn as a shape.
 pub(super) const fn is_shape(glyph: char) -> bool {
     arms(glyph).is_some()
-        || matches!(glyph, '█' | '▀' | '▄' | '■' | '□' | '╭' | '╮' | '╰' | '╯')
+        || matches!(glyph, '▁'..='█' | '▀' | '■' | '□' | '╭' | '╮' | '╰' | '╯')
         || matches!(glyph, '►' | '◄' | '▲' | '▼' | '╳')
 }
 
@@ -55,6 +55,10 @@ pub(super) fn draw(out: &mut String, glyph: char, (x, y): (usize, usize), count:
         '█' => return block(out, 0, high),
         '▀' => return block(out, 0, half),
         '▄' => return block(out, half, high - half),
+        '▁'..='▇' => {
+            let height = high * (glyph as usize - '▀' as usize) / 8;
+            return block(out, high - height, height);
+        }
         _ => {}
     }
     if let (Some(arms), true) = (arms(glyph), matches!(glyph, '─' | '━')) {

@@ -33,6 +33,7 @@ mod tui {
     mod lesson_screen;
     mod menus;
     mod outages;
+    mod overview;
     mod panes;
     mod screens;
     mod space_time;

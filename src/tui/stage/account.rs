@@ -1,18 +1,24 @@
 //! What happened since the newest fault, gathered once a frame: who broke, who noticed, who took
 //! over, and what clients got.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
 use crate::lab::flow::Flow;
-use crate::lab::{Fault, Happening, Incident, Stage, words};
-use crate::oracles::{Finding, Grade, Operation, Signal};
+use crate::lab::{Fault, Happening, Incident, Stage, outage, words};
+use crate::oracles::finding::counted;
+use crate::oracles::{Finding, Grade, Operation, Signal, Subject};
 use crate::sim::{Address, Instant, Life, NodeScene, Role, Span};
 
 use super::super::moment::Moment;
-use super::super::words::instant;
+use super::super::words::{exact, instant};
 use super::stories::Stories;
-use super::verdict::{self, Kind};
+use super::verdict;
 
 /// How many milestones are read at most for one frame.
-const MILESTONES_MAX: usize = 20_000;
+pub(super) const MILESTONES_MAX: usize = 20_000;
+/// The period that the overview reports on before the first fault.
+const RECENT: Span = Span::secs(5);
 
 /// All that the stage says of the run so far.
 #[derive(Debug)]
@@ -97,8 +103,8 @@ impl<'a> Account<'a> {
         };
         let since = account.fault.as_ref().map(|broken| broken.at);
         account.milestones(since);
-        account.signals(since);
-        account.calls = calls(moment, since);
+        account.signals();
+        account.calls = calls(moment, account.since());
         account
     }
 
@@ -126,51 +132,86 @@ impl<'a> Account<'a> {
         }
     }
 
-    /// Reads what the oracles said.
-    fn signals(&mut self, since: Option<Instant>) {
-        let since = since.unwrap_or(Instant::ZERO);
-        for signal in self.moment.session.signals() {
+    /// Picks the failure and the error to report from what the oracles found.
+    fn signals(&mut self) {
+        let session = self.moment.session;
+        let (since, violations_since) = (self.since(), self.violations_since());
+        let mut errors: BTreeMap<(&str, Subject), (&Finding, Option<Instant>)> = BTreeMap::new();
+        for signal in session.signals() {
             match signal {
+                Signal::Raised(finding) if finding.grade == Grade::Failure => {
+                    let is_recent = finding.at >= violations_since
+                        || verdict::LOST.contains(&finding.property)
+                        || self.is_rate_violated(finding);
+                    let is_graver = self.broken.is_none_or(|known| rank(finding) <= rank(known));
+                    if finding.breaks_promise() && is_recent && is_graver {
+                        self.broken = Some(finding);
+                    }
+                }
                 Signal::Raised(finding) => {
                     if finding.property == "no leader" {
                         self.gap = Some((finding.at, None));
                     }
-                    let is_graver = |known: &Finding| rank(finding) <= rank(known);
-                    if finding.breaks_promise()
-                        && finding.grade == Grade::Failure
-                        && self.broken.is_none_or(is_graver)
-                    {
-                        self.broken = Some(finding);
-                    }
-                    let graver = |(known, over): &(&Finding, Option<Instant>)| {
-                        over.is_some() || weight(finding) >= weight(known)
-                    };
-                    let is_error = weight(finding) > 0 && finding.at >= since;
-                    if is_error && self.error.as_ref().is_none_or(graver) {
-                        self.error = Some((finding, None));
-                    }
+                    errors.insert((finding.property, finding.subject), (finding, None));
                 }
                 Signal::Cleared { property, subject, at, .. } => {
-                    if *property == "no leader"
-                        && let Some((_, over)) = &mut self.gap
-                    {
-                        *over = Some(*at);
+                    if let (Some((_, until)), "no leader") = (&mut self.gap, *property) {
+                        *until = Some(*at);
                     }
-                    if let Some((known, over)) = &mut self.error
-                        && (known.property, known.subject) == (*property, *subject)
-                    {
-                        *over = Some(*at);
+                    if *at < since {
+                        errors.remove(&(*property, *subject));
+                    } else if let Some((_, until)) = errors.get_mut(&(*property, *subject)) {
+                        *until = Some(*at);
                     }
                 }
             }
         }
+        // A safety violation is never cleared, so its age decides whether it is still reported.
+        let from = self.broken.map_or(violations_since, |_| Instant::ZERO);
+        let errors = errors.into_values().filter(|(finding, _)| match finding.grade {
+            Grade::Breach => finding.at >= from,
+            _ => !outage::explains_at(session, finding.property, finding.subject, finding.at),
+        });
+        self.error = errors.max_by_key(|(finding, until)| {
+            let is_pressing = until.is_none() && is_serious(finding);
+            (is_pressing, weight(finding), until.is_none(), Reverse(finding.at))
+        });
+    }
+
+    /// Returns whether a finding is about a success rate that is still too low.
+    fn is_rate_violated(&self, finding: &Finding) -> bool {
+        verdict::RATES.contains(&finding.property)
+            && self.moment.standing.iter().any(|standing| standing.same(finding))
+    }
+
+    /// Returns the start of the period that the overview reports on: the newest fault, or else the
+    /// last few seconds.
+    pub(super) fn since(&self) -> Instant {
+        let recent = Instant(self.moment.scene.now.0.saturating_sub(RECENT.0));
+        self.fault.as_ref().map_or(recent, |broken| broken.at)
+    }
+
+    /// Names the period of [`Account::since`].
+    pub(super) fn period(&self) -> String {
+        match &self.fault {
+            Some(broken) => format!("since {}", broken.fault.id),
+            None => format!("last {}", exact(RECENT)),
+        }
+    }
+
+    /// Returns the time from which safety violations are reported. A violation stays on screen
+    /// for as long as a fault that preceded it is active.
+    pub(super) fn violations_since(&self) -> Instant {
+        let active = self.moment.faults.iter().filter(|(_, stage)| *stage != Stage::Healed);
+        let newest = self.fault.as_ref().map(|broken| broken.at);
+        active.map(|(fault, _)| fault.at).chain(newest).min().unwrap_or(Instant::ZERO)
     }
 
     /// Returns the nodes that are up and believe that they lead.
     pub fn leaders(&self) -> Vec<&'a NodeScene> {
         let leads = |node: &&NodeScene| node.glance.role.leads() && node.life != Life::Down;
         let mut leaders: Vec<&NodeScene> = self.moment.scene.nodes.iter().filter(leads).collect();
-        leaders.sort_by_key(|node| std::cmp::Reverse(node.glance.epoch));
+        leaders.sort_by_key(|node| Reverse(node.glance.epoch));
         leaders
     }
 
@@ -198,8 +239,8 @@ impl<'a> Account<'a> {
             .fold((0.0, 0.0), |(served, lost), users| (served + users.served, lost + users.lost));
         Some(match libm::round(lost * 10.0 / (served + lost).max(f64::MIN_POSITIVE)) {
             _ if lost <= 0.0 && served > 0.0 => return None,
-            _ if served <= 0.0 => "Nobody gets an answer.".to_owned(),
-            tenths => format!("{} of 10 calls get no answer.", tenths.clamp(1.0, 9.0)),
+            _ if served <= 0.0 => "All requests fail.".to_owned(),
+            tenths => format!("{} in 10 requests fail.", tenths.clamp(1.0, 9.0)),
         })
     }
 
@@ -211,9 +252,7 @@ impl<'a> Account<'a> {
     /// Returns whether nodes hold different writes in one place, so that to have as many as the
     /// leader says nothing.
     pub fn is_forked(&self) -> bool {
-        let differs = |kind: &&Kind| matches!(kind.word, "FORK" | "LOGS DIFFER");
-        let mut kinds = verdict::BROKEN.iter().filter(differs);
-        kinds.any(|kind| self.moment.standing.iter().any(|f| f.property == kind.property))
+        self.moment.standing.iter().any(|finding| verdict::FORKS.contains(&finding.property))
     }
 
     /// Returns how many nodes are up.
@@ -226,10 +265,9 @@ impl<'a> Account<'a> {
         let struck = self.fault.as_ref().and_then(|b| self.moment.session.struck(b.fault.id));
         let nodes = self.moment.scene.nodes.iter();
         let hit = nodes.filter(|node| struck.unwrap_or_default().contains(&node.address));
-        match hit.map(|node| node.unsynced).sum() {
-            0 => "no write waits".to_owned(),
-            1 => "1 write waits for the disk".to_owned(),
-            many => format!("{many} writes wait for the disk"),
+        match hit.map(|node| node.unsynced as usize).sum() {
+            0 => "none pending now".to_owned(),
+            pending => format!("{} pending", counted(pending, "write")),
         }
     }
 
@@ -257,12 +295,18 @@ fn weight(finding: &Finding) -> u8 {
         (Grade::Failure, _) => 0,
         (Grade::Breach, _) => 9,
         (Grade::Stall, _) => 6,
-        (_, "two leaders" | "stale leader") => 8,
-        (_, "no leader" | "locked out") => 7,
-        (_, "gray failure" | "overloaded" | "in doubt") => 5,
+        (_, "stale leader") => 8,
+        (_, "no leader" | "two leaders" | "locked out") => 7,
+        (_, "overloaded" | "in doubt" | "impaired") => 5,
+        (_, "gray failure") => 4,
         (_, "false suspicion" | "false alarm") => 3,
         _ => 2,
     }
+}
+
+/// Returns whether an error says more than the fault's immediate effect does.
+pub(super) fn is_serious(finding: &Finding) -> bool {
+    weight(finding) >= 5
 }
 
 /// Finds the fault to tell of.
@@ -278,25 +322,22 @@ fn newest<'a>(moment: &'a Moment<'_>) -> Option<Broken<'a>> {
 /// From which wait on a client that waits is worth more than what it was last told.
 pub const SHORT: Span = Span::millis(15);
 
-/// Counts what became of the calls that ended since an instant, of those that are remembered.
-fn calls(moment: &Moment<'_>, since: Option<Instant>) -> Calls {
+/// Counts the requests that finished since an instant, and those still open.
+fn calls(moment: &Moment<'_>, since: Instant) -> Calls {
     let history = moment.session.panel().truth().history();
     let promised = moment.session.scenario().bounds.on_time;
     let now = moment.scene.now;
-    let mut calls = Calls { promised, ..Calls::default() };
-    let since = since.unwrap_or(Instant::ZERO);
-    let ended = |call: &&Operation| call.returned.is_none_or(|(at, _)| at >= since);
-    for call in history.recent().rev().take_while(ended) {
-        calls.ended += 1;
-        match call.returned {
-            None => calls.unanswered += 1,
-            Some((at, _)) => {
-                let took = at.since(call.called_at);
-                calls.late += usize::from(took > promised);
-                calls.slowest = calls.slowest.max(took);
-            }
-        }
-    }
+    let counts = moment.session.requests().counts(since, moment.session.next_record());
+    let answered = history.recent().rev().filter_map(|call| Some((call.returned?.0, call)));
+    let latencies = answered.take_while(|(at, _)| *at >= since);
+    let mut calls = Calls {
+        ended: counts.total() as usize,
+        unanswered: counts.failed as usize,
+        late: counts.slow as usize,
+        slowest: latencies.map(|(at, call)| at.since(call.called_at)).max().unwrap_or_default(),
+        promised,
+        ..Calls::default()
+    };
     let waits = |call: &Operation| (call.call.0, now.since(call.called_at));
     calls.waiting = history.open().map(waits).max_by_key(|(_, span)| *span);
     // Whoever has only just called is no news yet.

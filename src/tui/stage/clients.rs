@@ -1,5 +1,4 @@
-//! The clients: what each got, and how long it has waited out of how long it may; and the monitors,
-//! with what each reports.
+//! The status of each client's current or last request, and what each monitor reports.
 
 use std::collections::BTreeSet;
 
@@ -8,13 +7,13 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use crate::lab::words::names;
-use crate::lab::{Happening, Incident, Stage};
+use crate::lab::{Happening, Incident};
 use crate::oracles::Operation;
-use crate::sim::{Address, Life, Outcome, Span};
+use crate::sim::{Address, Life, Op, Outcome, Span};
 
 use super::super::moment::{Eyes, Hit, Pane, Selection};
 use super::super::theme::Ink;
-use super::super::words::{span, waits};
+use super::super::words::{over, span};
 use super::account::{Account, SHORT};
 use super::pen::Pen;
 
@@ -22,103 +21,110 @@ use super::pen::Pen;
 const ABREAST_MAX: u16 = 3;
 const COLUMNS_MIN: u16 = 24;
 
-/// What a client's row says.
+/// The status of a client or monitor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Told {
     pub client: Address,
     pub ink: Ink,
     pub text: String,
+    /// A shorter form of `text`.
+    pub brief: String,
 }
 
-/// Says of each client what it waits for or was last told, and of each monitor what it reports.
+/// Lists the status of the clients and then of the monitors.
 pub(super) fn told(account: &Account<'_>) -> Vec<Told> {
-    let history = account.moment.session.panel().truth().history();
-    let now = account.moment.scene.now;
-    let promised = account.calls.promised;
-    let is_system = account.moment.session.scenario().services().is_some();
-    let clients = (1..=account.moment.scene.clients).map(Address::Client);
-    let tell = |client: Address| {
-        let mine = |call: &&Operation| call.call.0 == client;
-        let waited = history.open().filter(mine).map(|call| now.since(call.called_at)).max();
-        let last = history.recent().rev().find(mine);
-        if let (true, Some(waited)) = (is_system, waited) {
-            // Many people stand behind each of them.
-            let waiters = history.open().filter(mine).count();
-            // A second of a run that plays a day is a minute: how long they wait says nothing.
-            let text = match Incident::of(account.moment.session.scenario()) {
-                Some(_) => format!("{waiters} wait"),
-                None => format!("{waiters} wait, up to {}", span(waited)),
-            };
-            return Told { client, ink: Ink::Text, text };
-        }
-        let (ink, text) = match (waited, last) {
-            (Some(waited), _) if waited > promised => {
-                (Ink::Failure, format!("waits {}", waits(waited, promised)))
-            }
-            (Some(waited), last) if waited > SHORT || last.is_none() => {
-                (Ink::Text, format!("waits {}", waits(waited, promised)))
-            }
-            (_, Some(call)) => ended(call, promised),
-            (_, None) => (Ink::Muted, "hasn't called yet".to_owned()),
-        };
-        Told { client, ink, text }
-    };
-    clients.map(tell).chain(monitors(account)).collect()
+    [clients(account), monitors(account)].concat()
 }
 
-/// Says whom each monitor reports ill now.
-fn monitors(account: &Account<'_>) -> impl Iterator<Item = Told> {
+pub(super) fn clients(account: &Account<'_>) -> Vec<Told> {
+    let session = account.moment.session;
+    let (history, slo) = (session.panel().truth().history(), session.requests().slo());
+    let status = |client: Address| {
+        let own = |request: &&Operation| request.call.0 == client;
+        let oldest = history.open().filter(own).min_by_key(|request| request.called_at);
+        let waited = oldest.map_or(Span::ZERO, |request| account.ago(request.called_at));
+        if account.flow.is_some() && oldest.is_some() {
+            // A client of a service graph represents many users.
+            let brief = format!("{} waiting", history.open().filter(own).count());
+            // An incident's clock is scaled, so its waiting times mean nothing.
+            let text = match Incident::of(session.scenario()) {
+                Some(_) => brief.clone(),
+                None => format!("{brief}, up to {}", span(waited)),
+            };
+            return Told { client, ink: Ink::Text, text, brief };
+        }
+        let (request, (ink, brief)) = match (oldest, history.recent().rev().find(own)) {
+            (Some(open), last) if waited > SHORT || last.is_none() => {
+                let (late, waited) = duration(waited, slo);
+                let ink = if late { Ink::Failure } else { Ink::Text };
+                (Some(open), (ink, format!("waiting {waited}")))
+            }
+            (_, Some(last)) => (Some(last), finished(last, slo)),
+            (_, None) => (None, (Ink::Muted, "no request yet".to_owned())),
+        };
+        let text = match request.filter(|_| account.flow.is_none()).map(|request| request.op) {
+            Some(Op::Write { key, .. }) => format!("write k{key}  {brief}"),
+            Some(Op::Read { key }) => format!("read k{key}   {brief}"),
+            None => brief.clone(),
+        };
+        Told { client, ink, text, brief }
+    };
+    (1..=account.moment.scene.clients).map(Address::Client).map(status).collect()
+}
+
+/// Formats a latency, and returns whether it misses the SLO.
+fn duration(latency: Span, slo: Option<Span>) -> (bool, String) {
+    match slo.filter(|slo| latency > *slo) {
+        Some(slo) => (true, over(latency, slo)),
+        None => (false, span(latency)),
+    }
+}
+
+/// Says which nodes each monitor reports as unhealthy.
+pub(super) fn monitors(account: &Account<'_>) -> Vec<Told> {
     let session = account.moment.session;
     let so_far = session.milestones().take_while(|m| m.record < session.next_record());
-    let mut ill: BTreeSet<(Address, Address)> = BTreeSet::new();
+    let mut unhealthy: BTreeSet<(Address, Address)> = BTreeSet::new();
     if account.moment.scene.monitors > 0 {
         for milestone in so_far {
             match milestone.what {
                 Happening::Judged { monitor, node, healthy: true, .. } => {
-                    ill.remove(&(monitor, node));
+                    unhealthy.remove(&(monitor, node));
                 }
-                Happening::Judged { monitor, node, .. } => drop(ill.insert((monitor, node))),
+                Happening::Judged { monitor, node, .. } => drop(unhealthy.insert((monitor, node))),
                 _ => {}
             }
         }
     }
-    // It asks now and then, and so hears late of what has changed.
-    let nodes = &account.moment.scene.nodes;
-    let is_off =
-        |who: &Address| nodes.iter().any(|node| node.address == *who && node.life != Life::Up);
-    let off: Vec<Address> = nodes.iter().map(|node| node.address).filter(is_off).collect();
-    (1..=account.moment.scene.monitors).map(Address::Monitor).map(move |monitor| {
-        let whom: Vec<Address> =
-            ill.iter().filter(|(by, _)| *by == monitor).map(|(_, whom)| *whom).collect();
-        let is_back = |who: &Address| !off.contains(who) && !is_struck(account, *who);
-        let unseen: Vec<Address> = off.iter().filter(|who| !whom.contains(who)).copied().collect();
-        let (ink, text) = match whom.as_slice() {
-            [] if unseen.is_empty() => (Ink::Healthy, "finds all healthy".to_owned()),
-            [] => (Ink::Text, format!("hasn't missed {} yet", names(&unseen, 2))),
-            _ if whom.iter().all(is_back) => {
-                (Ink::Text, format!("hasn't seen {} come back", names(&whom, 2)))
+    // A monitor probes at intervals, so its view lags behind the truth.
+    let stopped = account.moment.scene.nodes.iter().filter(|node| node.life != Life::Up);
+    let stopped: Vec<Address> = stopped.map(|node| node.address).collect();
+    let status = |monitor: Address| {
+        let reported: Vec<Address> =
+            unhealthy.iter().filter(|(by, _)| *by == monitor).map(|(_, node)| *node).collect();
+        let (ink, text, brief) = match reported.as_slice() {
+            [] if stopped.is_empty() => {
+                (Ink::Muted, "all nodes pass".to_owned(), "all pass".to_owned())
             }
-            _ => (Ink::Failure, format!("raises the alarm: {}", names(&whom, 2))),
+            [] => (Ink::Text, "no alert yet".to_owned(), "no alert".to_owned()),
+            nodes => {
+                let brief = format!("{} unhealthy", names(nodes, 1));
+                (Ink::Active, format!("reports {} unhealthy", names(nodes, 2)), brief)
+            }
         };
-        Told { client: monitor, ink, text }
-    })
+        Told { client: monitor, ink, text, brief }
+    };
+    (1..=account.moment.scene.monitors).map(Address::Monitor).map(status).collect()
 }
 
-/// Returns whether a fault stands at a node.
-fn is_struck(account: &Account<'_>, who: Address) -> bool {
-    let stands = account.moment.faults.iter().filter(|(_, stage)| *stage != Stage::Healed);
-    let mut struck = stands.filter_map(|(fault, _)| account.moment.session.struck(fault.id));
-    struck.any(|struck| struck.contains(&who))
-}
-
-fn ended(call: &Operation, promised: Span) -> (Ink, String) {
-    match call.returned {
-        None => (Ink::Failure, "got no answer".to_owned()),
-        Some((at, _)) if at.since(call.called_at) > promised => {
-            (Ink::Failure, format!("answered late: {}", span(at.since(call.called_at))))
-        }
-        Some((_, Outcome::Refused | Outcome::Busy)) => (Ink::Failure, "was refused".to_owned()),
-        Some((at, _)) => (Ink::Muted, format!("answered in {}", span(at.since(call.called_at)))),
+fn finished(request: &Operation, slo: Option<Span>) -> (Ink, String) {
+    let Some((at, outcome)) = request.returned else {
+        return (Ink::Failure, "timed out".to_owned());
+    };
+    match (duration(at.since(request.called_at), slo), outcome) {
+        ((true, latency), _) => (Ink::Failure, format!("slow, {latency}")),
+        (_, Outcome::Refused | Outcome::Busy) => (Ink::Text, "rejected".to_owned()),
+        ((false, latency), _) => (Ink::Muted, format!("ok, {latency}")),
     }
 }
 
@@ -138,7 +144,7 @@ pub(super) fn row(
     let abreast = (area.width / COLUMNS_MIN).clamp(1, ABREAST_MAX);
     let (column, room) = (area.width / abreast, usize::from(abreast));
     // That all is well is news from a monitor where a client suffers.
-    let all_well = told.iter().all(|told| told.ink != Ink::Failure);
+    let all_well = told.iter().all(|told| !matches!(told.ink, Ink::Failure | Ink::Active));
     if told.len() > room && all_well {
         told.retain(|told| !matches!(told.client, Address::Monitor(_)));
     }
@@ -153,7 +159,15 @@ pub(super) fn row(
     let more = told.len().saturating_sub(room);
     for (place, told) in (0..).zip(told.into_iter().take(room)) {
         let at = Rect { x: area.x + place * column, width: column - 1, ..area };
-        let mut line = vec![(Ink::Title, format!("{} ", told.client)), (told.ink, told.text)];
+        let name = eyes.theme.tell(told.client.to_string()).into_owned();
+        let name = match told.client {
+            Address::Monitor(_) => "monitor: ".to_owned(),
+            _ if account.flow.is_some() => format!("{name} "),
+            _ => format!("client {name} "),
+        };
+        let room = usize::from(at.width).saturating_sub(name.width());
+        let text = if told.text.width() <= room { told.text } else { told.brief };
+        let mut line = vec![(Ink::Title, name), (told.ink, text)];
         if place + 1 == abreast && more > 0 {
             let wide: usize = line.iter().map(|(_, text)| text.width()).sum();
             let others = format!(", {more} more");

@@ -79,9 +79,9 @@ pub fn next_to_ask(account: &Account<'_>) -> Option<(Address, Span)> {
     let may_ask = |node: &&NodeScene| node.life == Life::Up && node.glance.role != Role::Listener;
     let up = scene.nodes.iter().filter(may_ask);
     let timers = up.filter_map(|node| {
-        let timers = account.moment.session.inspect(node.address, 0)?.timers;
-        let election = timers.into_iter().find(|(name, _)| name.contains("election"))?;
-        Some((node.address, election.1.since(scene.now)))
+        let timers = account.moment.session.timers(node.address);
+        let election = timers.into_iter().find(|timer| timer.name == "election timeout")?;
+        Some((node.address, election.due.since(scene.now)))
     });
     timers.min_by_key(|(_, left)| *left)
 }

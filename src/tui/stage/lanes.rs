@@ -89,6 +89,7 @@ pub fn draw(
     let mut rows = Rows { left: area };
     header(first, eyes, hand, rows.top(1), buf);
     keys(hand, eyes, rows.bottom(1), buf);
+    super::classes(first.moment.faults, eyes, hand, &mut rows, buf);
     let said = hand.said.as_deref().filter(|said| !said.is_empty()).unwrap_or(told);
     ask(Some(said), &next::Next::default(), eyes, rows.bottom(2), buf);
     let count = lanes.len() as u16;

@@ -1,24 +1,27 @@
-//! The stage: one verdict, one picture, one chain, one next thing. It is what opens.
+//! The overview of a run, which is what the lab opens with.
 //!
-//! Here: the frame around the picture, from the top down: what runs, the verdict in block letters
-//! (`verdict`, `letters`), the picture (`cluster`) with what belongs beside it (`beside`,
-//! `clients`), the chain (`fuse`), the next thing worth trying (`next`), the keys. All of it is
-//! read off one `Account` of the run. Absent on purpose: keys and any change to the run, as in
-//! every view; and the details, which the panes have.
+//! From top to bottom: a header, the headline (`verdict`), the cluster (`cluster`, or `system` for
+//! a service graph) with a `panel` beside it, the latency `chart`, the fault → error → failure
+//! `chain`, a suggestion (`next`), the `class_bar` and the keys. All of them read one `Account` and
+//! one `Diagnosis` of the run. Like every view, it handles no input and never changes the run.
 
 pub mod account;
-mod beside;
 pub mod card;
+mod chain;
+mod chart;
+pub(crate) mod class_bar;
 mod clients;
 pub mod cluster;
 pub mod count;
-mod fuse;
+mod diagnosis;
+mod events;
+pub(crate) mod former_headlines;
 mod known;
 pub mod lanes;
-mod lately;
 pub mod letters;
 pub mod next;
 pub mod page;
+mod panel;
 mod pen;
 pub mod seen;
 mod stories;
@@ -32,7 +35,8 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use crate::faults::Target;
-use crate::lab::Incident;
+use crate::lab::{Fault, Incident, Stage};
+use crate::oracles::finding::counted;
 use crate::sim::{Address, EventId};
 
 use super::frame::wrapped;
@@ -40,9 +44,11 @@ use super::keys::Keymap;
 use super::moment::{Eyes, Hit, Moment, Pane, Selection};
 use super::theme::Ink;
 use super::views::space_time;
+use super::words::instant;
 
 use account::Account;
 use card::Card;
+use diagnosis::Diagnosis;
 use letters::Size;
 use next::Next;
 use pen::Pen;
@@ -54,12 +60,14 @@ pub const LEAST: (u16, u16) = (78, 22);
 const TALL_FROM: (u16, u16) = (100, 28);
 /// From which size it has its largest, where its word leaves enough room for what happened.
 const HUGE_FROM: (u16, u16) = (150, 44);
-/// How wide what stands beside the picture is, and from which width there is room for it.
-const BESIDE: u16 = 34;
-const BESIDE_FROM: u16 = 118;
-/// The same beside a ring of few nodes, which takes less room.
-const RING_MAX: usize = 5;
-const RING_BESIDE: u16 = 29;
+/// The free rows from which the class bar is shown. A lesson's page can leave fewer.
+const CLASSES_FROM: u16 = 14;
+/// The height from which blank rows separate the parts of the screen.
+const SPACED_FROM: u16 = 32;
+/// The rows that the picture and the chart need together for the chart to span the screen. A
+/// service graph needs more than a cluster.
+const WIDE_CHART_FROM: u16 = 20;
+const WIDE_CHART_OF_SERVICES_FROM: u16 = 28;
 
 /// Which picture of the run the stage shows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -107,16 +115,16 @@ pub fn draw(
     let area = area.intersection(buf.area);
     buf.set_style(area, eyes.ink(Ink::Text));
     let account = Account::read(moment);
+    let diagnosis = Diagnosis::of(&account);
+    let size = size(area);
     // A margin on both sides keeps the letters off the edge.
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
-    let verdict = Verdict::read(&account);
-    let size = size(area);
-    let gap = u16::from(size != Size::Small);
+    let gap = u16::from(area.height >= SPACED_FROM);
     let mut rows = Rows { left: area };
     header(&account, eyes, hand, rows.top(1), buf);
-    // Beside an open question stands nothing that may answer it.
+    // While a lesson's question is open, nothing that could answer it is shown.
     if !eyes.asks {
-        headline(&verdict, size, eyes, rows.top(size.rows()), buf);
+        headline(&Verdict::of(&account, &diagnosis), size, eyes, rows.top(size.rows()), buf);
     }
     if let Some(incident) = Incident::of(moment.session.scenario()) {
         known::draw(incident, moment.session.clock(), eyes, &mut rows, buf);
@@ -124,49 +132,109 @@ pub fn draw(
     if let Some(card) = &hand.card {
         card::draw(card, eyes, &mut rows, buf);
     }
-    rows.top(gap);
-    keys(hand, eyes, rows.bottom(1), buf);
-    if hand.card.is_none() || hand.said.is_some() {
-        let next = next::read(&account, &hand.aim, &|action| hand.keymap.key(action));
-        ask(hand.said.as_deref(), &next, eyes, rows.bottom(2), buf);
-    }
+    rows.top(u16::from(size != Size::Small));
+    footer(&account, eyes, hand, &mut rows, buf);
     rows.bottom(gap);
     if !eyes.asks {
-        fuse::draw(&account, eyes, rows.bottom(3), buf, hits);
+        chain::draw(&account, &diagnosis, eyes, rows.bottom(chain::HEIGHT), buf, hits);
+        rows.bottom(gap);
     }
-    let few = !is_system(moment)
-        && moment.scene.nodes.len() <= RING_MAX
-        && moment.scene.places.iter().all(is_nowhere);
     if let Picture::SpaceTime(opened) = hand.picture {
         hits.push(Hit { area: rows.left, pane: Pane::Grid, target: Selection::Nothing });
         space_time::draw(moment, eyes, opened, rows.left, buf, hits);
-        return eyes.theme.finish(buf.area, buf);
-    }
-    let wide = match few {
-        true => Some(RING_BESIDE.max(area.width / 3)),
-        false if area.width + 2 >= BESIDE_FROM => Some(BESIDE),
-        false => None,
-    };
-    let aim = match &hand.aim {
-        // An audience that looks on strikes nobody.
-        Target::Node(node) if hand.card.is_none() => Some(*node),
-        _ => None,
-    };
-    if let Some(wide) = wide {
-        let picture = Rect { width: rows.left.width - wide - 1, ..rows.left };
-        let beside = Rect { x: picture.right() + 1, width: wide, ..rows.left };
-        show(&account, eyes, aim, picture, buf, hits);
-        self::beside::draw(&account, eyes, beside, buf, hits);
     } else {
-        clients::row(&account, eyes, rows.bottom(1), buf, hits);
-        show(&account, eyes, aim, rows.left, buf, hits);
+        body(&account, &diagnosis, eyes, hand, rows.left, buf, hits);
     }
     eyes.theme.finish(buf.area, buf);
 }
 
+/// Draws the suggestion or notice, the failure classes and the keys.
+fn footer(
+    account: &Account<'_>,
+    eyes: &Eyes<'_>,
+    hand: &Hand<'_>,
+    rows: &mut Rows,
+    buf: &mut Buffer,
+) {
+    let width = usize::from(rows.left.width);
+    // A long notice takes the row of the keys, so that the rest of the screen does not move.
+    let is_long = hand.said.as_ref().is_some_and(|said| eyes.theme.tell(said).width() > width);
+    if !is_long {
+        keys(hand, eyes, rows.bottom(1), buf);
+    }
+    classes(account.moment.faults, eyes, hand, rows, buf);
+    if hand.card.is_none() || hand.said.is_some() {
+        let next = next::read(account, &hand.aim, &|action| hand.keymap.key(action));
+        ask(hand.said.as_deref(), &next, eyes, rows.bottom(1 + u16::from(is_long)), buf);
+    }
+}
+
+/// Draws the class bar, unless a talk or a lesson's question has the keyboard.
+fn classes(
+    faults: &[(Fault, Stage)],
+    eyes: &Eyes<'_>,
+    hand: &Hand<'_>,
+    rows: &mut Rows,
+    buf: &mut Buffer,
+) {
+    if hand.card.is_none() && !hand.keys.is_empty() && rows.left.height >= CLASSES_FROM {
+        let area = rows.bottom(class_bar::height(hand.keymap, rows.left.width));
+        class_bar::draw(hand.keymap, faults, eyes.theme, area, buf);
+    }
+}
+
+/// Draws the picture, the panel and the chart.
+fn body(
+    account: &Account<'_>,
+    diagnosis: &Diagnosis<'_>,
+    eyes: &Eyes<'_>,
+    hand: &Hand<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+    hits: &mut Vec<Hit>,
+) {
+    let (moment, mut rows) = (account.moment, Rows { left: area });
+    let is_system = is_system(moment);
+    // An incident's clock is scaled, so its latencies mean nothing.
+    let has_chart = moment.scene.clients > 0 && Incident::of(moment.session.scenario()).is_none();
+    let needed = if is_system { WIDE_CHART_OF_SERVICES_FROM } else { WIDE_CHART_FROM };
+    let is_chart_wide = has_chart && area.height >= needed;
+    if is_chart_wide {
+        let height = (area.height * 3 / 10).min(14);
+        chart::draw(account, diagnosis, eyes, rows.bottom(height), buf);
+    }
+    let has_boxes = |panel: u16| {
+        let width = area.width.saturating_sub(panel + 2);
+        !is_system && cluster::has_boxes(account, Rect { width, ..rows.left })
+    };
+    let panel = match area.width {
+        148.. => Some(42),
+        116.. => Some(31),
+        _ if is_system => None,
+        96.. => Some(26),
+        _ if !has_boxes(18) => Some(24),
+        _ if is_chart_wide => None,
+        _ => Some(18),
+    };
+    if let Some(width) = panel {
+        let legend = !has_boxes(width);
+        let contents = panel::Contents { chart: has_chart && !is_chart_wide, legend };
+        let at = Rect { x: area.right() - width, width, ..rows.left };
+        panel::draw(account, diagnosis, eyes, contents, at, buf, hits);
+        rows.left.width -= width + 2;
+    } else {
+        clients::row(account, eyes, rows.bottom(1), buf, hits);
+    }
+    let aim = match &hand.aim {
+        Target::Node(node) if hand.card.is_none() => Some(*node),
+        _ => None,
+    };
+    show(account, eyes, aim, rows.left, buf, hits);
+}
+
 /// Returns how large the letters of a verdict are.
 fn size(area: Rect) -> Size {
-    let has = |least: (u16, u16)| area.width + 2 >= least.0 && area.height >= least.1;
+    let has = |least: (u16, u16)| area.width >= least.0 && area.height >= least.1;
     match (has(HUGE_FROM), has(TALL_FROM)) {
         (true, _) => Size::Huge,
         (false, true) => Size::Tall,
@@ -177,10 +245,6 @@ fn size(area: Rect) -> Size {
 /// Returns whether a system of services runs, rather than an algorithm.
 fn is_system(moment: &Moment<'_>) -> bool {
     moment.session.scenario().services().is_some()
-}
-
-fn is_nowhere(place: &crate::sim::Place) -> bool {
-    place.region.is_empty() && place.zone.is_empty()
 }
 
 /// Draws the picture that is chosen.
@@ -219,31 +283,40 @@ impl Rows {
     }
 }
 
-/// Names what runs: the algorithm and how many nodes it has.
+/// Names the protocol and the size of the cluster.
 fn title(moment: &Moment<'_>) -> String {
-    if let Some(services) = moment.session.scenario().services() {
-        return format!("{services} services, {} copies", moment.scene.nodes.len());
-    }
-    let name = moment.session.scenario().protocol.entry().name;
-    let name = match name {
-        "pbft" | "swim" => name.to_uppercase(),
-        "hotstuff" => "HotStuff".to_owned(),
-        name => {
-            let (first, rest) = name.split_at(1);
-            format!("{}{}", first.to_uppercase(), rest.replace('-', " "))
+    let (scenario, nodes) = (moment.session.scenario(), moment.scene.nodes.len());
+    match scenario.services() {
+        Some(services) => {
+            format!("{}, {}", counted(services, "service"), counted(nodes, "instance"))
         }
-    };
-    format!("{name}, {} nodes", moment.scene.nodes.len())
+        None => {
+            let name = verdict::capitalised(scenario.protocol.entry().display_name());
+            format!("{name}, {}", counted(nodes, "node"))
+        }
+    }
 }
 
-/// Says what the picture shows.
-fn what_is_shown(moment: &Moment<'_>, picture: Picture) -> &'static str {
-    match picture {
-        Picture::SpaceTime(_) => "who told whom what: time runs down",
-        Picture::Cluster if is_system(moment) => "who calls whom, and what comes of it",
-        Picture::Cluster if moment.scene.nodes.len() > 9 => "who is what, now",
-        Picture::Cluster => "who says what, now",
+/// Describes the picture or the quorum, from the longest form to the shortest.
+fn subtitle(moment: &Moment<'_>, picture: Picture) -> Vec<String> {
+    if let Picture::SpaceTime(_) = picture {
+        return ["sequence diagram: time runs downwards", "sequence diagram"]
+            .map(String::from)
+            .into();
     }
+    let scenario = moment.session.scenario();
+    let deciders = scenario.deciders(&moment.scene.nodes);
+    let (all, spare) = (deciders.nodes.len(), deciders.spare);
+    if is_system(moment) || spare == 0 || spare * 2 >= all {
+        return Vec::new();
+    }
+    let tolerates = match (scenario.bound().liars, spare) {
+        (0, 1) => "1 crash".to_owned(),
+        (0, crashes) => format!("{crashes} crashes"),
+        (byzantine, _) => counted(usize::from(byzantine), "Byzantine node"),
+    };
+    let quorum = format!("quorum {}", all - spare);
+    vec![format!("{quorum}, tolerates {tolerates}"), quorum]
 }
 
 fn header(account: &Account<'_>, eyes: &Eyes<'_>, hand: &Hand<'_>, area: Rect, buf: &mut Buffer) {
@@ -256,7 +329,7 @@ fn header(account: &Account<'_>, eyes: &Eyes<'_>, hand: &Hand<'_>, area: Rect, b
     let incident = Incident::of(session.scenario());
     let day = incident.map_or("", |incident| &incident.day);
     let time = incident.map_or_else(
-        || format!("t = {} s", now.to_string().trim_end_matches('s')),
+        || format!("t = {}", instant(now)),
         |incident| format!("{} UTC", incident.clock(now)),
     );
     let seed = format!("seed {}", session.seed());
@@ -275,12 +348,9 @@ fn header(account: &Account<'_>, eyes: &Eyes<'_>, hand: &Hand<'_>, area: Rect, b
     // What the picture shows is said where the clock and how it goes leave room for it.
     let wide: usize = pieces.iter().map(|(_, text)| text.width() + 3).sum();
     let room = usize::from(area.right().saturating_sub(from + 3));
-    let what = what_is_shown(moment, hand.picture);
-    let from = if what.width() + wide <= room {
-        pen.put(from + 3, area.y, what, Ink::Muted)
-    } else {
-        from
-    };
+    let subtitle = subtitle(moment, hand.picture);
+    let subtitle = subtitle.iter().find(|form| form.width() + wide <= room);
+    let from = subtitle.map_or(from, |form| pen.put(from + 3, area.y, form, Ink::Muted));
     let mut end = area.right();
     // From the right on, as much as fits: the time first.
     for (ink, text) in pieces.into_iter().rev() {
@@ -319,7 +389,7 @@ fn headline(verdict: &Verdict, size: Size, eyes: &Eyes<'_>, area: Rect, buf: &mu
         }
     }
     // Sentences of all verdicts begin in the same column where that leaves them enough room.
-    let x = (x + 2).max(area.x + area.width * 11 / 20);
+    let x = (x + 2).max(area.x + area.width * if size == Size::Small { 8 } else { 11 } / 20);
     let room = usize::from(area.right().saturating_sub(x));
     let says = verdict.says.each_ref().map(|text| eyes.theme.tell(text).into_owned());
     let lines = sentences(&says, room, usize::from(area.height));
@@ -336,7 +406,6 @@ fn headline(verdict: &Verdict, size: Size, eyes: &Eyes<'_>, area: Rect, buf: &mu
 /// left out, then the second: what is said is never cut within a sentence.
 fn sentences([first, second]: &[String; 2], room: usize, rows: usize) -> Vec<(Ink, String)> {
     let shorter = second.split_once(". ").map(|(begin, _)| format!("{begin}."));
-    let shorter = shorter.or_else(|| second.split_once(", ").map(|(begin, _)| format!("{begin}.")));
     let tries = [Some(second.clone()), shorter, Some(String::new())];
     let broken = |second: String| {
         let first = wrapped(first, room).into_iter().map(|line| (Ink::Title, line));
@@ -363,8 +432,9 @@ fn ask(said: Option<&str>, next: &Next, eyes: &Eyes<'_>, area: Rect, buf: &mut B
     if !key.is_empty() {
         x = pen.put(x, area.y, &format!(" {key} "), Ink::Selection) + 1;
     }
-    pen.put(x, area.y, asks, Ink::Title);
-    pen.put(x, area.y + 1, hint, Ink::Muted);
+    let x = pen.put(x, area.y, asks, Ink::Title) + 1;
+    let rest = Rect { x, width: area.right().saturating_sub(x), ..area };
+    pen.longest(rest, std::slice::from_ref(hint), Ink::Muted);
 }
 
 /// Draws the keys that work now.

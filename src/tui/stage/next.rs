@@ -6,33 +6,32 @@ use crate::sim::{Address, Life};
 
 use super::super::action::{self, Action};
 use super::account::Account;
-use super::verdict::silences;
+use super::diagnosis::Symptom;
 
-/// What to try, in the order in which it is taught: the digit of a class, and what to ask oneself.
-/// `#` stands for whom it strikes.
+/// The classes in the order in which they are suggested, with a prompt. `#` is the target.
 const TRIALS: [(char, &str); 9] = [
-    ('1', "Stop #. Who notices first?"),
-    ('8', "Cut # off. Does it know?"),
-    ('2', "Crash # for two seconds. Does it lead again when it's back?"),
-    ('4', "Slow # down. From when on is it as good as dead?"),
-    ('3', "Let # lose half of what it sends. Is that worse than a crash?"),
-    ('5', "Let # fail its users only. Who notices?"),
-    ('6', "Let # tell two stories. Who finds out?"),
-    ('7', "Take the power from #'s rack. How many go down at once?"),
-    ('9', "Let clients call ten times as often. What gives way first?"),
+    ('1', "Crash #. Which node notices first?"),
+    ('8', "Partition #. Does it notice?"),
+    ('2', "Crash and restart #. What is its role afterwards?"),
+    ('4', "Slow # down. When does slow look like crashed?"),
+    ('3', "Drop half of #'s messages. Is that worse than a crash?"),
+    ('5', "Make # fail requests but pass health checks."),
+    ('6', "Make # send conflicting messages. Is it detected?"),
+    ('7', "Cut the power to a whole zone. Is a quorum left?"),
+    ('9', "Send ten times as many requests. What fails first?"),
 ];
 
-/// The same for a system of services.
+/// The same for a service graph.
 const OF_SERVICES: [(char, &str); 9] = [
-    ('4', "Slow # down. Who feels it first?"),
-    ('2', "Crash # for two seconds. Does everything come back by itself?"),
-    ('1', "Stop #. How long is it still called?"),
-    ('5', "Let # fail its callers only. Does the health check notice?"),
-    ('8', "Cut # off. Whose timeout ends first?"),
-    ('9', "Let users call ten times as often. What gives way first?"),
-    ('3', "Let # lose half of what it sends. How many calls does one become?"),
-    ('7', "Take the power from #'s rack. How many go down at once?"),
-    ('6', "Let # give wrong answers. Who notices?"),
+    ('4', "Slow # down. Which service is affected first?"),
+    ('2', "Crash and restart #. Does the system recover by itself?"),
+    ('1', "Crash #. For how long does it still get requests?"),
+    ('5', "Make # fail requests but pass health checks."),
+    ('8', "Partition #. Which timeout expires first?"),
+    ('9', "Send ten times as many requests. What fails first?"),
+    ('3', "Drop half of #'s messages. How many retries follow?"),
+    ('7', "Cut the power to a whole zone. What is left?"),
+    ('6', "Make # return wrong responses. Is it detected?"),
 ];
 
 /// A question, and how to find its answer.
@@ -55,42 +54,42 @@ pub fn read(account: &Account<'_>, aim: &Target, key: &dyn Fn(Action) -> String)
     let leaders = account.leaders();
     let failed = account.broken.is_some() || account.calls.unanswered + account.calls.late > 0;
     let down = account.moment.scene.nodes.len() - account.up();
-    let bears = usize::from(account.moment.session.scenario().bound().down);
-    if bears > 0 && down > bears && stands.is_some() {
-        let hint = "No majority, no decision: that is the price of agreement.".to_owned();
+    let tolerated = usize::from(account.moment.session.scenario().bound().down);
+    if tolerated > 0 && down > tolerated && stands.is_some() {
+        let hint = "Nothing commits without a quorum.".to_owned();
         return next(
             Action::Heal,
-            "Bring them back. How soon are clients served?".to_owned(),
+            "Heal the fault. How soon are requests served?".to_owned(),
             hint,
         );
     }
     if account.gap.is_some_and(|(_, end)| end.is_none()) {
-        let hint = format!("Press {} to go on by one event.", key(Action::Next));
-        return next(Action::Next, "Who will be the next to lead?".to_owned(), hint);
+        let hint = "Step through it one event at a time.".to_owned();
+        return next(Action::Next, "Which node becomes leader?".to_owned(), hint);
     }
     if let [_, .., old] = leaders.as_slice()
         && old.glance.role.is_alone()
     {
-        let asks = format!("May {} still answer a read? See why it leads.", old.address);
+        let asks = format!("Why does {} still act as leader?", old.address);
         return next(Action::Why, asks, String::new());
     }
     let is_broken = account.moment.standing.iter().any(|finding| finding.breaks_promise());
     if (failed || is_broken) && !chained {
-        let what = if failed { "Clients noticed." } else { "A promise is broken." };
-        let hint = "The lab runs the same seed again without the fault.".to_owned();
-        return next(Action::Why, format!("{what} Why did that happen?"), hint);
+        let what = if failed { "What caused this failure?" } else { "What caused this violation?" };
+        let hint = "The lab reruns without the fault.".to_owned();
+        return next(Action::Why, what.to_owned(), hint);
     }
     if let Some(broken) = stands {
         let struck = account.moment.session.struck(broken.fault.id).unwrap_or_default();
         let asks = match struck {
             [one] if is_system => format!("Heal {one}. Do its callers recover by themselves?"),
             [one] if is_away(account, *one) => {
-                format!("Heal {one}. What will it be when it's back?")
+                format!("Heal {one}. What role does it take?")
             }
-            [one] => format!("Heal {one}. What changes, and what stays?"),
-            _ => "End that. What changes, and what stays?".to_owned(),
+            [one] => format!("Heal {one}. What changes?"),
+            _ => "Heal the fault. What changes?".to_owned(),
         };
-        return next(Action::Heal, asks, "Or break something else as well.".to_owned());
+        return next(Action::Heal, asks, "Or inject a second fault.".to_owned());
     }
     let tried = |digit: char| {
         let mut faults = account.moment.faults.iter();
@@ -98,7 +97,7 @@ pub fn read(account: &Account<'_>, aim: &Target, key: &dyn Fn(Action) -> String)
     };
     let trials = if is_system { OF_SERVICES } else { TRIALS };
     let Some((digit, asks)) = trials.into_iter().find(|(digit, _)| !tried(*digit)) else {
-        let asks = "You have tried every class. Which algorithm survives what?".to_owned();
+        let asks = "You have tried every class. Which algorithm tolerates which?".to_owned();
         return next(Action::Table, asks, String::new());
     };
     let whom = match aim {
@@ -114,22 +113,25 @@ pub fn read(account: &Account<'_>, aim: &Target, key: &dyn Fn(Action) -> String)
     Next {
         key: if twice { format!("{pressed} {pressed}") } else { pressed },
         asks: asks.replace('#', &whom),
-        hint: format!("Nothing breaks for good: press {} to take it back.", key(Action::Previous)),
+        hint: format!("Press {} to step back.", key(Action::Previous)),
     }
 }
 
 /// Returns whether a node is off, frozen, or out of the others' reach.
 fn is_away(account: &Account<'_>, who: Address) -> bool {
     let node = account.moment.scene.nodes.iter().find(|node| node.address == who);
-    let cut = account.fault.as_ref().is_some_and(|broken| silences(&broken.fault.spec));
+    let cut = account
+        .fault
+        .as_ref()
+        .is_some_and(|broken| Symptom::of(&broken.fault.spec) == Symptom::LostBothWays);
     cut || node.is_some_and(|node| node.life != Life::Up)
 }
 
 /// Names whom the next fault strikes, for the row of keys.
 pub fn breaks(aim: &Target) -> String {
     match aim {
-        Target::Node(Address::Node(number)) => format!("break n{number}"),
-        aim => format!("break {aim}"),
+        Target::Leader => "target leader".to_owned(),
+        aim => format!("target {aim}"),
     }
 }
 

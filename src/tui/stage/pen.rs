@@ -1,9 +1,11 @@
-//! A pen that stays inside its area: text, boxes and the big X.
+//! A pen that stays inside its area: text and boxes.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
+use unicode_width::UnicodeWidthStr;
 
+use super::super::text::clip;
 use super::super::theme::{Ink, Theme};
 
 /// What a box looks like, and what it means.
@@ -46,14 +48,29 @@ impl Pen<'_> {
         Style::reset().patch(self.theme.ink(Ink::Text)).patch(self.theme.ink(ink))
     }
 
-    /// Writes text from a place on to the right, cut where the area ends; returns where it ended.
+    /// Writes text and returns the column after it. Text that does not fit ends at a word boundary.
     pub fn put(&mut self, x: u16, y: u16, text: &str, ink: Ink) -> u16 {
         let area = self.area.intersection(self.buf.area);
         if y < area.y || y >= area.bottom() || x < area.x || x >= area.right() {
             return x;
         }
         let (style, text) = (self.style(ink), self.theme.tell(text));
-        self.buf.set_stringn(x, y, text, usize::from(area.right() - x), style).0
+        let room = usize::from(area.right() - x);
+        let has_words = || text.contains(char::is_alphanumeric);
+        if text.width() > room && has_words() {
+            // The rest of the row is used up: a later piece must not follow a dropped one.
+            self.buf.set_stringn(x, y, clip(&text, room), room, style);
+            return area.right();
+        }
+        self.buf.set_stringn(x, y, text, room, style).0
+    }
+
+    /// Writes the first form of a text that fits in the top row of `at`, or nothing.
+    pub(super) fn longest(&mut self, at: Rect, forms: &[String], ink: Ink) {
+        let fits = |form: &&String| self.theme.tell(*form).width() <= usize::from(at.width);
+        if let Some(form) = forms.iter().find(fits) {
+            self.put(at.x, at.y, form, ink);
+        }
     }
 
     /// Writes one glyph that is a cell wide; returns the column behind it. A thousand of them take
@@ -97,20 +114,7 @@ impl Pen<'_> {
         self.put(at.x, at.bottom() - 1, &line(four, across, three), ink);
     }
 
-    /// Draws the big X, three rows high and five columns wide: the broken thing.
-    pub fn cross(&mut self, x: u16, y: u16, ink: Ink) {
-        for (row, text) in (0..).zip(["▀▄ ▄▀", "  █  ", "▄▀ ▀▄"]) {
-            self.put(x, y + row, text, ink);
-        }
-    }
-
-    /// Returns whether a cell is blank, or has only a line that may be crossed.
-    pub fn is_free(&self, x: u16, y: u16) -> bool {
-        let inside = self.area.contains((x, y).into());
-        let cell = self.buf.cell((x, y)).filter(|_| inside);
-        cell.is_some_and(|cell| {
-            let glyph = cell.symbol().chars().next().unwrap_or(' ');
-            matches!(glyph, ' ' | '─' | '·' | '\u{2800}'..='\u{28ff}')
-        })
+    pub(super) fn is_blank(&self, x: u16, y: u16) -> bool {
+        self.buf.cell((x, y)).is_none_or(|cell| cell.symbol() == " ")
     }
 }

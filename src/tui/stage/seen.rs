@@ -67,6 +67,8 @@ pub fn side_by_side(
     header(&Account::read(&first.moment), eyes, hand, rows.top(1), buf);
     rows.top(1);
     keys(hand, eyes, rows.bottom(1), buf);
+    // Highlighting the active class would reveal what the observer cannot know.
+    super::classes(&[], eyes, hand, &mut rows, buf);
     let said = hand.said.as_deref().filter(|said| !said.is_empty()).unwrap_or(&known.told);
     ask(Some(said), &Next::default(), eyes, rows.bottom(2), buf);
     rows.bottom(1);

@@ -1,4 +1,4 @@
-//! Two stories: what a liar made the others write in one place of their logs.
+//! Equivocation: the conflicting values that a Byzantine node sent for one log entry.
 //!
 //! A lie is seen where two values stand in the same place. So the first write that some were told
 //! otherwise than others is looked up, and stays the example for as long as the fault is told of.
@@ -9,7 +9,6 @@ use crate::faults::FaultSpec;
 use crate::lab::{Session, whiteboard};
 use crate::sim::{Address, Detail, EventId, Note, Op, Record, What};
 
-use super::super::theme::Ink;
 use super::super::views::RECORDS_READ_MAX;
 use super::account::Broken;
 
@@ -53,25 +52,16 @@ impl Stories {
         Some(Stories { number, liars: liars.to_vec(), told: told.collect() })
     }
 
-    /// Lists the versions, that of the first node first.
-    pub fn versions(&self) -> Vec<&str> {
-        let mut versions: Vec<&str> = Vec::new();
+    /// Returns the version that a node received: `A` for that of the first node, then `B`.
+    pub(super) fn version(&self, node: Address) -> Option<char> {
+        let own = self.told.get(&node)?;
+        let mut versions: Vec<&String> = Vec::new();
         for told in self.told.values() {
-            if !versions.contains(&told.as_str()) {
+            if !versions.contains(&told) {
                 versions.push(told);
             }
         }
-        versions
-    }
-
-    /// Says in few words how they differ: `write 16 is k1=10 and k2=13b`.
-    pub fn differ(&self) -> String {
-        format!("write {} is {}", self.number, self.versions().join(" and "))
-    }
-
-    /// Returns the ink of a version: two versions have two.
-    pub fn ink(&self, version: &str) -> Ink {
-        if self.versions().first() == Some(&version) { Ink::Leader } else { Ink::Error }
+        ('A'..='Z').zip(versions).find_map(|(letter, told)| (told == own).then_some(letter))
     }
 }
 

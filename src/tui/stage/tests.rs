@@ -1,9 +1,8 @@
-//! What a newcomer reads: each class of faults at 80x24, from its first moment on.
+//! The overview of a healthy cluster. `tests/interface/tui/overview.rs` covers faults.
 
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 
-use super::super::action::variants;
 use super::super::hand;
 use super::super::keys::Keymap;
 use super::super::lab::Lab;
@@ -47,39 +46,6 @@ fn served() -> Lab {
     lab
 }
 
-/// Returns what stands below the three names of the chain.
-fn columns(screen: &str) -> Vec<[String; 3]> {
-    let rows: Vec<&str> = screen.lines().collect();
-    let names = rows.iter().position(|row| row.contains(" FAULT ")).expect("the chain is there");
-    let cut = |row: &str| {
-        let letters: Vec<char> = row.chars().chain(std::iter::repeat(' ')).take(79).collect();
-        let column = |from: usize| letters[from..from + 26].iter().collect::<String>();
-        [column(1), column(27), column(53)].map(|text| text.trim().to_owned())
-    };
-    rows[names + 1..names + 3].iter().map(|row| cut(row)).collect()
-}
-
-#[test]
-fn each_class_of_faults_says_what_broke_who_noticed_and_what_clients_got() {
-    for digit in '1'..='9' {
-        let mut lab = served();
-        let first = variants(digit).next().expect("each digit has one");
-        lab.inject(first);
-        for millis in [13, 160, 400, 1_500] {
-            goes_on(&mut lab, millis);
-            let screen = drawn(&lab, (80, 24), &Theme::default());
-            let rows = columns(&screen);
-            assert!(rows[0].iter().all(|text| !text.is_empty()), "{}\n{screen}", first.name);
-            let tells = ["notice", "took over", "leads", "led", "keep up", "check", "know", "asks"];
-            let told = tells.iter().any(|word| screen.contains(word));
-            assert!(told, "who noticed? {}\n{screen}", first.name);
-            let got = ["waits", "answered", "no answer"].iter().any(|word| screen.contains(word));
-            assert!(got, "what did clients get? {}\n{screen}", first.name);
-            assert!(!screen.contains('#'), "a name of the records: {}\n{screen}", first.name);
-        }
-    }
-}
-
 #[test]
 fn a_cluster_that_is_well_says_so_in_every_size() {
     let lab = served();
@@ -89,7 +55,7 @@ fn a_cluster_that_is_well_says_so_in_every_size() {
     assert!(plain.is_ascii(), "{plain}");
     for size in [(78, 22), (120, 36), (160, 48), (200, 60), (300, 100)] {
         let screen = drawn(&lab, size, &Theme::default());
-        assert!(screen.contains("n1 leads, and 4 nodes follow."), "{screen}");
+        assert!(screen.contains("n1 is the leader, with 4 followers."), "{screen}");
     }
 }
 

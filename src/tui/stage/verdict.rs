@@ -1,47 +1,51 @@
-//! The verdict: the most important true thing of this moment, in twelve characters at most, and in
-//! one or two sentences what happened and who is about to do what.
+//! The headline: the most important fact about the run in at most twelve characters, with two
+//! sentences that explain it.
 //!
-//! It is computed from what the oracles found and from the state of the run, and never written for
-//! a scenario. To add one: a line in `BROKEN` or `MILD`, or an arm in `read`.
+//! It is computed from the oracles' findings and the same [`Diagnosis`] as the chain below it. In
+//! particular, it never says that all is well while the chain shows a failure.
 
-use crate::faults::{Cut, Effect, FaultSpec};
-use crate::lab::{Stage, words};
+use crate::faults::gray::GRAY;
+use crate::faults::{self, FaultSpec};
+use crate::lab::requests::Status;
+use crate::lab::words;
+use crate::lab::{Stage, outage};
+use crate::oracles::finding::counted;
 use crate::oracles::{Finding, Grade};
-use crate::sim::{Life, NodeScene, Role, Span};
+use crate::sim::{Instant, Life, NodeScene, Role, Span};
 
 use super::super::theme::Ink;
-use super::super::words::{are_equals, awaits_leader, plain, span, waits};
-use super::account::{Account, SHORT};
+use super::super::words::{are_equals, awaits_leader, exact, over, span};
+use super::account::{Account, Broken};
 use super::cluster::crowd::Squares;
 use super::count;
-use super::stories::Stories;
+use super::diagnosis::{Diagnosis, Error, Failure, Symptom};
 
-/// For how long something that was over at once stays the verdict, in virtual time.
-const LATELY: Span = Span::secs(2);
-/// For how long a call that got no answer in time does.
-const JUST_NOW: Span = Span::millis(300);
-/// How long a cluster has to serve its clients in spite of a fault before it counts as holding.
+/// How long after the last bad request a run counts as recovered, if nothing else shows it.
+const SETTLED: Span = Span::secs(1);
+/// How long clients may take to find a new leader.
+const GRACE: Span = Span::millis(300);
+/// How long a cluster has to serve clients under a fault before the fault counts as tolerated.
 const PROVEN: Span = Span::millis(500);
 
-/// What the stage says in block letters, and the sentences beside it.
+/// The headline and the sentences beside it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Verdict {
-    /// The word, in capitals.
+    /// The headline, in capitals.
     pub word: String,
-    /// The ink of what it names.
+    /// The ink of the headline.
     pub ink: Ink,
-    /// What happened, and who is about to do what.
+    /// What happened, and what follows from it.
     pub says: [String; 2],
 }
 
-/// What an oracle finds, as a verdict.
+/// The headline for the violation of one property.
 #[derive(Debug)]
 pub struct Kind {
-    /// The property that does not hold.
+    /// The property's id.
     pub property: &'static str,
-    /// The verdict.
+    /// The headline.
     pub word: &'static str,
-    /// What that means to whoever relies on the cluster.
+    /// What the violation means for users of the system.
     pub means: &'static str,
 }
 
@@ -49,71 +53,76 @@ const fn kind(property: &'static str, word: &'static str, means: &'static str) -
     Kind { property, word, means }
 }
 
-/// Broken promises, the gravest first.
+/// Safety violations, most serious first.
 #[rustfmt::skip]
 pub static BROKEN: &[Kind] = &[
-    kind("durable", "LOST WRITE", "The client was told that it's safe."),
-    kind("no lost update", "LOST WRITE", "The client was told that it's safe."),
-    kind("no lost write", "LOST WRITE", "The clients were told that they're safe."),
-    kind("AC1 agreement", "HALF DONE", "One part of the transaction happened, another didn't."),
-    kind("agreement", "FORK", "They'll never agree on it."),
-    kind("state machine safety", "FORK", "They'll never agree on it."),
-    kind("one certificate a number", "FORK", "They'll never agree on it."),
-    kind("IC1", "FORK", "Loyal lieutenants do different things."),
-    kind("election safety", "2 ELECTED", "Both may take writes, and one will lose them."),
-    kind("linearizable", "STALE READ", "A client was told something that was no longer true."),
-    kind("regular", "STALE READ", "A client was told something that was no longer true."),
-    kind("leader completeness", "LOST ENTRY", "The new leader lacks what was decided."),
-    kind("stale write", "OLD WRITE", "A leader of the past still writes."),
-    kind("log matching", "LOGS DIFFER", "Replicas hold different logs."),
-    kind("leader append-only", "REWRITTEN", "A leader may only add to its log."),
-    kind("one vote a term", "2 VOTES", "Two leaders may win the same election."),
-    kind("validity", "MADE UP", "Nobody asked for that value."),
-    kind("integrity", "MADE UP", "Nobody wrote that value."),
-    kind("resurrection", "CAME BACK", "What was deleted is there again."),
-    kind("IC2", "DISOBEYED", "The commander was loyal."),
-    kind("AC2 no reversal", "REVERSED", "An outcome must never change."),
-    kind("AC3 unanimity", "NO CONSENT", "It takes every YES to commit."),
-    kind("AC4 no needless abort", "GAVE UP", "All had said yes, and nothing had failed."),
-    kind("accuracy", "NOT DEAD", "It's up, and the group goes on without it."),
-    kind("accountability", "MISJUDGED", "An honest node is accused of lying."),
+    kind("durable", "LOST WRITE", "Durability is violated."),
+    kind("no lost update", "LOST WRITE", "Durability is violated."),
+    kind("no lost write", "LOST WRITE", "Durability is violated."),
+    kind("AC1 agreement", "NOT ATOMIC", "Only part of the transaction took effect."),
+    kind("agreement", "DIVERGED", "Agreement is violated."),
+    kind("state machine safety", "DIVERGED", "Agreement is violated."),
+    kind("one certificate a number", "DIVERGED", "Two quorums certified different requests."),
+    kind("IC1", "DIVERGED", "Loyal lieutenants obey different orders."),
+    kind("election safety", "SPLIT BRAIN", "Both leaders can accept writes."),
+    kind("linearizable", "STALE READ", "Linearizability is violated."),
+    kind("regular", "STALE READ", "A read missed a completed write."),
+    kind("leader completeness", "LOST ENTRY", "The new leader lacks a committed entry."),
+    kind("stale write", "STALE WRITE", "A stale leader's write was accepted."),
+    kind("log matching", "DIVERGED", "Log matching is violated."),
+    kind("leader append-only", "OVERWRITTEN", "A leader may only append to its log."),
+    kind("one vote a term", "DOUBLE VOTE", "Two leaders can win the same term."),
+    kind("validity", "INVALID", "No client requested that value."),
+    kind("integrity", "CORRUPT", "No client wrote that value."),
+    kind("resurrection", "RESURRECTED", "Deleted data has reappeared."),
+    kind("IC2", "INVALID", "A loyal commander's order was not obeyed."),
+    kind("AC2 no reversal", "REVERSED", "A decision must never change."),
+    kind("AC3 unanimity", "BAD COMMIT", "A commit needs every participant's YES."),
+    kind("AC4 no needless abort", "BAD ABORT", "All voted YES and nothing had failed."),
+    kind("accuracy", "FALSE DEATH", "A running node was declared dead."),
+    kind("accountability", "BAD EVIDENCE", "The evidence does not identify the culprits."),
 ];
 
-/// What is gone for good, so that it stays the verdict.
-const LOST: [&str; 4] = ["durable", "no lost update", "no lost write", "AC1 agreement"];
+/// Violations that no repair can undo.
+pub(super) const LOST: [&str; 4] = ["durable", "no lost update", "no lost write", "AC1 agreement"];
+/// Violations in which nodes hold different entries at the same log index.
+pub(super) const FORKS: [&str; 5] =
+    ["agreement", "state machine safety", "one certificate a number", "IC1", "log matching"];
+/// Properties of a service's recent responses, whose oracles report when they hold again.
+pub(super) const RATES: [&str; 3] = ["served", "whole", "fresh"];
 
-/// What is wrong and breaks no promise yet, the gravest first.
+/// Liveness violations and lasting errors, most serious first.
 #[rustfmt::skip]
 pub static MILD: &[Kind] = &[
     kind("AC5 termination", "IN DOUBT", "It can neither commit nor abort."),
-    kind("non-blocking", "BLOCKED", "It waits for a node that is down."),
-    kind("in doubt", "IN DOUBT", "It voted yes and may not decide alone."),
-    kind("served", "NOT SERVED", "More than one call in ten got no answer."),
-    kind("whole", "IN PART", "Pages come, and lack what somebody didn't answer."),
-    kind("fresh", "OLD NEWS", "Users see what was true some time ago."),
-    kind("metastable", "STUCK", "The cause is gone, and the load of retries keeps it down."),
-    kind("overloaded", "OVERLOADED", "More calls come in than it can work off."),
-    kind("locked out", "LOCKED OUT", "The tools that would mend it need what is broken."),
-    kind("impaired", "IMPAIRED", "It runs, and doesn't do what it's there for."),
-    kind("progress", "STUCK", "Nothing is decided, though clients wait."),
-    kind("gray failure", "HALF DEAD", "Those that could replace it find it healthy."),
-    kind("eventual delivery", "NEVER CAME", "Some nodes will never hear of it."),
-    kind("converges", "NOT ALIKE", "The copies don't become equal again."),
-    kind("completeness", "UNNOTICED", "A node is down, and the others don't know."),
-    kind("strong completeness", "UNNOTICED", "A node is down, and the others don't know."),
-    kind("service completeness", "UNNOTICED", "It serves nobody, and nobody is told."),
-    kind("eventual accuracy", "MISJUDGED", "It's up, but others still think it's down."),
-    kind("proven culprit", "CAUGHT", "Its own signatures prove the lie."),
+    kind("non-blocking", "BLOCKED", "It waits for a node that it cannot reach."),
+    kind("in doubt", "IN DOUBT", "It voted YES and may not decide alone."),
+    kind("served", "OUTAGE", "More than 1 in 10 recent requests failed."),
+    kind("whole", "DEGRADED", "Responses lack data from a failed dependency."),
+    kind("fresh", "STALE DATA", "Clients receive expired data."),
+    kind("metastable", "METASTABLE", "The trigger has ended, but retries sustain the overload."),
+    kind("overloaded", "OVERLOAD", "Requests arrive faster than they can be served."),
+    kind("locked out", "LOCKED OUT", "The repair tools depend on the failed system."),
+    kind("impaired", "IMPAIRED", "It is running but not doing its job."),
+    kind("progress", "STALLED", "Clients are waiting and nothing is committed."),
+    kind("gray failure", "GRAY", "Health checks still pass."),
+    kind("eventual delivery", "UNDELIVERED", "Some nodes have not received the update."),
+    kind("converges", "DIVERGED", "The replicas are not converging."),
+    kind("completeness", "UNDETECTED", "A crash has not been detected."),
+    kind("strong completeness", "UNDETECTED", "A crash has not been detected."),
+    kind("service completeness", "UNDETECTED", "The failure detector has missed an outage."),
+    kind("eventual accuracy", "SUSPECTED", "A running node is still suspected."),
+    kind("proven culprit", "EXPOSED", "Its own signatures are the evidence."),
 ];
 
-/// Wrong beliefs, which matter most where nobody leads.
+/// Mistakes of failure detectors, which are the headline only in protocols without a leader.
 #[rustfmt::skip]
 pub static BELIEFS: &[Kind] = &[
-    kind("false suspicion", "SUSPECTED", "It's up. Silence looks like a crash from afar."),
-    kind("false alarm", "FALSE ALARM", "Its users are served well."),
+    kind("false suspicion", "SUSPECTED", "It is running, but silence looks like a crash."),
+    kind("false alarm", "FALSE ALARM", "Its clients are being served."),
 ];
 
-/// What other verdicts say in words of their own, or what a verdict would say too much of.
+/// Properties whose headline is derived from the state of the run, or that have none.
 pub static TOLD_OTHERWISE: &[&str] = &[
     "available",
     "on time",
@@ -129,284 +138,331 @@ impl Verdict {
         Verdict { word: word.to_owned(), ink, says: [first, second] }
     }
 
-    /// Reads the verdict off the run.
+    /// Computes the headline of a run.
     pub fn read(account: &Account<'_>) -> Verdict {
-        let nodes = &account.moment.scene.nodes;
-        let equals = are_equals(nodes);
-        found(account, BROKEN)
-            .or_else(|| too_few(account))
-            .or_else(|| if equals { None } else { leaders(account) })
-            .or_else(|| found(account, MILD))
-            .or_else(|| clients(account))
-            .or_else(|| if equals { found(account, BELIEFS) } else { None })
-            .or_else(|| struck(account))
-            .or_else(|| rumour(account))
-            .unwrap_or_else(|| well(account, equals))
+        Verdict::of(account, &Diagnosis::of(account))
+    }
+
+    pub(super) fn of(account: &Account<'_>, diagnosis: &Diagnosis<'_>) -> Verdict {
+        let equals = are_equals(&account.moment.scene.nodes);
+        violated(account, diagnosis)
+            .or_else(|| quorum_lost(account))
+            .or_else(|| overloaded(account, diagnosis))
+            .or_else(|| if equals { None } else { leadership(account) })
+            .or_else(|| current(account, MILD))
+            .or_else(|| failing(account, diagnosis))
+            .or_else(|| if equals { current(account, BELIEFS) } else { None })
+            .or_else(|| injected(account, diagnosis))
+            .or_else(|| rumour(account, diagnosis))
+            .unwrap_or_else(|| working(account, diagnosis))
     }
 }
 
-/// Finds the gravest of some kinds that stands. What was over at once is told for a while.
-fn found(account: &Account<'_>, kinds: &[Kind]) -> Option<Verdict> {
-    let lasts = |finding: &&&Finding| {
-        !finding.breaks_promise()
-            || LOST.contains(&finding.property)
-            // These say themselves when they are over.
-            || matches!(finding.property, "served" | "whole" | "fresh")
-            || account.ago(finding.at) <= LATELY
+fn active<'a>(account: &'a Account<'_>) -> Option<&'a Broken<'a>> {
+    account.fault.as_ref().filter(|broken| broken.stage != Stage::Healed)
+}
+
+/// Reports the most serious safety violation that the chain shows.
+fn violated(account: &Account<'_>, diagnosis: &Diagnosis<'_>) -> Option<Verdict> {
+    // Wrong responses stop once the faults are healed, whereas a broken invariant stays broken.
+    let is_over = |finding: &Finding| {
+        let is_healed = account.fault.is_some() && active(account).is_none();
+        is_healed && !LOST.contains(&finding.property) && account.ago(finding.at) > SETTLED
     };
-    let standing = || account.moment.standing.iter().filter(lasts);
+    let failure = account.broken.filter(|finding| !is_over(finding));
+    let since = account.violations_since();
+    let is_shown = |finding: &&Finding| {
+        finding.grade == Grade::Breach && (finding.at >= since || LOST.contains(&finding.property))
+    };
+    let breaches = account.moment.standing.iter().copied().filter(is_shown);
+    let findings: Vec<&Finding> =
+        breaches.filter(|_| diagnosis.is_unsafe()).chain(failure).collect();
+    let of = |kind: &Kind| findings.iter().rfind(|finding| finding.property == kind.property);
+    let (kind, finding) = BROKEN.iter().find_map(|kind| Some((kind, *of(kind)?)))?;
+    let ink = if finding.grade == Grade::Failure { Ink::Failure } else { Ink::Error };
+    let versions = account.stories.as_ref().filter(|_| FORKS.contains(&kind.property));
+    if let Some(versions) = versions {
+        let liars = words::names(&versions.liars, 2);
+        let first = format!("{liars} sent conflicting values for entry {}.", versions.number);
+        return Some(Verdict::new(kind.word, ink, first, kind.means.to_owned()));
+    }
+    let evidence = account.moment.session.evidence(finding);
+    let is_read = matches!(kind.property, "linearizable" | "regular");
+    let word = if is_read && evidence.is_invented_value() { "WRONG VALUE" } else { kind.word };
+    Some(Verdict::new(word, ink, sentence(&words::headline(&evidence)), kind.means.to_owned()))
+}
+
+/// Reports the most serious finding of these kinds that has not ended.
+fn current(account: &Account<'_>, kinds: &[Kind]) -> Option<Verdict> {
+    let session = account.moment.session;
+    // Any fault that health checks miss is gray in effect. The headline keeps to the injected class.
+    let is_gray = active(account).is_none_or(|f| faults::class(&f.fault.spec).digit == GRAY.digit);
+    let is_shown = |finding: &&&Finding| {
+        (is_gray || finding.property != "gray failure") && !outage::explains(session, finding)
+    };
+    let standing = || account.moment.standing.iter().filter(is_shown);
     let of = |kind: &Kind| standing().rfind(|finding| finding.property == kind.property);
     let (kind, finding) = kinds.iter().find_map(|kind| Some((kind, of(kind)?)))?;
     let ink = if finding.grade == Grade::Failure { Ink::Failure } else { Ink::Error };
-    if finding.property == "served" {
-        // What the oracle counted when it found this may have become worse, or better.
-        let (now, second) = match account.unserved() {
-            Some(now) => (now, format!("{} calls wait.", account.open())),
-            None => ("Calls are answered again.".to_owned(), kind.means.to_owned()),
-        };
-        return Some(Verdict::new(kind.word, ink, now, second));
-    }
-    let stories = account.stories.as_ref().filter(|_| kind.word == "FORK");
-    let first = stories.map_or_else(
-        || plain(&words::headline(&account.moment.session.evidence(finding))),
-        Stories::differ,
-    );
-    let first = sentence(&first);
-    let unseen = finding.grade == Grade::Breach && account.noticed.is_none();
-    let seen = if unseen { "No node has noticed. " } else { "" };
-    Some(Verdict::new(kind.word, ink, first, format!("{seen}{}", kind.means)))
+    let evidence = session.evidence(finding);
+    let found = || sentence(&words::headline(&evidence));
+    let (first, second) = match kind.property {
+        "served" => match account.unserved() {
+            Some(now) => (now, format!("{} waiting.", counted(account.open(), "request"))),
+            None => {
+                let first = "Requests succeed again.".to_owned();
+                return Some(Verdict::new("RECOVERING", ink, first, kind.means.to_owned()));
+            }
+        },
+        "progress" | "metastable" | "gray failure" => {
+            (cause(account).unwrap_or_else(found), kind.means.to_owned())
+        }
+        _ => (found(), kind.means.to_owned()),
+    };
+    Some(Verdict::new(kind.word, ink, first, second))
 }
 
-/// Makes a sentence of a few words.
-pub(super) fn sentence(text: &str) -> String {
-    let mut letters = text.chars();
+/// Capitalises a text, unless it begins with a name such as `n1`.
+pub(super) fn capitalised(text: &str) -> String {
     let is_name = text.split(' ').next().is_some_and(|word| word.contains(char::is_numeric));
-    let first = letters.next().map_or_else(String::new, |first| {
-        if is_name { first.to_string() } else { first.to_uppercase().collect() }
-    });
-    format!("{first}{}{}", letters.as_str(), if text.ends_with('.') { "" } else { "." })
+    let mut letters = text.chars();
+    match letters.next() {
+        Some(first) if !is_name => first.to_uppercase().chain(letters).collect(),
+        _ => text.to_owned(),
+    }
+}
+
+pub(super) fn sentence(text: &str) -> String {
+    format!("{}.", capitalised(text.trim_end_matches('.')))
 }
 
 /// Says what the newest fault did, and how long ago.
-fn what_broke(account: &Account<'_>) -> Option<String> {
+fn cause(account: &Account<'_>) -> Option<String> {
     let broken = account.fault.as_ref()?;
-    let did = &broken.did;
-    Some(match (broken.stage, broken.healed) {
-        (Stage::Healed, Some(at)) => {
-            sentence(&format!("{did}; healed {} ago", span(account.ago(at))))
+    let class = faults::class(&broken.fault.spec).title();
+    Some(sentence(&match (broken.stage, broken.healed) {
+        (Stage::Healed, _) if matches!(broken.fault.spec, FaultSpec::CrashRecovery { .. }) => {
+            format!("{}, then restarted", broken.did)
         }
-        (Stage::Healed, None) => sentence(&format!("{did}; that is healed")),
+        (Stage::Healed, Some(at)) => format!("the {class} fault ended {}", ago(account, at)),
+        (Stage::Healed, None) => format!("the {class} fault has ended"),
         _ if words::is_sudden(&broken.fault.spec) => {
-            sentence(&format!("{did} {} ago", span(account.ago(broken.at))))
+            format!("{} {}", broken.did, ago(account, broken.at))
         }
-        _ => sentence(did),
-    })
+        _ => broken.did.clone(),
+    }))
 }
 
-/// Says that nobody leads, or that several believe to.
-fn leaders(account: &Account<'_>) -> Option<Verdict> {
-    let leaders = account.leaders();
-    let up = account.moment.scene.nodes.iter().filter(|node| node.life == Life::Up);
-    let is_missed = up.into_iter().any(|node| awaits_leader(node.glance.role));
-    match leaders.as_slice() {
-        [] => is_missed.then(|| leaderless(account)),
-        [newest, .., old] if newest.glance.role.is_alone() => {
-            let word = format!("{} LEADERS", leaders.len());
-            let first = what_broke(account)
-                .unwrap_or_else(|| format!("{} and {} both lead.", newest.address, old.address));
-            let second = format!("{} doesn't know that {} took over.", old.address, newest.address);
-            Some(Verdict::new(&word, Ink::Error, first, second))
+fn ago(account: &Account<'_>, at: Instant) -> String {
+    match account.ago(at) {
+        elapsed if elapsed < Span::millis(1) => "just now".to_owned(),
+        elapsed => format!("{} ago", span(elapsed)),
+    }
+}
+
+/// Reports that there is no leader, or more than one.
+fn leadership(account: &Account<'_>) -> Option<Verdict> {
+    let mut running = account.moment.scene.nodes.iter().filter(|node| node.life == Life::Up);
+    match account.leaders().as_slice() {
+        [] => running.any(|node| awaits_leader(node.glance.role)).then(|| leaderless(account)),
+        [new, .., old] if new.glance.role.is_alone() => {
+            let role = account.moment.words().role(new.glance.role);
+            let is_replaced = new.glance.epoch > old.glance.epoch;
+            let (new, old) = (new.address, old.address);
+            let (word, first) = match is_replaced {
+                true => {
+                    ("STALE LEADER", format!("{new} replaced {old}, which has not stepped down."))
+                }
+                false => ("SPLIT BRAIN", format!("{new} and {old} both act as {role}.")),
+            };
+            Some(Verdict::new(word, Ink::Error, first, cause(account).unwrap_or_default()))
         }
         _ => None,
     }
 }
 
 fn leaderless(account: &Account<'_>) -> Verdict {
-    let next = match (count::votes(account), count::next_to_ask(account)) {
-        (Some(votes), _) => {
-            let (who, have, need) = (votes.candidate, votes.have, votes.need);
-            format!("{who} asks for votes: it has {have} and needs {need}.")
+    let next = match (count::votes(account), count::next_to_ask(account), account.noticed) {
+        (Some(count::Votes { candidate, have, need, .. }), ..) => {
+            format!("{candidate} is a candidate, with {have} of the {need} votes it needs.")
         }
-        (None, Some((who, left))) if account.noticed.is_some() => {
-            format!("{who} will ask for votes in {}.", span(left))
-        }
-        (None, Some((who, left))) if account.gap.is_some() || account.fault.is_some() => {
-            format!("Nobody knows yet. {who} will notice in {}.", span(left))
-        }
-        (None, Some((who, left))) => format!("{who} will ask first, in {}.", span(left)),
-        (None, None) => match account.noticed {
-            Some((_, who, whom)) => format!("{who} has noticed that {whom} is silent."),
-            None => "Nobody has noticed yet.".to_owned(),
-        },
+        (None, Some((who, left)), _) => format!("{who}'s election timeout ends in {}.", span(left)),
+        (None, None, Some((_, who, whom))) => format!("{who} suspects {whom}."),
+        (None, None, None) => "No node has noticed yet.".to_owned(),
     };
-    // Before the first election there is nothing to lack.
+    // Before the first election, having no leader is normal.
     if account.gap.is_none() && account.fault.is_none() {
-        let nodes = account.moment.scene.nodes.len();
-        let first = format!("{nodes} nodes have started. They need a leader.");
-        return Verdict::new("STARTING", Ink::Title, first, next);
+        let nodes = counted(account.moment.scene.nodes.len(), "node");
+        return Verdict::new("STARTING", Ink::Title, format!("{nodes}, no leader yet."), next);
     }
-    let first = what_broke(account).unwrap_or_else(|| "The leader has stepped down.".to_owned());
+    let first = cause(account).unwrap_or_else(|| "The leader has stepped down.".to_owned());
     Verdict::new("NO LEADER", Ink::Error, first, next)
 }
 
-/// Says that more nodes are down than the algorithm can do without.
-fn too_few(account: &Account<'_>) -> Option<Verdict> {
+/// Reports a queue that has built up under injected load.
+fn overloaded(account: &Account<'_>, diagnosis: &Diagnosis<'_>) -> Option<Verdict> {
+    active(account).filter(|broken| Symptom::of(&broken.fault.spec) == Symptom::ExtraLoad)?;
+    let Some(Error::Backlog { node, .. }) = diagnosis.error else { return None };
+    let ink = if diagnosis.failure.is_some() { Ink::Failure } else { Ink::Error };
+    Some(Verdict::new("OVERLOAD", ink, cause(account)?, format!("{node} cannot keep up.")))
+}
+
+/// Reports that more nodes have crashed than the protocol tolerates.
+fn quorum_lost(account: &Account<'_>) -> Option<Verdict> {
     let deciders = account.moment.session.scenario().deciders(&account.moment.scene.nodes);
-    let (all, most) = (deciders.nodes.len(), deciders.spare);
+    let (all, spare) = (deciders.nodes.len(), deciders.spare);
     let up = deciders.nodes.iter().filter(|node| node.life != Life::Down).count();
-    (all - up > most && most > 0).then(|| {
-        let down = format!("{up} of {all} nodes are up, and it takes {}.", all - most);
-        let (first, second) = match what_broke(account) {
-            Some(broke) => (broke, down),
-            None => (down, "Nothing can be decided.".to_owned()),
-        };
-        Verdict::new("TOO FEW UP", Ink::Error, first, second)
+    (all - up > spare && spare > 0).then(|| {
+        let counted = format!("{up} of {all} running, {} needed.", all - spare);
+        let first = cause(account).unwrap_or_else(|| "Too many nodes have crashed.".to_owned());
+        Verdict::new("NO QUORUM", Ink::Error, first, counted)
     })
 }
 
-/// Says that clients get nothing, or get it too late.
-fn clients(account: &Account<'_>) -> Option<Verdict> {
-    let calls = &account.calls;
-    let promised = span(calls.promised);
-    let because = || what_broke(account).unwrap_or_else(|| "Nothing is broken.".to_owned());
-    if let Some((client, waited)) = calls.waiting.filter(|(_, waited)| *waited > calls.promised) {
-        let second = format!("{client} has waited {}. Allowed: {promised}.", span(waited));
-        return Some(Verdict::new("NO ANSWER", Ink::Failure, because(), second));
-    }
-    let failure = |property: &str| {
-        let recent = |finding: &&&Finding| account.ago(finding.at) <= JUST_NOW;
-        let mut standing = account.moment.standing.iter().filter(recent);
-        standing.any(|finding| finding.property == property)
-    };
-    if failure("available") {
-        let second = format!("{} of {} calls got no answer.", calls.unanswered, calls.ended);
-        return Some(Verdict::new("NO ANSWER", Ink::Failure, because(), second));
-    }
-    failure("on time").then(|| {
-        let counted = format!("{} of {} answers came too late", calls.late, calls.ended);
-        let is_a_lie = account.fault.as_ref().is_some_and(|broken| lies(&broken.fault.spec));
-        if is_a_lie && account.broken.is_none_or(|finding| finding.property == "on time") {
-            // From a lie one expects worse.
-            let second = format!("{counted}, and none was wrong.");
-            return Verdict::new("ONLY LATE", Ink::Failure, because(), second);
+/// Reports that requests are timing out or missing the SLO.
+fn failing(account: &Account<'_>, diagnosis: &Diagnosis<'_>) -> Option<Verdict> {
+    let (session, counts) = (account.moment.session, diagnosis.counts);
+    diagnosis.failure?;
+    let first = cause(account).unwrap_or_else(|| "No fault has been injected.".to_owned());
+    // Requests that began before a failover or a repair, or so soon after it that their client
+    // still tried the old leader, say nothing about the state since.
+    let repaired = account.fault.as_ref().and_then(|broken| broken.healed);
+    let repaired = repaired.max(account.leads.filter(|_| account.fault.is_some()).map(|led| led.0));
+    let is_news = |latency: Span| repaired.is_none_or(|at| latency + GRACE <= account.ago(at));
+    let last = session.requests().last_bad(session.next_record()).filter(|last| {
+        let persists = repaired.is_none() && active(account).is_some_and(keeps_acting);
+        let is_recent = persists || account.ago(last.at) <= SETTLED;
+        last.at >= account.since() && is_recent && is_news(account.ago(last.at) + last.latency)
+    });
+    let slo = diagnosis.slo.unwrap_or(Span::LONGEST);
+    let overdue = account.calls.waiting.filter(|(_, waited)| *waited > slo);
+    let mut responses = session.requests().newest(session.next_record());
+    let response = responses.find(|request| request.status != Status::Failed);
+    let silence = response.map_or(account.ago(Instant::ZERO), |last| account.ago(last.at));
+    let (word, second) = match overdue {
+        Some(_) if silence > slo && repaired.is_none_or(|at| account.ago(at) > slo) => {
+            ("UNAVAILABLE", format!("No response for {}.", over(silence, slo)))
         }
-        Verdict::new("TOO LATE", Ink::Failure, because(), format!("{counted}."))
-    })
+        _ if last.is_some() && counts.failed > 0 => {
+            let all = counted(counts.total(), "request");
+            ("DEGRADED", format!("{} of {all} timed out.", counts.failed))
+        }
+        _ if last.is_some() => {
+            let all = counted(counts.total(), "request");
+            ("DEGRADED", format!("{} of {all} took over {}.", counts.slow, exact(slo)))
+        }
+        Some(_) => {
+            let is_draining =
+                repaired.is_some_and(|at| !has_overdue_since(account, at + GRACE, slo));
+            let word = if is_draining { "RECOVERING" } else { "DEGRADED" };
+            (
+                word,
+                format!(
+                    "{} waiting for over {}.",
+                    counted(diagnosis.overdue, "request"),
+                    exact(slo)
+                ),
+            )
+        }
+        None => return None,
+    };
+    Some(Verdict::new(word, Ink::Failure, first, second))
 }
 
-/// Returns whether a node whose fault this is tells others what isn't so.
-pub(super) const fn lies(spec: &FaultSpec) -> bool {
-    matches!(spec, FaultSpec::Equivocate { .. } | FaultSpec::Lie { .. })
+fn has_overdue_since(account: &Account<'_>, since: Instant, slo: Span) -> bool {
+    let mut open = account.moment.session.panel().truth().history().open();
+    open.any(|request| request.called_at >= since && account.ago(request.called_at) > slo)
 }
 
-/// Returns whether a node whose fault this is says nothing to the others.
-pub(super) const fn silences(spec: &FaultSpec) -> bool {
-    matches!(
-        spec,
-        FaultSpec::Pause { .. }
-            | FaultSpec::Partition { kind: Cut::Complete | Cut::CannotSend, .. }
-            | FaultSpec::Correlated { effect: Effect::CutOff, .. }
-    )
+/// Returns whether a fault keeps doing harm, unlike a crash that the cluster adapts to once.
+fn keeps_acting(broken: &Broken<'_>) -> bool {
+    !matches!(Symptom::of(&broken.fault.spec), Symptom::NodesDown | Symptom::Paused)
 }
 
-/// Names what is broken, as long as nobody has taken over and the cluster has not shown that it
-/// gets along with it.
-fn struck(account: &Account<'_>) -> Option<Verdict> {
-    let broken = account.fault.as_ref().filter(|broken| broken.stage != Stage::Healed)?;
-    let served = account.ago(broken.at) > PROVEN && account.calls.ended > 0;
-    if served || account.leads.is_some() {
+/// Names a new fault until the cluster has failed over or shown that it tolerates the fault.
+fn injected(account: &Account<'_>, diagnosis: &Diagnosis<'_>) -> Option<Verdict> {
+    let broken = active(account)?;
+    let is_proven = account.ago(broken.at) > PROVEN && account.calls.ended > 0;
+    let is_growing = matches!(diagnosis.error, Some(Error::Backlog { .. }));
+    if is_proven && !is_growing || account.leads.is_some() || diagnosis.failure.is_some() {
         return None;
     }
     let spec = &broken.fault.spec;
-    let leader = account.leaders().first().map(|node| node.address);
-    let hit = account.moment.session.struck(broken.fault.id).unwrap_or_default();
-    let leader_hit = leader.is_some_and(|leader| hit.contains(&leader));
+    let targets = account.moment.session.struck(broken.fault.id).unwrap_or_default();
+    let hits_leader = account.leaders().first().is_some_and(|node| targets.contains(&node.address));
+    let is_silent = matches!(Symptom::of(spec), Symptom::Paused | Symptom::LostBothWays);
     let second = match (account.noticed, count::next_to_ask(account)) {
-        _ if !hit.iter().any(|struck| struck.is_node()) => self::served(account),
+        _ if !targets.iter().any(|target| target.is_node()) => service(account, diagnosis),
         (Some((at, who, _)), _) => format!("{who} noticed after {}.", span(at.since(broken.at))),
-        (None, Some((who, left))) if leader_hit && silences(spec) => {
-            format!("Nobody knows yet. {who} will notice in {}.", span(left))
+        (None, Some((who, left))) if hits_leader && is_silent => {
+            format!("{who}'s election timeout ends in {}.", span(left))
         }
-        (None, _) if lies(spec) => {
-            format!("Nobody suspects that. {}", self::served(account))
-        }
-        (None, _) => format!("Nobody has noticed. {}", self::served(account)),
+        (None, _) => "No node has noticed.".to_owned(),
     };
-    Some(Verdict::new(words::loud(spec), Ink::Active, what_broke(account)?, second))
+    Some(Verdict::new(words::loud(spec), Ink::Active, cause(account)?, second))
 }
 
-/// Says how far the newest news has come, where nodes gossip.
-fn rumour(account: &Account<'_>) -> Option<Verdict> {
+/// Reports how far the newest update has spread in a gossip protocol.
+fn rumour(account: &Account<'_>, diagnosis: &Diagnosis<'_>) -> Option<Verdict> {
     let nodes = &account.moment.scene.nodes;
     let informed = Squares::of(account).informed(nodes)?;
-    let word = if informed < account.up() { "SPREADING" } else { "ALL KNOW" };
-    let first = format!("{informed} of {} nodes know the newest news.", nodes.len());
-    let second = what_broke(account).unwrap_or_else(|| served(account));
+    let word = if informed < account.up() { "SPREADING" } else { "CONVERGED" };
+    let first = format!("{informed} of {} nodes have the newest update.", nodes.len());
+    let second = cause(account).unwrap_or_else(|| service(account, diagnosis));
     Some(Verdict::new(word, Ink::Leader, first, second))
 }
 
-/// The least surprising verdict: all is well, or the cluster holds in spite of a fault.
-fn well(account: &Account<'_>, equals: bool) -> Verdict {
+/// The headline when clients are being served.
+fn working(account: &Account<'_>, diagnosis: &Diagnosis<'_>) -> Verdict {
     let leader = account.leaders().first().copied().filter(|node| node.glance.role.is_alone());
-    let broken = account.fault.as_ref().filter(|broken| broken.stage != Stage::Healed);
-    let word = match (leader, broken, account.leads) {
-        (Some(leader), Some(_), Some(_)) => format!("{} LEADS", leader.address).to_uppercase(),
-        (_, Some(_), _) => "IT HOLDS".to_owned(),
-        (Some(_), None, _) => "1 LEADER".to_owned(),
-        (None, None, _) => "ALL WELL".to_owned(),
+    let fault = active(account);
+    let failover = account.leads.zip(fault).zip(leader);
+    let word = match (diagnosis.failure, fault) {
+        (Some(_), _) => "RECOVERED",
+        (None, Some(_)) if failover.is_some() => "FAILOVER",
+        (None, Some(_)) if diagnosis.error.is_none() => "LATENT",
+        (None, Some(_)) => "TOLERATED",
+        (None, None) => "HEALTHY",
     };
-    let first = what_broke(account);
-    let second = match (&first, leader) {
-        (Some(_), Some(leader)) => recovered(account, leader),
-        (Some(_), None) => "No promise is broken so far.".to_owned(),
-        (None, _) => served(account),
-    };
-    let first = first.unwrap_or_else(|| match leader {
-        Some(leader) => {
-            // A lock service that lends the lead follows nobody.
-            let has_part = |node: &&NodeScene| node.glance.role != Role::Member;
-            let others = account.moment.scene.nodes.iter().filter(has_part).count() - 1;
-            format!("{} leads, and {others} nodes follow.", leader.address)
+    let role = |node: &NodeScene| account.moment.words().role(node.glance.role);
+    let (first, second) = match (failover, cause(account), leader) {
+        (Some((((at, first), fault), leader)), ..) => {
+            let took = format!("Failover took {}.", span(at.since(fault.at)));
+            let second = if first == leader.address { took } else { service(account, diagnosis) };
+            (format!("{} is the new {}.", leader.address, role(leader)), second)
         }
-        None if equals => format!("{} nodes work together.", account.up()),
-        None => format!("{} nodes work together.", account.up()),
-    });
-    Verdict::new(&word, Ink::Leader, first, second)
+        (None, Some(cause), _) => (cause, service(account, diagnosis)),
+        (None, None, Some(leader)) => {
+            let follows =
+                |node: &&NodeScene| matches!(node.glance.role, Role::Follower | Role::Backup);
+            let others: Vec<_> = account.moment.scene.nodes.iter().filter(follows).collect();
+            let others =
+                others.first().map(|one| format!(", with {}", counted(others.len(), role(one))));
+            let first = format!(
+                "{} is the {}{}.",
+                leader.address,
+                role(leader),
+                others.unwrap_or_default()
+            );
+            (first, service(account, diagnosis))
+        }
+        (None, None, None) => {
+            let noun = if account.flow.is_some() { "instance" } else { "node" };
+            (format!("{} running.", counted(account.up(), noun)), service(account, diagnosis))
+        }
+    };
+    Verdict::new(word, Ink::Leader, first, second)
 }
 
-/// Says how the cluster got over a fault.
-fn recovered(account: &Account<'_>, leader: &NodeScene) -> String {
-    let (all, up) = (account.moment.scene.nodes.len(), account.up());
-    let since = account.fault.as_ref().map_or(crate::sim::Instant::ZERO, |broken| broken.at);
-    match (account.noticed, account.leads) {
-        (Some((seen, who, _)), Some((led, by))) if by == who && seen <= led => format!(
-            "{who} noticed after {}, and took over {} later.",
-            span(seen.since(since)),
-            span(led.since(seen))
-        ),
-        (_, Some((led, by))) => format!("{by} took over after {}.", span(led.since(since))),
-        _ if up < all => {
-            let deciders = account.moment.session.scenario().deciders(&account.moment.scene.nodes);
-            let need = deciders.nodes.len() - deciders.spare;
-            format!("{} leads on: {up} of {all} are up, {need} are enough.", leader.address)
-        }
-        _ => format!("{} leads on. {}", leader.address, served(account)),
-    }
-}
-
-/// Says how clients are served.
-fn served(account: &Account<'_>) -> String {
-    let calls = &account.calls;
-    match (calls.ended, calls.late + calls.unanswered) {
-        (0, _) if account.moment.scene.clients == 0 => "Nobody calls in this run.".to_owned(),
-        (0, _) => "No call has ended yet.".to_owned(),
-        (_, 0) => match calls.waiting {
-            Some((client, waited)) if waited > calls.slowest.max(SHORT) => {
-                format!("{client} has waited {}.", waits(waited, calls.promised))
-            }
-            _ => format!("Every call is answered within {}.", span(calls.slowest)),
-        },
-        (ended, bad) => format!("{bad} of {ended} calls failed or came late."),
+/// Says how clients are being served, when no request is overdue.
+fn service(account: &Account<'_>, diagnosis: &Diagnosis<'_>) -> String {
+    match (diagnosis.failure, diagnosis.slo) {
+        _ if account.moment.scene.clients == 0 => "This run has no clients.".to_owned(),
+        (Some(Failure::Violation(_)), _) => "No new violation has occurred.".to_owned(),
+        (Some(_), _) => "Service is back to normal.".to_owned(),
+        _ if diagnosis.counts.total() == 0 => "No request has finished yet.".to_owned(),
+        (None, Some(slo)) => format!("Latency is within the {} SLO.", exact(slo)),
+        (None, None) => "No request has timed out.".to_owned(),
     }
 }
 
@@ -431,7 +487,7 @@ mod tests {
 
     #[test]
     fn names_of_nodes_keep_their_small_letter() {
-        assert_eq!(sentence("n1 stopped"), "n1 stopped.");
-        assert_eq!(sentence("clients call 10 times as often"), "Clients call 10 times as often.");
+        assert_eq!(sentence("n1 crashed"), "n1 crashed.");
+        assert_eq!(sentence("zone a lost power"), "Zone a lost power.");
     }
 }

@@ -84,25 +84,25 @@ impl Squares {
     pub fn square(&self, node: &NodeScene) -> Square {
         let glance = &node.glance;
         match (node.life, self.newest) {
-            (Life::Down, _) => Square::new(5, '╳', "down"),
-            (Life::Paused, _) => Square::new(4, '‖', "frozen"),
+            (Life::Down, _) => Square::new(5, '╳', "crashed"),
+            (Life::Paused, _) => Square::new(4, '‖', "paused"),
             (Life::Up, Some(newest)) if newest == 0 || glance.epoch < newest => {
-                Square::new(2, '□', "haven't heard the news")
+                Square::new(2, '□', "without the update")
             }
             (Life::Up, Some(_)) if glance.role == Role::Spreader => {
-                Square::new(0, '■', "know and tell others")
+                Square::new(0, '●', "spreading it")
             }
-            (Life::Up, Some(_)) => Square::new(1, '■', "know the news"),
+            (Life::Up, Some(_)) => Square::new(1, '■', "with the update"),
             (Life::Up, None) if self.suspected.contains(&node.address) => {
-                Square::new(3, '?', "up, and suspected")
+                Square::new(3, '?', "falsely suspected")
             }
-            (Life::Up, None) if self.equals => Square::new(1, '■', "up"),
-            (Life::Up, None) if Some(node.address) == self.leader => Square::new(0, '●', "leads"),
-            (Life::Up, None) if glance.role.leads() => Square::new(3, '●', "believes it leads"),
+            (Life::Up, None) if self.equals => Square::new(1, '■', "running"),
+            (Life::Up, None) if Some(node.address) == self.leader => Square::new(0, '●', "leader"),
+            (Life::Up, None) if glance.role.leads() => Square::new(3, '●', "stale leader"),
             (Life::Up, None) => match glance.leader {
-                Some(leader) if Some(leader) == self.leader => Square::new(1, '■', "follow it"),
-                Some(_) => Square::new(3, '□', "follow somebody else"),
-                None => Square::new(2, '□', "know no leader"),
+                Some(leader) if Some(leader) == self.leader => Square::new(1, '■', "following it"),
+                Some(_) => Square::new(3, '□', "following another"),
+                None => Square::new(2, '□', "without a leader"),
             },
         }
     }

@@ -1,16 +1,13 @@
-//! The live cluster grid: where the nodes are, what they say, and who believes what, now.
+//! The live picture of the cluster: its nodes and the messages between them.
 //!
-//! Here: where each stands (`plan`), a node as a box (`node`), what they say to each other
-//! (`talk`, with `chord` for rings and `around` for zones that are not neighbours), and many nodes
-//! as squares (`crowd`). Absent on purpose: the past. How it came to this is what space-time
-//! shows.
+//! `plan` positions the nodes, `node` draws one, `messages` selects the messages to show and
+//! `route` draws them. `crowd` draws clusters that are too large for boxes.
 
-mod around;
-mod chord;
 pub mod crowd;
+mod messages;
 pub mod node;
 mod plan;
-mod talk;
+mod route;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -24,7 +21,12 @@ use super::pen::{Pen, Wall};
 
 use plan::Plan;
 
-/// Draws the cluster.
+/// Returns whether every node gets its own box in this area.
+pub(super) fn has_boxes(account: &Account<'_>, area: Rect) -> bool {
+    let scene = account.moment.scene;
+    Plan::fit(&scene.places, scene.nodes.len(), area).is_some()
+}
+
 pub(super) fn draw(
     account: &Account<'_>,
     eyes: &Eyes<'_>,
@@ -40,19 +42,16 @@ pub(super) fn draw(
     };
     for zone in &plan.zones {
         pen.wall(zone.at, Wall::Round, Ink::Border);
-        pen.put(zone.at.x + 2, zone.at.y, &format!(" {} ", zone.name), Ink::Title);
+        let label = Rect::new(zone.at.x + 2, zone.at.y, zone.at.width - 4, 1);
+        pen.line(label, &[(Ink::Title, format!(" {} ", zone.name))]);
     }
-    let circle = node::Circle::new(account, eyes, aim);
-    for (node, stand) in scene.nodes.iter().zip(&plan.stands) {
-        circle.draw(node, stand.at, &mut pen);
-        let target = Selection::Member(node.address);
-        hits.push(Hit { area: stand.at, pane: Pane::Grid, target });
+    let painter = node::Painter::new(account, eyes, aim);
+    for (node, at) in scene.nodes.iter().zip(&plan.boxes) {
+        let place = scene.places.get(node.address.index()).filter(|_| plan.zones.is_empty());
+        painter.draw(node, &place.map_or_else(String::new, plan::zone), *at, &mut pen);
+        hits.push(Hit { area: *at, pane: Pane::Grid, target: Selection::Member(node.address) });
     }
-    let middle = account.rightful().filter(|_| plan.is_ring()).map(|leader| leader.address);
-    let (said, left_out) = talk::gather(account.moment.session, scene, eyes.glow, middle);
-    talk::draw(&plan, &said, &mut pen);
-    if left_out > 0 {
-        let text = format!("{left_out} more messages between the others");
-        pen.put(area.x, area.bottom() - 1, &text, Ink::Muted);
-    }
+    let leader = account.rightful().map(|leader| leader.address);
+    let messages = messages::gather(account.moment.session, scene, eyes.glow, leader);
+    route::draw(&plan, &messages, &mut pen);
 }

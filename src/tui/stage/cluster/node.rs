@@ -1,274 +1,319 @@
-//! A node as a box: its name, what it is or whom it follows, and what is wrong with it.
+//! One node as a box: its role, term, log and timer, and the fault that affects it.
 //!
-//! The wall says what kind of node it is: thick where it believes that it leads, dashed where
-//! nobody is in. What a fault has made of it stands on the wall, so that it's seen in the smallest
-//! box. A healthy follower has no colour.
+//! The border is thick if the node acts as leader and dashed if it is not running. The fault's
+//! class is written on the border, so that it shows in the smallest box.
 
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use crate::faults::FaultSpec;
-use crate::lab::{Stage, words};
+use crate::faults::{self, FaultSpec};
+use crate::lab::{Fault, Stage, words};
+use crate::oracles::finding::counted;
+use crate::sim::names::timer_title;
 use crate::sim::{Address, Life, NodeScene, Role};
 
 use super::super::super::moment::Eyes;
 use super::super::super::theme::Ink;
-use super::super::super::words::{awaits_leader, span};
+use super::super::super::words::span;
 use super::super::account::Account;
-use super::super::count::{self, Copies, Votes};
+use super::super::count::{self, Votes};
+use super::super::diagnosis::{BACKLOG, Symptom};
 use super::super::pen::{Pen, Wall};
 
-/// From how many entries on a replica that lacks them is behind: fewer are on their way to it.
-const BEHIND: u64 = 3;
+/// The number of missing entries from which a log counts as lagging rather than catching up.
+const LAGGING: u64 = 4;
+/// The inner width from which the term is beside the role, not on the bottom border.
+const WIDE: usize = 19;
+/// The most log entries shown.
+const ENTRIES_MAX: usize = 12;
 
-/// From which width on a box has a blank before its words.
-const ROOMY: u16 = 18;
+/// Timers that detect a failure, by the protocol's name, with a label for narrow boxes. A node
+/// that runs none of them shows the timer that expires next.
+const DETECTING_TIMERS: [(&str, &str); 12] = [
+    ("election timeout", "timeout"),
+    ("view timeout", "timeout"),
+    ("propose timeout", "timeout"),
+    ("prevote timeout", "timeout"),
+    ("precommit timeout", "timeout"),
+    ("round timeout", "timeout"),
+    ("vote timeout", "timeout"),
+    ("decision timeout", "timeout"),
+    ("lease timeout", "lease"),
+    ("end of its lease", "lease"),
+    ("suspicion", "suspicion"),
+    ("heartbeat", "heartbeat"),
+];
 
-/// From which width on a line has room for the number of a write and what it is.
-const NUMBERED: u16 = 17;
-
-/// From which width on a line has room to say that a replica has every write.
-const EVERY: u16 = 15;
-
-/// A line of text in its inks.
 type Line = Vec<(Ink, String)>;
 
-/// What all boxes of a frame are drawn with.
+fn width(line: &Line) -> usize {
+    line.iter().map(|(_, text)| text.width()).sum()
+}
+
+/// Returns the first form of a text that fits.
+fn fitting(forms: &[&str], room: usize, ink: Ink) -> Option<Line> {
+    let form = forms.iter().find(|form| form.width() <= room)?;
+    Some(vec![(ink, (*form).to_owned())])
+}
+
+/// Appends a right-aligned text if there is room for it.
+fn append_right(line: &mut Line, text: &str, room: usize, ink: Ink) -> bool {
+    let blanks = room.saturating_sub(width(line) + text.width());
+    if blanks > 0 {
+        line.push((ink, format!("{}{text}", " ".repeat(blanks))));
+    }
+    blanks > 0
+}
+
+/// What all boxes of one frame have in common.
 #[derive(Debug)]
-pub(super) struct Circle<'a> {
-    pub account: &'a Account<'a>,
-    /// Whom the next fault strikes.
-    pub aim: Option<Address>,
-    /// The leader of the highest epoch.
-    pub leader: Option<&'a NodeScene>,
-    pub votes: Option<Votes>,
-    pub copies: Option<Copies>,
-    /// Whether a question is open: then nothing is said of what a frozen node believes.
+pub(super) struct Painter<'a> {
+    account: &'a Account<'a>,
+    /// The target of the next fault.
+    aim: Option<Address>,
+    /// The leader of the highest term.
+    leader: Option<&'a NodeScene>,
+    votes: Option<Votes>,
+    longest_log: u64,
+    /// Whether a lesson's question is open, which a paused node's role might answer.
     asks: bool,
 }
 
-impl<'a> Circle<'a> {
-    pub fn new(account: &'a Account<'a>, eyes: &Eyes<'_>, aim: Option<Address>) -> Circle<'a> {
-        Circle {
+impl<'a> Painter<'a> {
+    pub fn new(account: &'a Account<'a>, eyes: &Eyes<'_>, aim: Option<Address>) -> Painter<'a> {
+        let lengths = account.moment.scene.nodes.iter().map(|node| node.glance.length);
+        Painter {
             leader: account.rightful(),
             votes: count::votes(account),
-            copies: count::copies(account),
+            longest_log: lengths.max().unwrap_or(0),
             account,
             aim,
             asks: eyes.asks,
         }
     }
 
-    /// Returns the newest fault that stands at a node.
+    /// Returns the newest unhealed fault at a node. Extra load shows where it queues up.
     fn fault(&self, node: &NodeScene) -> Option<&'a FaultSpec> {
         let session = self.account.moment.session;
-        let holds = |(fault, stage): &&(crate::lab::Fault, Stage)| {
+        let affects = |(fault, stage): &&(Fault, Stage)| {
+            let is_loaded = Symptom::of(&fault.spec) == Symptom::ExtraLoad
+                && (node.inbox > 1 || self.is_leader(node));
             let struck = session.struck(fault.id).unwrap_or_default();
-            *stage != Stage::Healed && struck.contains(&node.address)
+            *stage != Stage::Healed && (is_loaded || struck.contains(&node.address))
         };
-        let found = self.account.moment.faults.iter().rfind(holds);
-        found.map(|(fault, _)| &fault.spec)
+        self.account.moment.faults.iter().rfind(affects).map(|(fault, _)| &fault.spec)
     }
 
-    /// Says what the newest fault that stands has made of a node.
-    fn mark(&self, node: &NodeScene) -> Option<&'static str> {
-        self.fault(node).map(words::mark)
+    fn is_leader(&self, node: &NodeScene) -> bool {
+        self.leader.is_some_and(|leader| leader.address == node.address)
     }
 
-    /// Says how many writes wait for a disk that a fault holds up.
-    fn unwritten(&self, node: &NodeScene) -> Option<Line> {
-        let is_late =
-            matches!(self.fault(node)?, FaultSpec::SlowDisk { .. } | FaultSpec::FrozenDisk { .. });
-        let text = match node.unsynced {
-            1 => "1 write waits".to_owned(),
-            many => format!("{many} writes wait"),
-        };
-        (is_late && node.unsynced > 0).then(|| vec![(Ink::Error, text)])
-    }
-
-    /// Says which of two stories a node was told; of a liar that it tells both.
-    fn story(&self, node: &NodeScene, inside: Rect) -> Option<Line> {
-        let stories = self.account.stories.as_ref()?;
-        if stories.liars.contains(&node.address) && inside.height > 1 {
-            let versions = stories.versions().into_iter();
-            let mut line: Line = versions
-                .flat_map(|told| [(Ink::Muted, " or "), (stories.ink(told), told)])
-                .map(|(ink, text)| (ink, text.to_owned()))
-                .collect();
-            line.remove(0);
-            return Some(line);
-        }
-        let told = stories.told.get(&node.address)?;
-        let before = match (inside.height, inside.width) {
-            (..=1, _) => format!("{} got ", node.address),
-            (_, NUMBERED..) => format!("write {}: ", stories.number),
-            _ => "got ".to_owned(),
-        };
-        Some(vec![(Ink::Text, before), (stories.ink(told), told.clone())])
-    }
-
-    /// Returns wall, ink and lines of a node's box, which has so much room inside.
-    fn look(&self, node: &NodeScene, inside: Rect) -> (Wall, Ink, Vec<Line>) {
-        let name = node.address.to_string();
-        let titled = |ink: Ink, word: &str| vec![(ink, name.clone()), (ink, format!(" {word}"))];
-        match node.life {
-            Life::Down => {
-                let lines = self.since_fault(node).map(|text| vec![(Ink::Muted, text)]);
-                let head = [titled(Ink::Active, "DOWN")];
-                return (Wall::Dashed, Ink::Active, head.into_iter().chain(lines).collect());
-            }
-            Life::Paused => {
-                let mut lines = vec![titled(Ink::Active, "FROZEN")];
-                let is_newest = self.leader.is_some_and(|leader| leader.address == node.address);
-                if node.glance.role.leads() && !self.asks {
-                    let (ink, text) = if is_newest {
-                        (Ink::Muted, "leads")
-                    } else {
-                        (Ink::Error, "thinks it leads")
-                    };
-                    lines.push(vec![(ink, text.to_owned())]);
-                }
-                return (Wall::Dashed, Ink::Active, lines);
-            }
-            Life::Up => {}
-        }
-        let words = self.account.moment.words();
-        let epoch = words.epoch(node.glance.epoch);
-        let is_newest = self.leader.is_some_and(|leader| leader.address == node.address);
+    /// Returns the border, its ink, and the node's role from its longest form to its shortest.
+    fn role(&self, node: &NodeScene) -> (Wall, Ink, Vec<String>) {
         let role = node.glance.role;
-        let mut lines = Vec::new();
-        let (wall, ink) = match role {
-            Role::Leader | Role::Primary if is_newest => {
-                lines.push(titled(Ink::Leader, "leads"));
-                lines.push(vec![(Ink::Muted, epoch)]);
-                lines.extend(self.copies_line());
+        let word = self.account.moment.words().role(role);
+        let short = match role {
+            Role::PreCandidate => "pre-cand.",
+            Role::Coordinator => "coord.",
+            Role::Participant => "partic.",
+            role => role.word(),
+        };
+        let mut forms = vec![word.to_owned(), short.to_owned()];
+        let (wall, ink) = match node.life {
+            Life::Down => return (Wall::Dashed, Ink::Active, vec!["CRASHED".to_owned()]),
+            Life::Paused => return (Wall::Dashed, Ink::Active, vec!["PAUSED".to_owned()]),
+            Life::Up if role.leads() && (self.is_leader(node) || !role.is_alone()) => {
                 (Wall::Thick, Ink::Leader)
             }
-            Role::Leader | Role::Primary => {
-                lines.push(titled(Ink::Error, "\"I lead\""));
-                let newest = self.leader.map_or(0, |leader| leader.glance.epoch);
-                let is_old = node.glance.epoch < newest;
-                let which = if is_old { format!("in old {epoch}") } else { epoch };
-                lines.push(vec![(Ink::Muted, which)]);
+            Life::Up if role.leads() => {
+                if self.leader.is_some() {
+                    forms.insert(0, format!("stale {word}"));
+                }
                 (Wall::Thick, Ink::Error)
             }
-            Role::Candidate | Role::PreCandidate => {
-                lines.push(titled(Ink::Title, "ASKS"));
-                lines.extend(self.votes_lines(node.address));
+            Life::Up if matches!(role, Role::Candidate | Role::PreCandidate) => {
                 (Wall::Plain, Ink::Title)
             }
-            _ => {
-                lines.push(self.follows(node, &name));
-                (Wall::Plain, Ink::Muted)
+            Life::Up => (Wall::Plain, Ink::Muted),
+        };
+        (wall, ink, forms)
+    }
+
+    /// Draws the newest log entries: `■` is committed, `□` is not, and `·` is missing here.
+    fn log(&self, node: &NodeScene, room: usize) -> Option<Line> {
+        let (words, glance) = (self.account.moment.words(), node.glance);
+        if words.length.is_empty() {
+            return None;
+        }
+        let length = glance.length.to_string();
+        let label = format!("{} ", words.length);
+        let cells = room.saturating_sub(label.width() + length.width() + 1).min(ENTRIES_MAX);
+        let mut line = vec![(Ink::Muted, label)];
+        let is_lagging = words.length == "log" && self.longest_log >= glance.length + LAGGING;
+        if words.length == "log" {
+            let first = self.longest_log.saturating_sub(cells as u64) + 1;
+            let committed = if node.life == Life::Up { Ink::Leader } else { Ink::Muted };
+            line.extend((first..=self.longest_log).map(|index| match index {
+                _ if index > glance.length => (Ink::Border, "·".to_owned()),
+                _ if index > glance.decided => (Ink::Text, "□".to_owned()),
+                _ => (committed, "■".to_owned()),
+            }));
+        }
+        let ink = if is_lagging && node.life == Life::Up { Ink::Error } else { Ink::Muted };
+        append_right(&mut line, &length, room, ink).then_some(line)
+    }
+
+    /// Draws a timer as a bar that fills up until the timer expires.
+    fn timer(&self, node: &NodeScene, room: usize) -> Option<Line> {
+        let timers = self.account.moment.session.timers(node.address);
+        let detecting = DETECTING_TIMERS.iter().find_map(|(name, label)| {
+            Some((timers.iter().find(|timer| timer.name == *name)?, *label))
+        });
+        let (timer, label) = detecting.or_else(|| Some((timers.first()?, "timer")))?;
+        let name =
+            [timer_title(timer.name), label].into_iter().find(|name| name.width() + 9 <= room);
+        let name = name.or_else(|| Some(label).filter(|label| label.width() + 4 <= room))?;
+        let cells = (room - name.width() - 1) as u64;
+        let (elapsed, whole) = (self.account.ago(timer.started), timer.due.since(timer.started));
+        let full = (elapsed.0 * cells / whole.0.max(1)).min(cells);
+        let is_close = label == "timeout" && full * 3 >= cells * 2;
+        Some(vec![
+            (Ink::Muted, format!("{name} ")),
+            (if is_close { Ink::Error } else { Ink::Text }, "━".repeat(full as usize)),
+            (Ink::Border, "─".repeat((cells - full) as usize)),
+        ])
+    }
+
+    fn votes(&self, node: &NodeScene, room: usize) -> Option<Line> {
+        let Votes { have, need, all, .. } = self.votes.filter(|v| v.candidate == node.address)?;
+        let mut line = vec![
+            (Ink::Muted, "votes ".to_owned()),
+            (Ink::Leader, "■".repeat(have)),
+            (Ink::Muted, "□".repeat(all - have)),
+        ];
+        let forms = [format!("needs {need}"), format!("{have}/{need}")];
+        forms.iter().any(|form| append_right(&mut line, form, room, Ink::Text));
+        (width(&line) <= room).then_some(line)
+    }
+
+    /// Lists what is unusual about a node, most important first.
+    fn notes(&self, node: &NodeScene, room: usize) -> Vec<Line> {
+        let mut notes = Vec::new();
+        let mut note = |forms: &[&str], ink: Ink| notes.extend(fitting(forms, room, ink));
+        let (role, words) = (node.glance.role, self.account.moment.words());
+        if let Some(versions) = &self.account.stories
+            && let Some(version) = versions.version(node.address)
+        {
+            let entry = format!("entry {}", versions.number);
+            let forms = [format!("{entry}: value {version}"), format!("{entry} = {version}")];
+            let ink = if version == 'A' { Ink::Leader } else { Ink::Error };
+            note(&[&forms[0], &forms[1], &format!("value {version}")], ink);
+        }
+        if node.inbox >= BACKLOG {
+            note(&[&format!("queue {}", node.inbox)], Ink::Error);
+        }
+        if self.fault(node).map(Symptom::of) == Some(Symptom::PendingWrites) && node.unsynced > 0 {
+            let writes = counted(node.unsynced, "write");
+            note(
+                &[&format!("{writes} pending"), &format!("{} pending", node.unsynced)],
+                Ink::Error,
+            );
+        }
+        let follows = node.glance.leader.filter(|leader| *leader != node.address);
+        match (node.life, follows, self.leader) {
+            (Life::Down, ..) => note(&[&format!("was {}", words.role(role))], Ink::Muted),
+            (Life::Paused, ..) if role.leads() && !self.asks && !self.is_leader(node) => {
+                note(&[&format!("stale {}", words.role(role))], Ink::Error);
             }
-        };
-        if let Some(line) = self.unwritten(node) {
-            lines.insert(1, line);
-        }
-        if let Some(line) = self.story(node, inside) {
-            // In a box with one row it's all that matters.
-            let place = usize::from(inside.height > 1);
-            lines.insert(place, line);
-        }
-        lines.extend(self.lacks(node, inside));
-        (wall, ink, lines)
-    }
-
-    /// Says how many writes of the leader a follower lacks.
-    fn lacks(&self, node: &NodeScene, inside: Rect) -> Option<Line> {
-        let follows = matches!(node.glance.role, Role::Follower | Role::Backup);
-        self.copies.filter(|_| follows)?;
-        let newest = self.leader.map_or(0, |leader| leader.glance.length);
-        let lacks = newest.saturating_sub(node.glance.length);
-        let ink = if lacks >= BEHIND { Ink::Error } else { Ink::Muted };
-        let text = match lacks {
-            0 if inside.width < EVERY => "is up to date".to_owned(),
-            0 => "has every write".to_owned(),
-            1 => "lacks 1 write".to_owned(),
-            2..100 => format!("lacks {lacks} writes"),
-            _ => format!("lacks {lacks}"),
-        };
-        Some(vec![(ink, text)])
-    }
-
-    /// Says whom a node follows; a wrong belief wears the colour of an error.
-    fn follows(&self, node: &NodeScene, name: &str) -> Line {
-        let moment = self.account.moment;
-        let role = node.glance.role;
-        let title = (Ink::Title, name.to_owned());
-        match node.glance.leader.filter(|leader| *leader != node.address) {
-            Some(leader) if matches!(role, Role::Follower | Role::Backup) => {
-                let is_right = self.leader.is_some_and(|right| right.address == leader);
-                let ink = if is_right { Ink::Text } else { Ink::Error };
-                vec![title, (Ink::Text, " follows ".to_owned()), (ink, leader.to_string())]
+            (Life::Paused, ..) if !self.asks => note(&[words.role(role)], Ink::Muted),
+            (Life::Up, Some(old), Some(leader))
+                if old != leader.address && role == Role::Follower =>
+            {
+                note(&[&format!("still follows {old}"), &format!("follows {old}")], Ink::Error);
             }
-            None if awaits_leader(role) => vec![title, (Ink::Text, " no leader".to_owned())],
-            _ => vec![title, (Ink::Text, format!(" {}", moment.words().role(role)))],
+            _ => {}
         }
+        if node.clock_offset_us.abs() >= 1_000 && self.fault(node).is_some() {
+            let sign = if node.clock_offset_us < 0 { '-' } else { '+' };
+            let offset = span(crate::sim::Span(node.clock_offset_us.unsigned_abs()));
+            note(&[&format!("clock {sign}{offset}")], Ink::Error);
+        }
+        notes
     }
 
-    fn since_fault(&self, node: &NodeScene) -> Option<String> {
-        let broken = self.account.fault.as_ref()?;
-        let struck = self.account.moment.session.struck(broken.fault.id)?;
-        let now = self.account.moment.scene.now;
-        struck.contains(&node.address).then(|| span(now.since(broken.at)))
-    }
-
-    fn votes_lines(&self, who: Address) -> Vec<Line> {
-        let Some(votes) = self.votes.filter(|votes| votes.candidate == who) else {
-            return Vec::new();
+    /// Writes the fault or else the zone on the top border. Returns the fault's variant as a line
+    /// if the border has room only for its class.
+    fn top_border(
+        &self,
+        node: &NodeScene,
+        zone: &str,
+        at: Rect,
+        pen: &mut Pen<'_>,
+    ) -> Option<Line> {
+        let room = usize::from(at.width - 2);
+        let Some(spec) = self.fault(node) else {
+            if !zone.is_empty() {
+                border_label(&format!("zone {zone}"), at, at.y, Ink::Muted, pen);
+            }
+            return None;
         };
-        vec![
-            counted(votes.have, votes.all, "votes"),
-            vec![(Ink::Muted, format!("needs {}", votes.need))],
-        ]
+        if border_label(&words::fault_name(spec), at, at.y, Ink::Active, pen) {
+            return None;
+        }
+        let variant = [faults::variant(spec).title(), words::mark(spec)];
+        if border_label(faults::class(spec).title(), at, at.y, Ink::Active, pen) {
+            return fitting(&variant, room, Ink::Active);
+        }
+        variant.iter().any(|form| border_label(form, at, at.y, Ink::Active, pen));
+        None
     }
 
-    fn copies_line(&self) -> Option<Line> {
-        let copies = self.copies?;
-        Some(counted(copies.have, copies.all, "have it"))
-    }
-
-    /// Draws a node.
-    pub fn draw(&self, node: &NodeScene, at: Rect, pen: &mut Pen<'_>) {
-        // In a narrow box the words begin at its wall.
-        let x = at.x + if at.width >= ROOMY { 2 } else { 1 };
-        let inner = Rect { x, y: at.y + 1, width: at.right() - 1 - x, height: at.height - 2 };
-        let (wall, ink, lines) = self.look(node, inner);
+    /// Draws a node. `zone` is empty unless the box itself has to name it.
+    pub fn draw(&self, node: &NodeScene, zone: &str, at: Rect, pen: &mut Pen<'_>) {
+        let (room, rows) = (usize::from(at.width - 2), usize::from(at.height - 2));
+        let (wall, ink, roles) = self.role(node);
         pen.wall(at, wall, ink);
-        if let Some(mark) = self.mark(node).filter(|_| at.width > mark_room(self.mark(node))) {
-            pen.put(at.x + 2, at.y, &format!(" {mark} "), Ink::Active);
+        let variant = self.top_border(node, zone, at, pen);
+        let name = node.address.to_string();
+        let text = if ink == Ink::Muted { Ink::Text } else { ink };
+        let name_ink = match (self.aim == Some(node.address), ink) {
+            (true, _) => Ink::Selection,
+            (false, Ink::Muted) => Ink::Title,
+            (false, ink) => ink,
+        };
+        let roles: Vec<&str> = roles.iter().map(String::as_str).collect();
+        let epoch = self.account.moment.words().epoch(node.glance.epoch);
+        let mut title = vec![(name_ink, name.clone()), (text, " ".to_owned())];
+        if let Some(role) = fitting(&roles, room - width(&title), text) {
+            title.extend(role);
+            let is_shown = room >= WIDE && append_right(&mut title, &epoch, room, Ink::Muted);
+            if !is_shown && !epoch.is_empty() {
+                border_label(&epoch, at, at.bottom() - 1, Ink::Muted, pen);
+            }
+        } else {
+            title = fitting(&roles, room, text).unwrap_or_default();
+            border_label(&name, at, at.bottom() - 1, name_ink, pen);
         }
-        // What matters least goes first where there is no room.
-        let above = inner.height.saturating_sub(lines.len() as u16) / 2;
-        for (row, line) in (above..inner.height).zip(&lines) {
-            let place = Rect { y: inner.y + row, height: 1, ..inner };
-            pen.line(place, line);
-        }
-        let big = node.life == Life::Down && at.height >= 5 && at.width >= 16;
-        if big {
-            pen.cross(at.right() - 7, at.y + (at.height - 3) / 2, Ink::Active);
-        }
-        if self.aim == Some(node.address) {
-            let name = format!("{}", node.address);
-            pen.put(inner.x, inner.y + above, &name, Ink::Selection);
+        let running = || self.votes(node, room).or_else(|| self.timer(node, room));
+        let running = (node.life == Life::Up).then(running).flatten();
+        let notes: Vec<Line> = variant.into_iter().chain(self.notes(node, room)).collect();
+        // Notes displace the timer first and then the log.
+        let state = self.log(node, room).into_iter().chain(running);
+        let state = state.take(rows.saturating_sub(1 + notes.len()));
+        let lines = std::iter::once(title).chain(state).chain(notes).take(rows);
+        for (y, line) in (at.y + 1..).zip(lines) {
+            pen.line(Rect::new(at.x + 1, y, at.width - 2, 1), &line);
         }
     }
 }
 
-fn mark_room(mark: Option<&str>) -> u16 {
-    mark.map_or(0, |mark| mark.width() as u16 + 4)
-}
-
-/// The same side by side, with what is counted, for a narrow box.
-fn counted(have: usize, all: usize, what: &str) -> Line {
-    let have = have.min(all);
-    let (full, rest) = ("■".repeat(have), "□".repeat(all - have));
-    vec![(Ink::Leader, full), (Ink::Muted, format!("{rest} {what}"))]
-}
-
-/// Counts by squares, for a majority is seen and not read.
-pub(in super::super) fn squares(have: usize, all: usize, ink: Ink) -> Line {
-    let have = have.min(all);
-    vec![(ink, "■ ".repeat(have)), (Ink::Muted, "□ ".repeat(all - have))]
+/// Writes a label on a horizontal border, padded if there is room. Returns whether it fits.
+fn border_label(label: &str, at: Rect, y: u16, ink: Ink, pen: &mut Pen<'_>) -> bool {
+    let room = usize::from(at.width - 2);
+    if label.width() + 2 <= room {
+        pen.put(at.x + 1, y, &format!(" {label} "), ink);
+    } else if label.width() <= room {
+        pen.put(at.x + 1, y, label, ink);
+    }
+    label.width() <= room
 }

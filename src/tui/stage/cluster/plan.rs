@@ -1,174 +1,143 @@
-//! Where the nodes stand: boxes in their zones, or in a ring where there are none.
+//! The positions of the node boxes: two rows, with a band for messages between them.
 //!
-//! Zones stay where they are, whatever happens in them. Of three zones the smallest stands in the
-//! middle, so that words between the other two run above and below it.
+//! The nodes of a zone occupy adjacent columns. A position never depends on a node's state, so
+//! boxes do not move during a run.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use ratatui::layout::Rect;
 
 use crate::sim::Place;
 
-/// Up to how many nodes each has a box of its own.
+/// The largest cluster in which each node gets a box.
 const BOXES_MAX: usize = 9;
-/// How wide a zone is, and the street between two zones.
-const ZONE: (u16, u16) = (17, 23);
-const STREET: (u16, u16) = (9, 26);
-/// How high a box is at most within a zone.
-const BOX_HIGH: u16 = 7;
-/// How wide a box of the ring is, the widest that fits first.
-const RING_WIDE: [u16; 6] = [24, 20, 18, 15, 13, 11];
-/// How far from the middle of a ring a box stands at most.
-const RING_RADIUS: (u16, u16) = (46, 16);
+/// The narrowest box, the width that fits every label, and the widest box.
+const BOX_WIDTH: (u16, u16, u16) = (12, 18, 30);
+/// The gap between columns that is preferred over wider boxes, and the widest gap.
+const GAP: (u16, u16) = (8, 34);
+const BAND_MAX: u16 = 11;
 
-/// A frame with a name on it.
+/// A frame around the nodes of one zone.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Zone {
-    /// Its name.
+pub(super) struct Zone {
     pub name: String,
-    /// Where it stands.
     pub at: Rect,
 }
 
-/// Where a node's box stands.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Stand {
-    /// Its box.
-    pub at: Rect,
-    /// Which zone it stands in, counted from the left; 0 in a ring.
-    pub column: usize,
-}
-
-/// Where everything stands.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Plan {
-    /// Zones from left to right; none in a ring.
+pub(super) struct Plan {
+    /// Empty if the cluster has no zones or there is no room for frames.
     pub zones: Vec<Zone>,
-    /// The nodes' boxes, first node first.
-    pub stands: Vec<Stand>,
+    /// The box of each node, in node order.
+    pub boxes: Vec<Rect>,
+    /// The rows between the upper and the lower boxes.
+    pub band: Range<u16>,
+}
+
+/// The upper and lower node of a column, and the group that it belongs to.
+#[derive(Clone, Copy, Debug)]
+struct Column {
+    nodes: [Option<usize>; 2],
+    group: usize,
 }
 
 impl Plan {
-    /// Finds a place for each node, or `None` where they are too many for boxes.
-    pub fn fit(places: &[Place], nodes: usize, area: Rect) -> Option<Plan> {
+    /// Places the nodes, or returns `None` if they are too many for boxes.
+    pub(super) fn fit(places: &[Place], nodes: usize, area: Rect) -> Option<Plan> {
         if nodes == 0 || nodes > BOXES_MAX {
             return None;
         }
         let mut zones: BTreeMap<String, Vec<usize>> = BTreeMap::new();
         for node in 0..nodes {
-            zones.entry(places.get(node).map_or_else(String::new, name)).or_default().push(node);
+            zones.entry(places.get(node).map_or_else(String::new, zone)).or_default().push(node);
         }
         let mut zones: Vec<(String, Vec<usize>)> = zones.into_iter().collect();
         if zones.len() == 3 {
+            // Messages between the outer zones can then pass above the smallest one.
             let smallest = (0..3).rev().min_by_key(|zone| zones[*zone].1.len()).unwrap_or(1);
             let smallest = zones.remove(smallest);
             zones.insert(1, smallest);
         }
-        side_by_side(&zones, nodes, area).or_else(|| ring(nodes, area))
-    }
-
-    /// Returns whether the nodes stand in a ring.
-    pub fn is_ring(&self) -> bool {
-        self.zones.is_empty()
-    }
-
-    /// Returns the columns between a zone and the next.
-    pub fn street(&self, after: usize) -> (u16, u16) {
-        let right = self.zones.get(after + 1).map_or(0, |zone| zone.at.x);
-        (self.zones.get(after).map_or(0, |zone| zone.at.right()), right)
+        let by_zone = (zones.len() > 1).then(|| zone_columns(&zones));
+        let names: Vec<String> = zones.into_iter().map(|(name, _)| name).collect();
+        let framed = by_zone.as_ref().and_then(|columns| place(columns, &names, nodes, area));
+        framed
+            .or_else(|| place(by_zone.as_ref()?, &[], nodes, area))
+            .or_else(|| place(&plain_columns(nodes), &[], nodes, area))
     }
 }
 
-/// Names the zone of a node, with its region.
-fn name(place: &Place) -> String {
+/// Names a node's zone, with its region.
+pub(super) fn zone(place: &Place) -> String {
     let parts = [place.region.as_str(), place.zone.as_str()];
-    let parts: Vec<&str> = parts.into_iter().filter(|part| !part.is_empty()).collect();
-    parts.join("/")
+    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("/")
 }
 
-fn side_by_side(zones: &[(String, Vec<usize>)], nodes: usize, area: Rect) -> Option<Plan> {
-    let count = zones.len() as u16;
-    if !(2..=4).contains(&count) {
-        return None;
-    }
-    let streets = count - 1;
-    let wide = (area.width.checked_sub(streets * STREET.0)? / count).min(ZONE.1);
-    let street = ((area.width - wide * count) / streets).min(STREET.1);
-    let most = zones.iter().map(|(_, nodes)| nodes.len()).max()? as u16;
-    // A frame around, and a row between two boxes for what they tell each other.
-    let high = (most * (BOX_HIGH + 1) + 1).min(area.height);
-    if wide < ZONE.0 || high < 2 + most * 4 - 1 {
-        return None;
-    }
-    let left = area.x + (area.width - wide * count - street * streets) / 2;
-    let top = area.y + (area.height - high) / 2;
-    let mut plan = Plan { zones: Vec::new(), stands: vec![Stand::default(); nodes] };
-    let box_high = (high - 1 - most) / most;
-    for (column, (name, members)) in zones.iter().enumerate() {
-        let x = left + column as u16 * (wide + street);
-        let count = members.len() as u16;
-        // A smaller zone has boxes as high as the others, and stands in their middle.
-        let own = if count == most { high } else { 1 + count * (box_high + 1) };
-        let at = Rect { x, y: top + (high - own) / 2, width: wide, height: own };
-        plan.zones.push(Zone { name: format!("zone {name}"), at });
-        let inside = own - 2 - (count - 1);
-        let mut y = at.y + 1;
-        for (place, node) in (0..).zip(members) {
-            // Rows that are left over go to the first boxes.
-            let height = inside / count + u16::from(place < inside % count);
-            let at = Rect { x: x + 1, y, width: wide - 2, height };
-            plan.stands[*node] = Stand { at, column };
-            y += height + 1;
+fn zone_columns(zones: &[(String, Vec<usize>)]) -> Vec<Column> {
+    let mut columns = Vec::new();
+    for (group, (_, members)) in zones.iter().enumerate() {
+        for pair in members.chunks(2) {
+            let mut nodes = [pair.first().copied(), pair.get(1).copied()];
+            if pair.len() == 1 && columns.len() % 2 == 1 {
+                nodes.reverse();
+            }
+            columns.push(Column { nodes, group });
         }
     }
-    Some(plan)
+    columns
 }
 
-fn ring(nodes: usize, area: Rect) -> Option<Plan> {
-    let heights = match area.height {
-        30.. => [7, 5, 3],
-        16.. => [5, 4, 3],
-        _ => [3, 3, 3],
+/// Fills the upper row first. With an odd number of nodes, a middle column has no upper node.
+fn plain_columns(nodes: usize) -> Vec<Column> {
+    if nodes <= 3 {
+        let alone: Vec<_> = (0..nodes).map(|node| (String::new(), vec![node])).collect();
+        return zone_columns(&alone);
+    }
+    let (count, upper) = (nodes.div_ceil(2), nodes / 2);
+    let mut uppers = 0..upper;
+    let column = |column: usize| {
+        let above = if count > upper && column == count / 2 { None } else { uppers.next() };
+        Column { nodes: [above, Some(upper + column)], group: 0 }
     };
-    let sizes = heights.into_iter().flat_map(|high| RING_WIDE.map(|wide| (wide, high)));
-    // A low box is a line, and no wider than that needs.
-    let sizes = sizes.filter(|(wide, high)| *wide <= 4 * high + 6);
-    let plans = sizes.filter(|(wide, high)| *wide <= area.width && *high <= area.height);
-    let mut plans = plans.map(|size| ring_of(nodes, size, area));
-    plans
-        .find(|stands| {
-            let roomy = |at: Rect| Rect { width: at.width + 2, ..at };
-            let clash = |k: usize, at: Rect| {
-                stands[k + 1..].iter().any(|other: &Stand| roomy(at).intersects(roomy(other.at)))
-            };
-            !stands.iter().enumerate().any(|(k, stand)| clash(k, stand.at))
-        })
-        .map(|stands| Plan { zones: Vec::new(), stands })
+    (0..count).map(column).collect()
 }
 
-/// Puts boxes of a size on an ellipse, the first at the top, then clockwise.
-fn ring_of(nodes: usize, (wide, high): (u16, u16), area: Rect) -> Vec<Stand> {
-    let radius = (
-        f64::from(((area.width - wide) / 2).min(RING_RADIUS.0)),
-        f64::from(((area.height - high) / 2).min(RING_RADIUS.1)),
-    );
-    let middle = (f64::from(area.width - wide) / 2.0, f64::from(area.height - high) / 2.0);
-    let stand = |node: usize| {
-        let turn = node as f64 / nodes as f64;
-        // Two stand beside each other, and one in the middle.
-        let (x, y) = match nodes {
-            1 => (0.0, 0.0),
-            2 => (node as f64 * 2.0 - 1.0, 0.0),
-            _ => {
-                let angle = turn * std::f64::consts::TAU;
-                (libm::sin(angle), -libm::cos(angle))
-            }
-        };
-        let x = area.x + libm::round(middle.0 + x * radius.0) as u16;
-        let y = area.y + libm::round(middle.1 + y * radius.1) as u16;
-        Stand { at: Rect { x, y, width: wide, height: high }, column: 0 }
+/// Places columns of boxes in the area, with a frame around each group if `zones` names them.
+fn place(columns: &[Column], zones: &[String], nodes: usize, area: Rect) -> Option<Plan> {
+    let (count, frame) = (columns.len() as u16, u16::from(!zones.is_empty()));
+    let (width, height) = (area.width.checked_sub(2 * frame)?, area.height.checked_sub(2 * frame)?);
+    let with_gap = |gap: u16| width.saturating_sub((count - 1) * (gap + 2 * frame)) / count;
+    let wide = with_gap(GAP.0).clamp(BOX_WIDTH.1, BOX_WIDTH.2).min(with_gap(1));
+    let high = match height {
+        0..7 => return None,
+        7..10 => 3,
+        10..12 => 4,
+        12..21 => 5,
+        21.. => 7,
     };
-    (0..nodes).map(stand).collect()
+    let band = (height - 2 * high).min(BAND_MAX);
+    if wide < BOX_WIDTH.0 || frame > 0 && (wide < BOX_WIDTH.1 || high < 5 || band < 3) {
+        return None;
+    }
+    let gap = (width - count * wide).checked_div(count - 1).unwrap_or(0).min(GAP.1);
+    let left = area.x + (area.width - count * wide - (count - 1) * gap) / 2;
+    let top = area.y + (area.height - 2 * high - band) / 2;
+    let mut boxes = vec![Rect::default(); nodes];
+    let mut groups: BTreeMap<usize, Rect> = BTreeMap::new();
+    for (column, x) in columns.iter().zip((left..).step_by(usize::from(wide + gap))) {
+        for (node, y) in column.nodes.into_iter().zip([top, top + high + band]) {
+            let Some(node) = node else { continue };
+            let at = Rect::new(x, y, wide, high);
+            boxes[node] = at;
+            groups.entry(column.group).and_modify(|all| *all = all.union(at)).or_insert(at);
+        }
+    }
+    let zones = zones.iter().zip(groups.into_values()).map(|(name, at)| Zone {
+        name: format!("zone {name}"),
+        at: Rect::new(at.x - 1, at.y - 1, at.width + 2, at.height + 2),
+    });
+    Some(Plan { zones: zones.collect(), boxes, band: top + high..top + high + band })
 }
 
 #[cfg(test)]
@@ -183,19 +152,19 @@ mod tests {
 
     #[test]
     fn boxes_stay_inside_and_apart_at_every_size() {
-        for zones in [vec![""], vec!["a", "b"], vec!["a", "b", "c"]] {
+        for zones in [vec![""], vec!["a", "b"], vec!["a", "b", "c"], vec!["a", "b", "c", "d"]] {
             for nodes in 1..=BOXES_MAX {
-                for (width, height) in [(50, 12), (78, 13), (98, 18), (160, 40)] {
+                for (width, height) in [(38, 8), (58, 13), (85, 15), (160, 40)] {
                     let area = Rect::new(1, 4, width, height);
                     let Some(plan) = Plan::fit(&places(nodes, &zones), nodes, area) else {
-                        assert!(nodes > 4, "{nodes} in {zones:?} at {area}");
+                        assert!(nodes > 6, "{nodes} in {zones:?} at {area}");
                         continue;
                     };
-                    for (k, stand) in plan.stands.iter().enumerate() {
-                        assert_eq!(stand.at.intersection(area), stand.at, "{nodes} {area}");
-                        assert!(stand.at.height >= 3);
-                        let mut others = plan.stands[k + 1..].iter();
-                        assert!(!others.any(|other| other.at.intersects(stand.at)));
+                    let frames = plan.zones.iter().map(|zone| &zone.at);
+                    assert!(frames.chain(&plan.boxes).all(|at| at.intersection(area) == *at));
+                    for (k, at) in plan.boxes.iter().enumerate() {
+                        assert!(at.height >= 3 && at.width >= BOX_WIDTH.0);
+                        assert!(!plan.boxes[k + 1..].iter().any(|other| other.intersects(*at)));
                     }
                 }
             }
@@ -203,13 +172,12 @@ mod tests {
     }
 
     #[test]
-    fn the_smallest_of_three_zones_stands_in_the_middle() {
-        let plan = Plan::fit(&places(5, &["a", "b", "c"]), 5, Rect::new(0, 0, 78, 13));
+    fn the_smallest_of_three_zones_is_in_the_middle() {
+        let plan = Plan::fit(&places(5, &["a", "b", "c"]), 5, Rect::new(0, 0, 85, 15));
         let plan = plan.expect("there is room");
         let names: Vec<&str> = plan.zones.iter().map(|zone| zone.name.as_str()).collect();
         assert_eq!(names, ["zone a", "zone c", "zone b"]);
-        assert_eq!(plan.stands[2].at.height, 5, "all boxes are equally high");
-        assert!(plan.zones[1].at.y > plan.zones[0].at.y + 1, "words pass above it");
+        assert!(plan.zones[1].at.y > plan.boxes[0].bottom(), "messages pass above it");
     }
 
     #[test]

@@ -1,0 +1,282 @@
+//! The fault → error → failure chain: three columns, each with a name and a detail.
+//!
+//! A column's rule is thick and coloured once the chain has reached it. Every text comes in several
+//! lengths, and the longest that fits is shown, so nothing is cut.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use unicode_width::UnicodeWidthStr;
+
+use crate::causes::Confirmed;
+use crate::faults;
+use crate::lab::Stage;
+use crate::lab::words::{self, names};
+use crate::oracles::finding::counted;
+use crate::oracles::{self, Finding, Grade, Subject};
+use crate::sim::{Address, Instant, Span};
+
+use super::super::moment::{Eyes, Hit, Pane, Selection};
+use super::super::theme::Ink;
+use super::super::words::{exact, planned, span};
+use super::account::{Account, Broken};
+use super::diagnosis::{Diagnosis, Error, Failure, Symptom};
+use super::pen::Pen;
+use super::verdict::capitalised;
+
+pub(super) const HEIGHT: u16 = 3;
+
+/// The content of one column. Both texts list their forms from longest to shortest.
+#[derive(Debug, Default)]
+struct Column {
+    reached: bool,
+    name: Vec<String>,
+    detail: Vec<String>,
+    /// What a click selects.
+    target: Selection,
+}
+
+impl Column {
+    fn new(reached: bool, name: &[&str], detail: &[&str]) -> Column {
+        let owned = |forms: &[&str]| forms.iter().map(|form| (*form).to_owned()).collect();
+        Column { reached, name: owned(name), detail: owned(detail), ..Column::default() }
+    }
+}
+
+pub(super) fn draw(
+    account: &Account<'_>,
+    diagnosis: &Diagnosis<'_>,
+    eyes: &Eyes<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+    hits: &mut Vec<Hit>,
+) {
+    let step = (area.width + 2) / 3;
+    let id = account.fault.as_ref().map(|broken| format!(" {}", broken.fault.id));
+    let columns = [
+        (format!("FAULT{}", id.unwrap_or_default()), Ink::Active, fault(account, step - 2)),
+        ("ERROR".to_owned(), Ink::Error, error(account, diagnosis)),
+        ("FAILURE".to_owned(), Ink::Failure, failure(account, diagnosis)),
+    ];
+    let mut pen = Pen { buf, theme: eyes.theme, area };
+    for ((title, ink, column), place) in columns.iter().zip(0..) {
+        let x = area.x + place * step;
+        let width = if place < 2 { step - 2 } else { area.right() - x };
+        let at = Rect { x, width, ..area };
+        let from = pen.put(x, area.y, title, *ink) + 1;
+        let (line, rule) = if column.reached { ("━", *ink) } else { ("─", Ink::Border) };
+        let length = usize::from(at.right().saturating_sub(from + 1));
+        let end = pen.put(from, area.y, &line.repeat(length), rule);
+        pen.put(end, area.y, if place < 2 { "►" } else { line }, rule);
+        let name = if column.reached { *ink } else { Ink::Muted };
+        let detail = if column.reached { Ink::Text } else { Ink::Muted };
+        pen.longest(Rect { y: area.y + 1, ..at }, &column.name, name);
+        pen.longest(Rect { y: area.y + 2, ..at }, &column.detail, detail);
+        hits.push(Hit { area: at, pane: Pane::Chain, target: column.target });
+    }
+}
+
+fn targets<'a>(account: &Account<'a>) -> &'a [Address] {
+    let struck = |broken: &Broken<'_>| account.moment.session.struck(broken.fault.id);
+    account.fault.as_ref().and_then(struck).unwrap_or_default()
+}
+
+fn fault(account: &Account<'_>, width: u16) -> Column {
+    let session = account.moment.session;
+    let Some(broken) = &account.fault else {
+        let next = planned(session).map(|at| format!("first one at {}", account.when(at)));
+        return Column::new(false, &["None injected"], &[&next.unwrap_or_default()]);
+    };
+    let spec = &broken.fault.spec;
+    let who = match targets(account) {
+        [] => String::new(),
+        some if some.iter().any(|target| target.is_node()) => names(some, 3),
+        _ => "all clients".to_owned(),
+    };
+    let name = capitalised(&words::fault_name(spec));
+    let is_short = name.width() <= usize::from(width);
+    let variant = if is_short { "" } else { faults::variant(spec).title() };
+    let short = if is_short { "" } else { words::mark(spec) };
+    let others = match account.others {
+        0 => String::new(),
+        others => format!("+{}", counted(others, "fault")),
+    };
+    let state = fault_state(account, broken);
+    let join = |parts: &[&str]| {
+        parts.iter().copied().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
+    };
+    let brief = if broken.stage == Stage::Healed { "healed" } else { "" };
+    Column {
+        reached: true,
+        name: vec![name, capitalised(faults::class(spec).title())],
+        detail: vec![
+            join(&[variant, &who, &state, &others]),
+            join(&[variant, &who, brief, &others]),
+            join(&[variant, &who, brief]),
+            join(&[short, &who, brief]),
+            join(&[short, brief]),
+        ],
+        target: session.touched(broken.fault.id).map_or(Selection::Nothing, Selection::Record),
+    }
+}
+
+fn fault_state(account: &Account<'_>, broken: &Broken<'_>) -> String {
+    let blamed = account.moment.chains.iter().flat_map(|chain| &chain.faults);
+    let mut confirmed = blamed.filter(|named| named.confirmed == Confirmed::ButFor);
+    let lasts = words::lasts(&broken.fault.spec);
+    let left = lasts.and_then(|lasts| lasts.0.checked_sub(account.ago(broken.at).0)).map(Span);
+    match (broken.stage, broken.healed, left) {
+        (Stage::Healed, Some(at), _) => format!("healed at {}", account.when(at)),
+        (Stage::Healed, None, _) => "healed".to_owned(),
+        (Stage::Dormant, ..) => "still latent".to_owned(),
+        _ if confirmed.any(|named| named.fault == broken.fault.id) => "confirmed cause".to_owned(),
+        (_, _, Some(left)) => format!("ends in {}", span(left)),
+        _ => format!("at {}", account.when(broken.at)),
+    }
+}
+
+fn error(account: &Account<'_>, diagnosis: &Diagnosis<'_>) -> Column {
+    let fault = account.fault.as_ref();
+    match diagnosis.error {
+        None if fault.is_some_and(|fault| fault.stage != Stage::Healed) => {
+            Column::new(false, &["None so far"], &["fault not activated yet"])
+        }
+        None => Column::new(false, &["None"], &[]),
+        Some(Error::Found { finding, until }) => found(account, finding, until),
+        Some(Error::Backlog { node, queued }) => {
+            Column::new(true, &["Long queue"], &[&format!("{queued} waiting at {node}")])
+        }
+        Some(Error::Direct(symptom)) => {
+            let (name, detail) = direct(account, symptom);
+            let is_over = fault.is_some_and(|fault| fault.stage == Stage::Healed);
+            let detail = if is_over { "now over" } else { &detail };
+            Column::new(true, &[name], &[detail])
+        }
+        Some(Error::Earlier) => Column::new(true, &["From an earlier fault"], &[]),
+        Some(Error::Background) => {
+            let detail = ["without an injected fault", "no fault involved"];
+            Column::new(true, &["Delays or lost messages"], &detail)
+        }
+    }
+}
+
+/// Names the violation of a property, with the node, key or entry that it concerns.
+pub(super) fn violation(property: &'static str, subject: Subject) -> Vec<String> {
+    let name = match property {
+        // These two are named after a failure class; the error is what happens at the node.
+        "gray failure" => "undetected errors",
+        "overloaded" => "saturation",
+        property => oracles::names::of(property).violation,
+    };
+    let full = match (property, subject) {
+        ("false suspicion", Subject::Pair(_, node)) => format!("{name} of {node}"),
+        ("two leaders", Subject::Pair(one, other)) => format!("{name}: {one}, {other}"),
+        (_, Subject::Node(node) | Subject::Pair(node, _)) => format!("{name}: {node}"),
+        (_, Subject::Key(key)) => format!("{name} of key k{key}"),
+        _ => name.to_owned(),
+    };
+    vec![full, name.to_owned()]
+}
+
+fn found(account: &Account<'_>, finding: &Finding, until: Option<Instant>) -> Column {
+    let versions = account.stories.as_ref().filter(|_| account.is_forked());
+    let detail = match (until, versions) {
+        (_, Some(versions)) => format!("log entry {} differs", versions.number),
+        _ if finding.grade == Grade::Breach => format!("at {}", account.when(finding.at)),
+        (Some(end), _) => format!("for {}, now over", span(end.since(finding.at))),
+        (None, _) if account.ago(finding.at) < Span::millis(1) => "just began".to_owned(),
+        (None, _) => format!("for {} so far", span(account.ago(finding.at))),
+    };
+    let name = match versions {
+        Some(_) => vec!["divergent logs".to_owned()],
+        None => violation(finding.property, finding.subject),
+    };
+    Column {
+        reached: true,
+        name: name.iter().map(|form| capitalised(form)).collect(),
+        detail: vec![detail],
+        target: Selection::Record(finding.event),
+    }
+}
+
+fn direct(account: &Account<'_>, symptom: Symptom) -> (&'static str, String) {
+    let who = names(targets(account), 2);
+    match symptom {
+        Symptom::NodesDown => {
+            let all = account.moment.scene.nodes.len();
+            ("Reduced redundancy", format!("{} of {all} running", account.up()))
+        }
+        Symptom::Paused => ("Unprocessed messages", format!("queued at {who}")),
+        Symptom::LostOutbound => ("Lost messages", format!("sent by {who}")),
+        Symptom::LostInbound => ("Lost messages", format!("sent to {who}")),
+        Symptom::LostBothWays => ("Lost messages", format!("to and from {who}")),
+        Symptom::DelayedMessages => ("Delayed messages", format!("from {who}")),
+        Symptom::WrongClock => ("Clock skew", format!("on {who}")),
+        Symptom::PendingWrites => ("Blocked disk writes", account.unwritten()),
+        Symptom::UnsyncedWrites => ("Writes not durable", format!("on {who}")),
+        Symptom::DroppedRequests => ("Dropped requests", format!("at {who}")),
+        Symptom::DelayedRequests => ("Delayed requests", format!("at {who}")),
+        Symptom::StaleData => ("Stale data", format!("served by {who}")),
+        Symptom::CorruptData => ("Corrupt data", format!("on {who}")),
+        Symptom::FalseMessages => match &account.stories {
+            Some(versions) => ("Conflicting messages", format!("about entry {}", versions.number)),
+            None => ("False messages", format!("from {who}")),
+        },
+        Symptom::ExtraLoad => {
+            ("Excess load", format!("{} open", counted(account.open(), "request")))
+        }
+        Symptom::WrongSettings => ("Wrong settings in use", format!("on {who}")),
+    }
+}
+
+fn failure(account: &Account<'_>, diagnosis: &Diagnosis<'_>) -> Column {
+    let Diagnosis { counts, overdue, .. } = *diagnosis;
+    let slo = diagnosis.slo.map(exact).unwrap_or_default();
+    let Some(failure) = diagnosis.failure else { return no_failure(account, diagnosis, &slo) };
+    let (mut target, all) = (Selection::Nothing, counts.total());
+    let detail = match failure {
+        Failure::Violation(finding) => {
+            target = Selection::Record(finding.event);
+            let mut forms = violation(finding.property, finding.subject);
+            forms.insert(0, format!("{} at {}", forms[0], account.when(finding.at)));
+            forms
+        }
+        Failure::TimedOut => vec![
+            format!("{} of {} timed out", counts.failed, counted(all, "request")),
+            format!("{} timed out", counted(counts.failed, "request")),
+            format!("{} timed out", counts.failed),
+        ],
+        Failure::Slow if counts.slow == 0 => vec![
+            format!("{} waiting for over {slo}", counted(overdue, "request")),
+            format!("{overdue} waiting over {slo}"),
+        ],
+        Failure::Slow => {
+            let slow = counted(counts.slow, "request");
+            vec![
+                format!("{slow} over the {slo} SLO"),
+                format!("{slow} over {slo}"),
+                format!("{} over {slo}", counts.slow),
+            ]
+        }
+    };
+    Column { reached: true, name: vec![capitalised(failure.class().title())], detail, target }
+}
+
+fn no_failure(account: &Account<'_>, diagnosis: &Diagnosis<'_>, slo: &str) -> Column {
+    let is_active = account.fault.as_ref().is_some_and(|fault| fault.stage != Stage::Healed);
+    let name = if is_active { "None so far" } else { "None" };
+    let waits = account.calls.waiting.filter(|(_, waited)| *waited > account.calls.slowest);
+    let detail = match waits.filter(|_| is_active && account.calls.waiters > 0) {
+        _ if account.moment.scene.clients == 0 => vec!["this run has no clients".to_owned()],
+        Some(_) => {
+            let waiting = format!("{} waiting", counted(account.open(), "request"));
+            let bound = diagnosis.slo.map(|_| format!("{waiting}; the SLO is {slo}"));
+            bound.into_iter().chain([waiting]).collect()
+        }
+        None if diagnosis.counts.total() == 0 => vec!["no responses yet".to_owned()],
+        None if diagnosis.slo.is_none() => vec!["no request timed out".to_owned()],
+        None => {
+            vec![format!("all responses within the {slo} SLO"), format!("responses within {slo}")]
+        }
+    };
+    Column { name: vec![name.to_owned()], detail, ..Column::default() }
+}

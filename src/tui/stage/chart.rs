@@ -1,0 +1,220 @@
+//! The chart of request latency over time, with the SLO, timed-out requests and faults.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::widgets::{Sparkline, SparklineBar, Widget};
+use unicode_width::UnicodeWidthStr;
+
+use crate::faults;
+use crate::lab::requests::{Counts, Status};
+use crate::sim::{Instant, Span};
+
+use super::super::moment::Eyes;
+use super::super::theme::Ink;
+use super::super::words::{exact, over, span};
+use super::account::Account;
+use super::diagnosis::Diagnosis;
+use super::pen::Pen;
+
+/// The width from which the chart has axis labels, and the width of those labels.
+const LABELLED_FROM: u16 = 50;
+const GUTTER: u16 = 11;
+/// The durations that one column may cover, in milliseconds.
+const BUCKETS: [u64; 10] = [20, 25, 50, 100, 200, 250, 500, 1_000, 2_000, 5_000];
+/// The shortest and longest period that the chart covers.
+const PERIOD: (Span, Span) = (Span::millis(4_500), Span::secs(60));
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Bucket {
+    /// The highest latency of a response in this period.
+    slowest: Span,
+    timed_out: bool,
+}
+
+/// The data on display: one bucket per column.
+#[derive(Debug)]
+struct Series {
+    start: Instant,
+    step: Span,
+    buckets: Vec<Bucket>,
+}
+
+impl Series {
+    fn read(account: &Account<'_>, columns: u16) -> Series {
+        let (session, now) = (account.moment.session, account.moment.scene.now);
+        let columns = u64::from(columns.max(1));
+        let period = (session.scenario().until.0 / 5).clamp(PERIOD.0.0, PERIOD.1.0);
+        let step = BUCKETS.into_iter().map(Span::millis).find(|step| step.0 * columns >= period);
+        let step = step.unwrap_or(Span::secs(10));
+        // Buckets are aligned to the clock, so that bars scroll without changing their height.
+        let start = Instant((now.0 / step.0 + 1).saturating_sub(columns) * step.0);
+        let mut series = Series { start, step, buckets: vec![Bucket::default(); columns as usize] };
+        for request in session.requests().newest(session.next_record()) {
+            let Some(column) = series.column(request.at) else { break };
+            let bucket = &mut series.buckets[usize::from(column)];
+            match request.status {
+                Status::Failed => bucket.timed_out = true,
+                _ => bucket.slowest = bucket.slowest.max(request.latency),
+            }
+        }
+        // During an outage nothing finishes, so the newest bar shows the longest current wait.
+        if let (Some((_, waited)), Some(column)) = (account.calls.waiting, series.column(now)) {
+            let bucket = &mut series.buckets[usize::from(column)];
+            bucket.slowest = bucket.slowest.max(waited);
+        }
+        series
+    }
+
+    fn column(&self, at: Instant) -> Option<u16> {
+        let column = at.0.checked_sub(self.start.0)? / self.step.0;
+        (column < self.buckets.len() as u64).then_some(column as u16)
+    }
+
+    fn peak(&self) -> Span {
+        self.buckets.iter().map(|bucket| bucket.slowest).max().unwrap_or_default()
+    }
+}
+
+/// Returns the latency at the top of a plot, and the row (from the bottom) of the SLO line.
+///
+/// The line is drawn through the middle of a row, so the scale is chosen to put the SLO there.
+fn scale(peak: Span, slo: Option<Span>, rows: u16) -> (u64, Option<u16>) {
+    let Some(slo) = slo else { return (peak.0.max(1), None) };
+    let top = |row: u16| slo.0 * 2 * u64::from(rows) / (2 * u64::from(row) + 1);
+    let row = (0..rows).rev().find(|row| top(*row) >= peak.0).unwrap_or(0);
+    (top(row).max(peak.0).max(1), Some(row))
+}
+
+/// Draws a title row, the plot and an axis row.
+pub(super) fn draw(
+    account: &Account<'_>,
+    diagnosis: &Diagnosis<'_>,
+    eyes: &Eyes<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+) {
+    if area.height < 3 {
+        return;
+    }
+    let gutter = if area.width >= LABELLED_FROM { GUTTER } else { 0 };
+    let plot = Rect::new(area.x + gutter, area.y + 1, area.width - gutter, area.height - 2);
+    let series = Series::read(account, plot.width);
+    let (top, slo_row) = scale(series.peak(), diagnosis.slo, plot.height);
+    // A response always shows, however fast it was.
+    let least = top.div_ceil(u64::from(plot.height) * 8);
+    let bars = series.buckets.iter().map(|bucket| {
+        let is_slow = diagnosis.slo.is_some_and(|slo| bucket.slowest > slo);
+        let value = if bucket.slowest == Span::ZERO { 0 } else { bucket.slowest.0.max(least) };
+        let ink = if is_slow { Ink::Failure } else { Ink::Muted };
+        SparklineBar::from(value).style(eyes.ink(ink))
+    });
+    Sparkline::default().data(bars).max(top).render(plot, buf);
+    let mut pen = Pen { buf, theme: eyes.theme, area };
+    if let (Some(slo), Some(row)) = (diagnosis.slo, slo_row) {
+        slo_line(slo, plot, plot.bottom() - 1 - row, &mut pen);
+    }
+    for (x, _) in (plot.x..).zip(&series.buckets).filter(|(_, bucket)| bucket.timed_out) {
+        pen.glyph(x, plot.y, '✗', Ink::Failure);
+    }
+    let peak = diagnosis.slo.map_or_else(|| span(series.peak()), |slo| over(series.peak(), slo));
+    if gutter == 0 {
+        let x = pen.put(area.x, area.y, "LATENCY ", Ink::Title);
+        let at = Rect { x, width: area.right() - x, ..area };
+        if series.peak() > Span::ZERO {
+            pen.longest(at, &[format!("max {peak}"), peak], Ink::Muted);
+        }
+    } else {
+        title(account, diagnosis.counts, &series, &peak, &mut pen);
+    }
+    axis(account, &series, Rect { y: plot.bottom(), height: 1, ..plot }, gutter > 0, &mut pen);
+}
+
+fn slo_line(slo: Span, plot: Rect, y: u16, pen: &mut Pen<'_>) {
+    let label = format!("{} SLO", exact(slo));
+    let mut from = plot.x;
+    if let Some(x) = plot.x.checked_sub(label.width() as u16 + 1).filter(|x| *x >= pen.area.x) {
+        pen.put(x, y, &label, Ink::Muted);
+    } else if (from..from + 3).all(|x| pen.is_blank(x, y)) {
+        from = pen.put(from, y, "SLO", Ink::Muted);
+    }
+    for x in from..plot.right() {
+        if pen.is_blank(x, y) {
+            pen.glyph(x, y, '╌', Ink::Border);
+        }
+    }
+}
+
+fn title(account: &Account<'_>, counts: Counts, series: &Series, peak: &str, pen: &mut Pen<'_>) {
+    let area = pen.area;
+    let x = pen.put(area.x, area.y, "REQUEST LATENCY  ", Ink::Title);
+    let rejected =
+        if counts.rejected > 0 { format!("{} rejected, ", counts.rejected) } else { String::new() };
+    let totals = format!(
+        "{}: {} ok, {} slow, {rejected}{} timed out ✗",
+        account.period(),
+        counts.ok,
+        counts.slow,
+        counts.failed
+    );
+    let end = area.right().saturating_sub(totals.width() as u16).max(x);
+    let ink = if counts.slow + counts.failed > 0 { Ink::Failure } else { Ink::Muted };
+    pen.put(end, area.y, &totals, ink);
+    let max = format!("max {peak}");
+    let forms = [format!("slowest in each {}, {max}", exact(series.step)), max];
+    if series.peak() > Span::ZERO {
+        pen.longest(Rect { x, width: end.saturating_sub(x + 2), ..area }, &forms, Ink::Muted);
+    }
+}
+
+/// Marks the faults and, on a wide chart, the times below the plot.
+fn axis(account: &Account<'_>, series: &Series, row: Rect, is_wide: bool, pen: &mut Pen<'_>) {
+    let marks = account.moment.faults.iter().rev();
+    let marks: Vec<_> =
+        marks.filter_map(|(fault, _)| Some((row.x + series.column(fault.at)?, fault))).collect();
+    for (x, _) in &marks {
+        pen.glyph(*x, row.y, '▲', Ink::Active);
+    }
+    let place = |pen: &mut Pen<'_>, x: u16, text: &str, margin: u16, ink: Ink| {
+        let end = x + text.width() as u16;
+        let is_free = (x.saturating_sub(margin)..end + margin).all(|x| pen.is_blank(x, row.y));
+        let fits = x >= row.x && end <= row.right() && is_free;
+        if fits {
+            pen.put(x, row.y, text, ink);
+        }
+        fits
+    };
+    for (x, fault) in marks {
+        let class = faults::class(&fault.spec).title();
+        let forms = [format!("{} {class}", fault.id), fault.id.to_string()];
+        forms.iter().any(|label| {
+            let left = x.checked_sub(label.width() as u16 + 1);
+            left.is_some_and(|left| place(pen, left, &format!("{label} "), 0, Ink::Active))
+                || place(pen, x + 1, &format!(" {label}"), 0, Ink::Active)
+        });
+    }
+    if is_wide {
+        let every = (series.step.0 * 16).div_ceil(1_000_000).max(1);
+        let first = series.start.0.div_ceil(every * 1_000_000);
+        for seconds in (first..).map(|tick| tick * every) {
+            let Some(column) = series.column(Instant(seconds * 1_000_000)) else { break };
+            place(pen, row.x + column, &format!("{seconds} s"), 1, Ink::Muted);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_slo_line_separates_fast_bars_from_slow_ones() {
+        let slo = Span::millis(250);
+        for rows in 1..=12 {
+            for peak in [0, 20, 250, 251, 400, 500].map(Span::millis) {
+                let (top, row) = scale(peak, Some(slo), rows);
+                assert!(top >= peak.0, "{peak} is clipped with {rows} rows");
+                assert_eq!(Some((slo.0 * u64::from(rows) / top) as u16), row, "{peak}, {rows}");
+            }
+        }
+    }
+}

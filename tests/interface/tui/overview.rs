@@ -1,0 +1,274 @@
+//! The lab's overview names what was injected, and no frame of any run contradicts itself.
+
+use faultlab::faults::FAULTS;
+use faultlab::lab::{embedded, read_scenario};
+use faultlab::sim::{Life, Span};
+use faultlab::tui::action::Action;
+use faultlab::tui::input::Code;
+use faultlab::tui::{Options, Start, State, app, frame, rehearsal};
+use rand::rngs::Xoshiro256PlusPlus;
+use rand::seq::IndexedRandom;
+use rand::{RngExt, SeedableRng};
+use ratatui::buffer::{Buffer, Cell};
+use ratatui::layout::Rect;
+
+const CLASSES: [&str; 9] = [
+    "crash-stop",
+    "crash-recovery",
+    "omission",
+    "timing",
+    "gray",
+    "Byzantine",
+    "correlated",
+    "partition",
+    "overload",
+];
+const SIZES: [(u16, u16); 4] = [(80, 24), (100, 30), (120, 36), (200, 60)];
+
+fn open(name: &str, seed: u64) -> State {
+    let text = embedded::find(name).expect("a built-in scenario");
+    let scenario = read_scenario(name, text).expect("a valid scenario");
+    let mut state =
+        State::new(Start::lab(scenario, seed, name), Options::default()).expect("default keys");
+    advance(&mut state, 1_000);
+    state
+}
+
+fn advance(state: &mut State, millis: u64) {
+    let lab = state.lab.as_mut().expect("an open run");
+    lab.session.advance_to(lab.session.clock() + Span::millis(millis), 20_000);
+    lab.refresh();
+    state.toast = None;
+}
+
+fn press(state: &mut State, keys: &str) {
+    for key in keys.chars() {
+        app::input(state, Code::Char(key));
+    }
+}
+
+/// A drawn frame.
+struct Frame {
+    rows: Vec<Vec<char>>,
+    text: String,
+    headline: String,
+}
+
+impl Frame {
+    fn of(state: &mut State, (width, height): (u16, u16)) -> Frame {
+        let mut buffer = Buffer::empty(Rect::new(0, 0, width, height));
+        state.size = (width, height);
+        state.drawn = frame::draw(state, buffer.area, &mut buffer);
+        let rows = buffer.content.chunks(usize::from(width));
+        let rows: Vec<String> = rows.map(|row| row.iter().map(Cell::symbol).collect()).collect();
+        Frame {
+            text: rows.join("\n"),
+            rows: rows.iter().map(|row| row.chars().collect()).collect(),
+            headline: rehearsal::verdict(state.lab.as_ref().expect("an open run")),
+        }
+    }
+
+    /// Returns the row of the chain's titles, and the column at which each title begins.
+    fn chain_position(&self) -> (usize, [usize; 3]) {
+        let find = |row: &[char], title: &str| {
+            let title: Vec<char> = title.chars().collect();
+            row.windows(title.len()).position(|window| window == title)
+        };
+        let found = self.rows.iter().enumerate().find_map(|(y, row)| {
+            Some((y, [find(row, "FAULT ")?, find(row, "ERROR ")?, find(row, "FAILURE ")?]))
+        });
+        found.unwrap_or_else(|| panic!("no chain in\n{}", self.text))
+    }
+
+    /// Returns the name and the detail of the fault, the error and the failure.
+    fn chain(&self) -> [[String; 2]; 3] {
+        let (y, [fault, error, failure]) = self.chain_position();
+        [fault..error, error..failure, failure..self.rows[y].len()].map(|columns| {
+            let cells = |row: usize| self.rows[y + row][columns.clone()].iter().collect::<String>();
+            [1, 2].map(|row| cells(row).trim().to_owned())
+        })
+    }
+
+    /// Returns everything above the chain.
+    fn picture(&self) -> String {
+        let rows = self.rows[..self.chain_position().0].iter();
+        rows.map(|row| row.iter().collect::<String>() + "\n").collect()
+    }
+
+    #[track_caller]
+    fn check(&self, holds: bool, rule: &str) {
+        assert!(holds, "{rule}; the headline is {}\n{}", self.headline, self.text);
+    }
+}
+
+#[test]
+fn each_key_shows_its_class_on_the_node_and_in_the_chain_and_then_its_effect() {
+    let effects = [
+        ("No leader", "Timing failure"),
+        ("No leader", "Timing failure"),
+        ("Lost messages", "Timing failure"),
+        ("Long queue", "Timing failure"),
+        ("Dropped requests", "Timing failure"),
+        ("Divergent logs", "Wrong value"),
+        ("No leader", "Timing failure"),
+        ("Stale leader", "Timing failure"),
+        ("Long queue", "Timing failure"),
+    ];
+    for ((digit, class), (error, failure)) in ('1'..='9').zip(CLASSES).zip(effects) {
+        let mut state = open("steady", 1);
+        advance(&mut state, 2_000);
+        press(&mut state, &digit.to_string().repeat(if digit == '1' { 1 } else { 2 }));
+        for millis in [20, 1_700] {
+            advance(&mut state, millis);
+            for size in SIZES {
+                let frame = Frame::of(&mut state, size);
+                let named = frame.chain()[0][0].to_lowercase();
+                frame.check(named.contains(&class.to_lowercase()), "FAULT names the class");
+                let is_border = |row: &&str| row.contains(['┌', '┏']);
+                let picture = frame.picture();
+                let mut borders = picture.lines().filter(is_border);
+                frame.check(borders.any(|row| row.contains(class)), "a node names the class");
+            }
+        }
+        let frame = Frame::of(&mut state, SIZES[0]);
+        let [_, [shown_error, _], [shown_failure, _]] = frame.chain();
+        frame.check(shown_error.starts_with(error), error);
+        frame.check(shown_failure == failure, failure);
+    }
+}
+
+#[test]
+fn every_variant_is_named_beside_its_class() {
+    let mut seen = std::collections::BTreeSet::new();
+    let variants = FAULTS.iter().flat_map(|class| class.variants.iter().map(move |v| (class, v)));
+    for (class, variant) in variants {
+        let mut state = open("steady", 1);
+        let lab = state.lab.as_mut().expect("an open run");
+        lab.inject(variant);
+        if lab.session.faults().is_empty() {
+            assert_eq!(variant.name, "region", "only this needs a second region");
+            continue;
+        }
+        advance(&mut state, 20);
+        let frame = Frame::of(&mut state, SIZES[0]);
+        let [name, detail] = &frame.chain()[0];
+        frame.check(name.to_lowercase().contains(class.name), class.name);
+        let variant = detail.split(',').next().unwrap_or_default().to_owned();
+        frame.check(seen.insert((name.clone(), variant)), "two variants look the same");
+    }
+}
+
+#[test]
+fn a_stale_read_stays_the_headline_while_its_fault_is_active() {
+    let mut state = open("steady", 1);
+    press(&mut state, "5s");
+    advance(&mut state, 2_000);
+    for _ in 0..10 {
+        advance(&mut state, 700);
+        let frame = Frame::of(&mut state, SIZES[0]);
+        frame.check(frame.headline == "STALE READ", "clients still get stale data");
+    }
+    press(&mut state, "0");
+    advance(&mut state, 3_000);
+    let frame = Frame::of(&mut state, SIZES[0]);
+    frame.check(frame.headline == "RECOVERED", "the fault is healed");
+}
+
+/// Checks the rules that hold for every frame of the overview.
+fn check_overview(frame: &Frame, state: &State) {
+    for (digit, class) in ('1'..='9').zip(CLASSES) {
+        frame.check(frame.text.contains(&format!("{digit} {class}")), "all classes are listed");
+    }
+    let [[fault, _], [error, _], [failure, detail]] = frame.chain();
+    let is_none = |name: &str| name.starts_with("None");
+    frame.check([&fault, &error, &failure].iter().all(|name| !name.is_empty()), "empty column");
+    frame.check(is_none(&failure) || !is_none(&error), "a failure needs an error");
+    let classes = ["Timing failure", "Omission failure", "Wrong value"];
+    frame.check(is_none(&failure) || classes.contains(&failure.as_str()), "a failure has a class");
+    frame.check(is_none(&failure) || !detail.is_empty(), "a failure is described");
+    match frame.headline.as_str() {
+        "HEALTHY" | "TOLERATED" | "LATENT" | "FAILOVER" => {
+            frame.check(is_none(&failure), "a good headline above a failure");
+        }
+        "DEGRADED" | "UNAVAILABLE" | "STALE READ" | "LOST WRITE" | "RECOVERED" | "OUTAGE" => {
+            frame.check(!is_none(&failure), "a bad headline above no failure");
+        }
+        _ => {}
+    }
+    let lab = state.lab.as_ref().expect("an open run");
+    if lab.session.scenario().services().is_none() {
+        frame.check(!frame.text.contains('…'), "clipped text");
+        if frame.picture().contains(['┌', '┏']) {
+            let crashed = lab.scene.nodes.iter().filter(|node| node.life == Life::Down).count();
+            frame.check(frame.text.matches("CRASHED").count() == crashed, "crashed nodes");
+        }
+    }
+}
+
+/// Checks the rules that hold in every view.
+fn check_any(frame: &Frame, may_be_gray: bool) {
+    let text = &frame.text;
+    let is_number = |word: &str| word.trim_end_matches('.').parse::<f64>().is_ok();
+    let mut clipped = text.split_whitespace().filter_map(|word| word.strip_suffix('…'));
+    let cut = clipped.any(is_number);
+    frame.check(!cut, "a number without its unit");
+    for wrong in ["slow, 250 ms", "250 ms (SLO 250 ms)", "250 ms, over", "max 25 ", ": on time"] {
+        frame.check(!text.contains(wrong), wrong);
+    }
+    frame.check(!text.contains("nothing happens"), "a folded period may hide an outage");
+    let labels = ["◐ gray", " gray:", "◑ false alarm", "alse alarm: n", "ndetected errors"];
+    let is_labelled = frame.headline == "GRAY" || labels.iter().any(|label| text.contains(label));
+    frame.check(may_be_gray || !is_labelled, "a crashed or partitioned node is not gray");
+}
+
+#[test]
+fn no_frame_of_a_random_run_contradicts_itself() {
+    let scenarios = [
+        "steady",
+        "steady",
+        "gray-stale-answers",
+        "pbft-steady",
+        "two-phase-commit-steady",
+        "primary-backup-steady",
+        "quorum-store-steady",
+        "multi-paxos-steady",
+        "swim-steady",
+        "gossip-steady",
+        "mesh-pool",
+    ];
+    let all = FAULTS.iter().flat_map(|class| class.variants.iter().map(move |v| (class.name, v)));
+    let all: Vec<_> = all.collect();
+    let is_outage = |name: &str| ["crash-stop", "complete partition", "disk kept"].contains(&name);
+    let outages: Vec<_> = all.iter().copied().filter(|(_, v)| is_outage(v.name)).collect();
+    let mut failures = 0;
+    for seed in 0..66_u64 {
+        let mut random = Xoshiro256PlusPlus::seed_from_u64(seed);
+        let name = scenarios[(seed % scenarios.len() as u64) as usize];
+        // Some runs have only crashes and partitions, so that nothing in them may be called gray.
+        let is_clean = name == "steady" && seed % 3 != 2;
+        let mut state = open(name, seed);
+        for _ in 0..16 {
+            match random.random_range(0..8) {
+                0 | 1 => {
+                    let variants = if is_clean { &outages } else { &all };
+                    let (_, variant) = variants.choose(&mut random).expect("a variant");
+                    state.lab.as_mut().expect("an open run").inject(variant);
+                }
+                2 => press(&mut state, "0"),
+                3 if !is_clean => press(&mut state, "l"),
+                _ => {}
+            }
+            advance(&mut state, *[3, 60, 260, 700].choose(&mut random).expect("a step"));
+            let size = *SIZES.choose(&mut random).expect("a size");
+            let frame = Frame::of(&mut state, size);
+            check_overview(&frame, &state);
+            check_any(&frame, !is_clean);
+            failures += usize::from(!frame.chain()[2][0].starts_with("None"));
+            let view = *[Action::Details, Action::Picture].choose(&mut random).expect("a view");
+            app::update(&mut state, view);
+            check_any(&Frame::of(&mut state, size), !is_clean);
+            app::update(&mut state, view);
+        }
+    }
+    assert!(failures > 200, "only {failures} frames showed a failure");
+}
