@@ -1,0 +1,134 @@
+//! Generates the pictures in this folder by pressing keys in real runs.
+//!
+//! `screenshots/render.sh [FOLDER]` runs it. The output is the same bytes every time.
+
+use std::collections::BTreeMap;
+use std::fmt::Write;
+use std::path::PathBuf;
+
+use faultlab::lab::{embedded, read_scenario};
+use faultlab::sim::Span;
+use faultlab::tui::input::Code;
+use faultlab::tui::picture::{Paper, svg};
+use faultlab::tui::{Options, Start, State, app, frame, listing};
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+/// The size of a character cell in the output of [`svg`].
+const CELL: (u16, u16) = (9, 19);
+
+/// The demo: the keys pressed, the milliseconds simulated, and the milliseconds on screen.
+const DEMO: &[(&str, u64, u64)] = &[
+    ("", 4_950, 1_200),
+    ("", 50, 1_200),
+    ("1", 20, 1_500),
+    ("", 80, 700),
+    ("", 80, 700),
+    ("", 26, 900),
+    ("", 4, 900),
+    ("", 4, 900),
+    ("", 6, 1_200),
+    ("", 100, 1_200),
+    ("", 500, 2_500),
+    ("w", 0, 5_000),
+];
+
+/// Stills of built-in scenarios: file name, scenario, simulated milliseconds and terminal size.
+const STILLS: &[(&str, &str, u64, (u16, u16))] = &[
+    ("leader-cut-off", "leader-cut-off", 6_200, (120, 36)),
+    ("leader-crash", "leader-crash", 5_210, (120, 36)),
+    ("one-term-two-leaders", "amnesia-double-vote", 8_000, (120, 36)),
+    ("zone-down", "raft-v6-zone-packed", 8_000, (120, 36)),
+    ("thousand-nodes", "gossip-thousand", 3_100, (120, 36)),
+];
+
+fn open(start: Start) -> State {
+    let listing = || [listing::course(&BTreeMap::new(), 0), listing::scenarios()].concat();
+    let options = Options { listing, ..Options::default() };
+    State::new(start, options).expect("the default keys are valid")
+}
+
+fn lab(name: &str) -> State {
+    let text = embedded::find(name).expect("a built-in scenario");
+    open(Start::lab(read_scenario(name, text).expect("a valid scenario"), 1, name))
+}
+
+/// Presses keys, simulates some time, and lets background work such as reruns finish.
+fn play(state: &mut State, keys: &str, millis: u64) {
+    keys.chars().for_each(|key| app::input(state, Code::Char(key)));
+    if let Some(lab) = &mut state.lab {
+        lab.session.advance_to(lab.session.clock() + Span::millis(millis), u64::MAX);
+        lab.refresh();
+    }
+    for _ in 0..20_000 {
+        app::tick(state, 0, &mut || false);
+    }
+    state.toast = None;
+}
+
+fn screen(state: &mut State, (width, height): (u16, u16)) -> Buffer {
+    let mut buffer = Buffer::empty(Rect::new(0, 0, width, height));
+    state.size = (width, height);
+    state.drawn = frame::draw(state, buffer.area, &mut buffer);
+    buffer
+}
+
+/// Joins screens into a looping SVG. A row that occurs in several of them is stored once.
+fn animation(frames: &[(Buffer, u64)], paper: &Paper) -> Result<String, std::fmt::Error> {
+    let area = frames[0].0.area;
+    let total: u64 = frames.iter().map(|(_, millis)| millis).sum();
+    let (mut rows, mut definitions, mut body) = (BTreeMap::new(), String::new(), String::new());
+    let mut start = 0;
+    for (buffer, millis) in frames {
+        let [from, to] = [start, start + millis].map(|at| at as f64 / total as f64);
+        // A viewer that cannot animate shows the first frame.
+        writeln!(
+            body,
+            "<g visibility=\"{}\"><animate attributeName=\"visibility\" calcMode=\"discrete\" \
+             values=\"hidden;visible;hidden\" keyTimes=\"0;{from:.4};{to:.4}\" dur=\"{total}ms\" \
+             repeatCount=\"indefinite\"/>",
+            if start == 0 { "visible" } else { "hidden" }
+        )?;
+        for (y, cells) in (0..).zip(buffer.content.chunks(usize::from(area.width))) {
+            let row = Buffer { area: Rect { height: 1, ..area }, content: cells.to_vec() };
+            let (picture, next) = (svg(&row, paper), rows.len());
+            let id = *rows.entry(picture.clone()).or_insert(next);
+            if id == next {
+                writeln!(definitions, "<g id=\"r{id}\">{picture}</g>")?;
+            }
+            writeln!(body, "<use href=\"#r{id}\" y=\"{}\"/>", y * CELL.1)?;
+        }
+        body.push_str("</g>\n");
+        start += millis;
+    }
+    let (width, height) = (area.width * CELL.0, area.height * CELL.1);
+    Ok(format!(
+        "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" \
+         width=\"{width}\" height=\"{height}\">\n<rect width=\"100%\" height=\"100%\" \
+         fill=\"#{:06x}\"/>\n<defs>\n{definitions}</defs>\n{body}</svg>\n",
+        paper.background
+    ))
+}
+
+fn main() -> Result<(), Box<dyn std::error::Error>> {
+    let folder = PathBuf::from(std::env::args_os().nth(1).ok_or("usage: screenshots FOLDER")?);
+    let write =
+        |name: &str, picture: String| std::fs::write(folder.join(format!("{name}.svg")), picture);
+    let mut home = open(Start::Home);
+    let paper = Paper::of(&home.theme);
+    write("home", svg(&screen(&mut home, (100, 30)), &paper))?;
+    play(&mut home, "T5", 0);
+    write("taxonomy", svg(&screen(&mut home, (120, 36)), &paper))?;
+    for (name, scenario, millis, size) in STILLS {
+        let mut state = lab(scenario);
+        play(&mut state, "", *millis);
+        write(name, svg(&screen(&mut state, *size), &paper))?;
+    }
+    let mut state = lab(embedded::DEFAULT);
+    let frames = DEMO.iter().map(|(keys, simulated, shown)| {
+        play(&mut state, keys, *simulated);
+        (screen(&mut state, (120, 36)), *shown)
+    });
+    write("demo", animation(&frames.collect::<Vec<_>>(), &paper)?)?;
+    Ok(())
+}
