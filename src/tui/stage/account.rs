@@ -294,6 +294,7 @@ fn weight(finding: &Finding) -> u8 {
     match (finding.grade, finding.property) {
         (Grade::Failure, _) => 0,
         (Grade::Breach, _) => 9,
+        (_, "non-blocking" | "AC5 termination" | "metastable") => 7,
         (Grade::Stall, _) => 6,
         (_, "stale leader") => 8,
         (_, "no leader" | "two leaders" | "locked out") => 7,

@@ -2,6 +2,7 @@
 
 use crate::sim::{Address, Life, NodeScene, Note, Role, Span, What};
 
+use super::super::moment::Moment;
 use super::super::views::RECORDS_READ_MAX;
 use super::account::Account;
 
@@ -30,6 +31,12 @@ pub struct Copies {
     pub need: usize,
     /// How many there can be.
     pub all: usize,
+}
+
+/// Returns whether the protocol decides by a single quorum size, as consensus protocols do.
+pub(super) fn has_quorum(moment: &Moment<'_>) -> bool {
+    let words = moment.words();
+    words.length == "log" || words.epoch == "ballot"
 }
 
 /// Counts the votes of who asks for them now.

@@ -16,7 +16,7 @@ pub(crate) fn satisfies(shown: &str, expected: &str) -> bool {
         _ if expected.ends_with(" LEADERS") => &[&["STALE LEADER", "SPLIT BRAIN"]],
         "TOO LATE" | "ONLY LATE" | "NO ANSWER" => &[FAILING],
         "NO LEADER" => &[&["OVERLOAD"]],
-        "TOO FEW UP" => &[&["NO QUORUM"]],
+        "TOO FEW UP" => &[&["NO QUORUM", "NODES DOWN"]],
         "ALL KNOW" => &[&["CONVERGED"]],
         "STALE READ" => &[&["WRONG VALUE"]],
         "HALF DONE" => &[&["NOT ATOMIC"]],

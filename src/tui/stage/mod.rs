@@ -307,7 +307,7 @@ fn subtitle(moment: &Moment<'_>, picture: Picture) -> Vec<String> {
     let scenario = moment.session.scenario();
     let deciders = scenario.deciders(&moment.scene.nodes);
     let (all, spare) = (deciders.nodes.len(), deciders.spare);
-    if is_system(moment) || spare == 0 || spare * 2 >= all {
+    if !count::has_quorum(moment) || spare == 0 {
         return Vec::new();
     }
     let tolerates = match (scenario.bound().liars, spare) {

@@ -4,6 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::lab::Happening;
+use crate::oracles::Subject;
 
 use super::super::moment::{Eyes, Hit, Pane, Selection};
 use super::super::theme::Ink;
@@ -160,14 +161,21 @@ fn noticed(account: &Account<'_>) -> Vec<Row> {
     for milestone in so_far.take_while(|milestone| milestone.at >= broken.at).take(MILESTONES_MAX) {
         let after = milestone.at.since(broken.at);
         match milestone.what {
-            Happening::Suspects(who, whom) => by_peer = Some((who, whom, after)),
+            Happening::Suspects(who, whom) => {
+                by_peer = Some((who, format!("suspects {whom}"), after));
+            }
+            // Protocols without a failure detector notice through their own timeouts.
+            Happening::Leads { who, .. } => by_peer = Some((who, "failover".to_owned(), after)),
+            Happening::Found("in doubt", _, Subject::Node(who)) => {
+                by_peer = Some((who, "in doubt".to_owned(), after));
+            }
             Happening::Judged { healthy: false, .. } => by_monitor = Some(after),
             _ => {}
         }
     }
-    let peer = by_peer.map(|(who, whom, after)| {
+    let peer = by_peer.map(|(who, how, after)| {
         let after = span(after);
-        vec![format!("{who} after {after}: suspects {whom}"), format!("{who} after {after}")]
+        vec![format!("{who} after {after}: {how}"), format!("{who} after {after}")]
     });
     let monitor = by_monitor.map(|after| {
         let after = span(after);

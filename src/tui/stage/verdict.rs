@@ -315,7 +315,8 @@ fn quorum_lost(account: &Account<'_>) -> Option<Verdict> {
     (all - up > spare && spare > 0).then(|| {
         let counted = format!("{up} of {all} running, {} needed.", all - spare);
         let first = cause(account).unwrap_or_else(|| "Too many nodes have crashed.".to_owned());
-        Verdict::new("NO QUORUM", Ink::Error, first, counted)
+        let word = if count::has_quorum(account.moment) { "NO QUORUM" } else { "NODES DOWN" };
+        Verdict::new(word, Ink::Error, first, counted)
     })
 }
 
@@ -407,7 +408,7 @@ fn rumour(account: &Account<'_>, diagnosis: &Diagnosis<'_>) -> Option<Verdict> {
     let nodes = &account.moment.scene.nodes;
     let informed = Squares::of(account).informed(nodes)?;
     let word = if informed < account.up() { "SPREADING" } else { "CONVERGED" };
-    let first = format!("{informed} of {} nodes have the newest update.", nodes.len());
+    let first = format!("The newest update is on {informed} of {} nodes.", nodes.len());
     let second = cause(account).unwrap_or_else(|| service(account, diagnosis));
     Some(Verdict::new(word, Ink::Leader, first, second))
 }
