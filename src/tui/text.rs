@@ -180,7 +180,7 @@ mod tests {
 
     #[test]
     fn a_row_that_is_too_long_says_so_and_stays_in_its_place() {
-        let theme = Theme::named("terminal").expect("it comes along");
+        let theme = Theme::named("terminal").expect("it is built in");
         let mut buf = Buffer::empty(Rect::new(0, 0, 8, 1));
         Row::new(&theme).say(Ink::Text, "abc defgh").draw(Rect::new(1, 0, 6, 1), &mut buf);
         assert_eq!(buf, Buffer::with_lines([" abc…   "]));
@@ -202,7 +202,7 @@ mod tests {
 
     #[test]
     fn a_row_at_the_right_gives_way() {
-        let theme = Theme::named("terminal").expect("it comes along");
+        let theme = Theme::named("terminal").expect("it is built in");
         let mut buf = Buffer::empty(Rect::new(0, 0, 6, 1));
         Row::new(&theme).say(Ink::Text, "xyz").draw_right(buf.area, 4, &mut buf);
         assert_eq!(buf, Buffer::with_lines(["      "]));
@@ -212,7 +212,7 @@ mod tests {
 
     #[test]
     fn tabs_keep_words_apart() {
-        let theme = Theme::named("terminal").expect("it comes along");
+        let theme = Theme::named("terminal").expect("it is built in");
         let mut row = Row::new(&theme).say(Ink::Text, "abc");
         row.tab(2);
         assert_eq!(row.width(), 4);

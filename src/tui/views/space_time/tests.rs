@@ -88,7 +88,7 @@ impl Tale {
         let What::Sent { to, detail } = self.records[sent.0 as usize].what else {
             panic!("{sent}")
         };
-        let from = self.records[sent.0 as usize].who.expect("somebody says it");
+        let from = self.records[sent.0 as usize].who.expect("it has a sender");
         self.add(at_ms, to, Some(sent), What::Delivered { from, detail })
     }
 
@@ -161,7 +161,7 @@ fn a_write_counts_once_a_majority_has_it() {
         write().frame(80, 10, false),
         r"
         client          n1            n2            n3
-                      LEADER      follower      follower
+                      LEADER       follower      follower
   0.000   │             ★             │             │  n1 is leader in term 1
           ┊             ┊             ┊             ┊  635 ms later
   0.635   ●─write k2=5─►┃             │             │  c1: write k2=5
@@ -180,7 +180,7 @@ fn without_unicode_the_picture_says_the_same() {
         write().frame(80, 10, true),
         r"
         client          n1            n2            n3
-                      LEADER      follower      follower
+                      LEADER       follower      follower
   0.000   |             *             |             |  n1 is leader in term 1
           :             :             :             :  635 ms later
   0.635   *-write k2=5->#             |             |  c1: write k2=5
@@ -221,24 +221,24 @@ fn silence_is_folded_and_a_lifeline_ends_where_its_node_stops() {
     });
     assert_eq!(
         tale.frame(100, 16, false),
-        r#"
+        r"
         client          n1            n2            n3
-                       DOWN       follower      follower
+                       DOWN        follower      follower
   0.000   │             ★             │             │  n1 is leader in term 1
           ┊             ┊             ┊             ┊  286 ms later
           │           ▀▄ ▄▀           │             │
   0.286   │             █             │             │  n1 crashes
           │           ▄▀ ▀▄           │             │
-  0.286   │                           │             │  nobody leads
+  0.286   │                           │             │  no leader
           ┊                           ┊             ┊  132 ms later
-  0.418   ●────read?────╳             │             │  client 1 waits for n1
+  0.418   ●───read k1───╳             │             │  c1: read k1 is dropped
           ┊                           ┊             ┊  32 ms later
-  0.450   │                           │             ◆  n3 waited long enough
-  0.450   │             ╳─────────────│◄────vote?───●  ■□□  n3 asks for votes
- now      │                           ●──yes─►      │  n2's "yes" is on its way
+  0.450   │                           │             ◆  n3: election timeout
+  0.450   │             ╳─────────────│◄─RequestVote●  ■□□  n3: RequestVote, term 2
+ now      │                           ●──────►      │  n2: vote granted in flight
           │                           │             │
           │                           │             │
-"#
+"
     );
 }
 
