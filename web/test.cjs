@@ -51,15 +51,15 @@ async function theFirstMinute(page) {
   await page.keyboard.press("Enter");
   await sees(page, "says", /is elected leader/);
   await page.keyboard.press("1");
-  await sees(page, "screen", /NO LEADER|DOWN/);
+  await sees(page, "screen", /n1 CRASHED/);
   // A step back may lead to before the fault, where there is nothing to ask about.
   await page.keyboard.press("w");
-  await sees(page, "screen", /nobody leads: n1/);
+  await sees(page, "screen", /crash-stop[^]*no leader/i);
   await page.keyboard.press("Escape");
   await page.keyboard.press(",");
   await sees(page, "screen", /paused/);
   await page.keyboard.press("c");
-  await sees(page, "screen", /who told whom what/);
+  await sees(page, "screen", /sequence diagram: time runs/);
   await page.keyboard.press("?");
   await sees(page, "screen", /A fault is a defect/);
   await page.keyboard.press("Escape");
@@ -68,7 +68,9 @@ async function theFirstMinute(page) {
   await sees(page, "keys", /Spacepause/);
   // The run meets the fault again, if the step back led to before it.
   await page.keyboard.press("c");
-  await sees(page, "screen", /DOWN/);
+  await sees(page, "screen", /n1 CRASHED/);
+  await sees(page, "screen", /1 crash-stop +2 crash-recovery[^]*9 overload/);
+  await sees(page, "keys", /6Byzantine/);
 }
 
 async function aLink(page, address) {
@@ -126,7 +128,7 @@ async function allRuns(page, words) {
       const text = (id) => document.getElementById(id).textContent;
       return opened.then(() => `${text("says")}${text("wrong").replace("Close", "")}`);
     }, word);
-    hold(`${word}: ${said}`, said && !/goes differently|opens nothing/.test(said));
+    hold(`${word}: ${said}`, said && !/diverges|Cannot open/.test(said));
   }
   console.log(`${words.length} runs are the same here, in ${Date.now() - began} ms`);
 }

@@ -5,7 +5,7 @@ use super::input::Key;
 use super::keys::parse;
 use super::prompt::Prompt;
 use super::state::{Over, Place, State};
-use super::{frame, hand, home};
+use super::{frame, hand, home, stage};
 
 /// A key that works now.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -81,7 +81,13 @@ fn in_sight(state: &State) -> Vec<Button> {
             home::footer(state).into_iter().map(button).collect()
         }
         Some(lab) => {
-            let mut keys = hand::of(state, lab).keys;
+            let stage::Hand { mut keys, aim, .. } = hand::of(state, lab);
+            // The arrows are shown as one hint, but a button needs the name of one key.
+            let target = hand::target(&state.keymap, &aim);
+            if let Some(place) = keys.iter().position(|hint| *hint == target) {
+                let arrows = ("left right".to_owned(), target.1);
+                keys.splice(place..=place, classes(state).chain([arrows]));
+            }
             if !keys.is_empty() {
                 keys.extend(BESIDES.map(|(act, word)| (state.keymap.key(act), word.to_owned())));
             }
@@ -90,6 +96,16 @@ fn in_sight(state: &State) -> Vec<Button> {
         None => frame::hints(state).iter().flat_map(|(key, word)| all(key, word)).collect(),
     };
     offers.chain(named).collect()
+}
+
+/// Lists the failure classes that can be injected now, with their keys.
+fn classes(state: &State) -> impl Iterator<Item = (String, String)> {
+    ('1'..='9').filter(|digit| Action::Class(*digit).unavailable(state).is_none()).filter_map(
+        |digit| {
+            let title = action::classes(digit).next()?.title();
+            Some((state.keymap.key(Action::Class(digit)), title.to_owned()))
+        },
+    )
 }
 
 /// Makes a button of each key that is named with a word.
@@ -127,6 +143,7 @@ mod tests {
         for (_, word) in hand::of(&state, lab).keys {
             assert!(buttons.iter().any(|button| button.does == word), "{word}");
         }
+        assert!(buttons.contains(&Button::new("6", "Byzantine")));
     }
 
     #[test]

@@ -34,7 +34,7 @@ const BESIDE: [(&[Action], &str); 3] = [
 ];
 
 /// Returns the keys that choose the target of the next fault.
-fn target(keymap: &Keymap, aim: &Target) -> (String, String) {
+pub(super) fn target(keymap: &Keymap, aim: &Target) -> (String, String) {
     ([Way::Left, Way::Right].map(|way| keymap.key(Action::Move(way))).concat(), next::breaks(aim))
 }
 
