@@ -17,7 +17,7 @@ const SOURCE: &str = "A. Avižienis et al., Basic concepts and taxonomy, IEEE TD
 pub static CORRELATED: Class = Class {
     name: "correlated",
     digit: '7',
-    summary: "One cause hits all nodes in a rack, zone or region, or with one version.",
+    summary: "One cause fails a whole failure domain: a rack, zone, region or version.",
     variants: &[ZONE, RACK, REGION, VERSION],
 };
 

@@ -20,7 +20,7 @@ const SOURCE: &str = "N. Bronson et al., Metastable failures in distributed syst
 pub static OVERLOAD: Class = Class {
     name: "overload",
     digit: '9',
-    summary: "More load than the system can handle. Every part works as it should.",
+    summary: "Load exceeds capacity. No component is broken.",
     variants: &[SURGE, BURSTS],
 };
 
