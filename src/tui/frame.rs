@@ -1,7 +1,7 @@
 //! One frame: the state as it is, drawn. Nothing is changed here.
 
 use ratatui::buffer::Buffer;
-use ratatui::layout::{Constraint, Position, Rect};
+use ratatui::layout::{Constraint, Margin, Position, Rect};
 use ratatui::style::{Color, Style};
 use ratatui::widgets::{Block, Clear, Widget};
 use unicode_width::UnicodeWidthStr;
@@ -15,7 +15,7 @@ use super::layout::HEIGHT_MIN;
 use super::moment::{Eyes, Moment, Pace};
 use super::prompt::{Ask, Prompt};
 use super::prose::{Prose, first_visible, hidden_rows, split};
-use super::stage::lanes;
+use super::stage::{class_bar, lanes};
 use super::state::{Drawn, Over, Place, State};
 use super::text::clip;
 use super::theme::{Ink, Theme};
@@ -25,6 +25,8 @@ use super::{
 
 /// From which width one row is enough for what is said, and from which height there are two.
 const ROOMY: (u16, u16) = (110, 20);
+/// Minimum height for the nine classes to be shown below the details and the variant menu.
+const CLASS_BAR_FROM: u16 = 24;
 
 /// Draws the whole screen, and says what lies where.
 pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
@@ -43,7 +45,6 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
     let is_narrow = area.width < ROOMY.0 && area.height >= ROOMY.1;
     let wanted = if is_narrow && !led(state) { 3 } else { 2 };
     let spare = (area.height - HEIGHT_MIN).min(wanted);
-    let main = Rect { height: area.height - spare, ..area };
     let rows = spare.max(1);
     let bottom = Rect { y: area.bottom() - rows, height: rows, ..area };
     // The home screen and the boards use every row but the footer; a toast is drawn over them.
@@ -51,19 +52,27 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
     match (&state.over, state.place, &state.lab) {
         (Some(Over::Board(board)), ..) => {
             boards::draw(state, board, page, buf, &mut drawn);
-            draw_bottom(state, bottom, buf);
+            draw_message(state, bottom, buf);
+            draw_footer(state, bottom, buf);
         }
         (_, Place::Lab, Some(lab)) if is_staged(lab, state, area) => {
             draw_lab(state, lab, area, buf, &mut drawn);
         }
         (_, Place::Lab, Some(lab)) => {
-            draw_lab(state, lab, main, buf, &mut drawn);
-            wipe(state, bottom, buf);
-            draw_bottom(state, bottom, buf);
+            let has_bar = area.height >= CLASS_BAR_FROM && !led(state);
+            let bar = if has_bar { class_bar::height(&state.keymap, area.width - 2) } else { 0 };
+            draw_lab(state, lab, split(area, area.height - spare - bar).0, buf, &mut drawn);
+            wipe(state, Rect { y: bottom.y - bar, height: rows + bar, ..area }, buf);
+            draw_message(state, Rect { y: bottom.y - bar, ..bottom }, buf);
+            draw_footer(state, bottom, buf);
+            if has_bar {
+                draw_class_bar(state, area, buf);
+            }
         }
         _ => {
             home::draw(state, page, buf, &mut drawn);
-            draw_bottom(state, bottom, buf);
+            draw_message(state, bottom, buf);
+            draw_footer(state, bottom, buf);
         }
     }
     match &state.over {
@@ -192,8 +201,20 @@ fn draw_lab(state: &State, lab: &Lab, area: Rect, buf: &mut Buffer, drawn: &mut 
     }
 }
 
-/// Draws what is said, and the keys that work now.
-fn draw_bottom(state: &State, area: Rect, buf: &mut Buffer) {
+/// Draws the nine classes above the last row of an area; returns the part above them.
+fn draw_class_bar(state: &State, area: Rect, buf: &mut Buffer) -> Rect {
+    let height = class_bar::height(&state.keymap, area.width - 2);
+    let (above, below) = split(area, area.height.saturating_sub(height + 1));
+    let bar = split(below, height).0;
+    wipe(state, bar, buf);
+    let faults = state.lab.as_ref().map_or(&[][..], |lab| &lab.faults);
+    // The overview has the same margin, so the bar stays in place when the view changes.
+    class_bar::draw(&state.keymap, faults, &state.theme, bar.inner(Margin::new(1, 0)), buf);
+    above
+}
+
+/// Draws the toast or the run's latest news. The last row is left to the footer, if there are two.
+fn draw_message(state: &State, area: Rect, buf: &mut Buffer) {
     let theme = &state.theme;
     let rows = area.height.saturating_sub(1).max(1);
     let is_page = state.place == Place::Home || matches!(state.over, Some(Over::Board(_)));
@@ -214,6 +235,11 @@ fn draw_bottom(state: &State, area: Rect, buf: &mut Buffer) {
             put(buf, area, row, line, theme.ink(ink));
         }
     }
+}
+
+/// Draws the keys that work now in the last row, if the area has at least two.
+fn draw_footer(state: &State, area: Rect, buf: &mut Buffer) {
+    let theme = &state.theme;
     if area.height < 2 {
         return;
     }
@@ -299,7 +325,8 @@ fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, dra
     let mut prose = Prose::new(theme, area.width);
     match prompt {
         Prompt::Variant(digit) => {
-            let above = split(area, area.height.saturating_sub(3)).0;
+            let has_bar = area.height >= CLASS_BAR_FROM;
+            let above = if has_bar { draw_class_bar(state, area, buf) } else { area };
             variant_menu::draw(state, *digit, above, buf, drawn);
         }
         Prompt::Text { ask, input, wrong } => {

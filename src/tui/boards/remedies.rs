@@ -164,6 +164,14 @@ impl Remedies {
         let name = mechanisms::switch_title(line.switch);
         let head = format!("{name} against {}: {meaning}", FAULTS[class].title());
         prose.text(0, Ink::Title, &head);
+        let seeds = runs.seeds(&self.played, class);
+        if (1..SEEDS.count as usize).contains(&seeds) {
+            prose.text(
+                0,
+                Ink::Muted,
+                &format!("Provisional: {seeds} of {} seeds done.", SEEDS.count),
+            );
+        }
         let comparison = runs.compare(&self.played, row, class);
         for difference in comparison.differences.iter().filter(|one| one.with + one.without > 0) {
             let ink = if difference.is_finding() { Ink::Accent } else { Ink::Text };

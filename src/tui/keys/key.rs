@@ -162,7 +162,7 @@ mod tests {
         };
         assert_eq!(read("&é\"'(-è_çà"), "1234567890");
         assert_eq!(read("+ěščřžýáíé"), "1234567890");
-        assert_eq!(read("éěé"), "220", "the last row counts where a character stands in two");
+        assert_eq!(read("éěé"), "220", "the last layout used wins if two have the character");
         assert_eq!(read("٣۴５"), "345");
         assert_eq!(read("aß "), "???");
     }

@@ -191,14 +191,16 @@ fn the_taxonomys_table_is_computed_and_a_cell_opens_its_worst_run() {
 }
 
 #[test]
-fn the_variant_menu_lists_every_variant() {
+fn the_details_and_the_variant_menu_keep_the_nine_classes_in_view() {
     let mut state = at_home((80, 24));
-    press(&mut state, "enter");
+    press(&mut state, "enter d");
+    shows(&mut state, CLASSES.split(", "));
+    press(&mut state, "d");
     for class in FAULTS.iter().filter(|class| class.variants.len() > 1) {
         press(&mut state, &class.digit.to_string());
         let rows: Vec<String> =
             class.variants.iter().map(|v| format!("│ {}  ", v.letter)).collect();
-        shows(&mut state, rows.iter().map(String::as_str));
+        shows(&mut state, rows.iter().map(String::as_str).chain(CLASSES.split(", ")));
         press(&mut state, "esc");
     }
     press(&mut state, "3");
