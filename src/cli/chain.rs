@@ -1,7 +1,4 @@
-//! One chain of a run, as a JSON object and in words: why it happened, what would have helped, and
-//! when it was decided.
-
-use std::fmt;
+//! One causal chain as a JSON object: its cause, its remedies and when it became inevitable.
 
 use serde::Serialize;
 
@@ -29,7 +26,7 @@ pub struct OfChain {
     failures: Vec<OfFinding>,
     containment: Vec<Container>,
     confirmed: bool,
-    pub told: Vec<String>,
+    told: Vec<String>,
     /// What lay dormant before the fault: what the run lacks, and with which this would not have
     /// happened.
     dormant: Vec<String>,
@@ -74,8 +71,6 @@ struct OfDecided {
     /// How many of its other futures have the failure too, for each moment that was tried.
     odds: Vec<OfOdds>,
     text: String,
-    #[serde(skip)]
-    bars: String,
 }
 
 #[derive(Debug, Serialize)]
@@ -118,7 +113,6 @@ impl OfDecided {
             at_us: decided.moment().map(|at| at.0),
             odds: odds.map(|o| OfOdds { at_us: o.at.0, failed: o.failed, of: o.of }).collect(),
             text: decided.tell(session, chain),
-            bars: decided.bars(),
         }
     }
 }
@@ -192,17 +186,5 @@ const fn word(confirmed: Confirmed) -> &'static str {
         Confirmed::ButFor => "but-for",
         Confirmed::Minimal => "minimal",
         Confirmed::Unconfirmed => "unconfirmed",
-    }
-}
-
-impl fmt::Display for OfChain {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.told.iter().try_for_each(|line| writeln!(f, "{line}"))?;
-        if !self.dormant.is_empty() {
-            writeln!(f, "Dormant until then: {}.", self.dormant.join("; "))?;
-        }
-        self.helps.iter().try_for_each(|line| writeln!(f, "{line}"))?;
-        let Some(OfDecided { text, bars, .. }) = &self.decided else { return Ok(()) };
-        writeln!(f, "{bars}  {text}")
     }
 }

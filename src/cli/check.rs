@@ -7,21 +7,23 @@ use std::process::ExitCode;
 use crate::files;
 use crate::lab::given::{is_lesson, is_talk};
 use crate::lab::reading::FILE_BYTES_MAX;
+use crate::lab::scenario::Expectation;
 use crate::lab::{Described, Trial, decode, embedded, read_described};
 use crate::lessons::{self, LESSONS};
 use crate::sim::{Instant, Keep};
 use crate::talks::read_talk;
 use crate::tui::rehearsal;
 
-use super::{BAD_INPUT, NOT_AS_EXPECTED, Result, input, say};
+use super::text::fit;
+use super::{BAD_INPUT, NOT_AS_EXPECTED, Result, complain, input, say};
 
-/// What `check` is given.
+/// The arguments of `check`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Files and folders; what comes with the program where none is named
+    /// Files and directories to check [default: the built-in lessons and scenarios]
     #[arg(value_name = "PATH")]
     paths: Vec<PathBuf>,
-    /// The seed of each run
+    /// The random seed of each run
     #[arg(long, default_value_t = input::SEED)]
     seed: u64,
 }
@@ -54,7 +56,7 @@ fn one(name: &str, bytes: &[u8], seed: u64) -> Result<u8> {
         if is_lesson(&text) {
             let reports = lessons::lint(name, &text);
             for advice in lessons::style::advice(name, &text) {
-                eprintln!("{advice}");
+                complain(&advice);
             }
             return if reports.is_empty() { Ok(Vec::new()) } else { Err(reports) };
         }
@@ -64,7 +66,7 @@ fn one(name: &str, bytes: &[u8], seed: u64) -> Result<u8> {
         }
         let described = read_described(name, &text).map_err(|report| vec![report])?;
         if let Some(doubt) = described.scenario.doubt() {
-            eprintln!("{}", doubt.warning(name, &text));
+            complain(&doubt.warning(name, &text));
         }
         Ok(unmet(&described, seed))
     });
@@ -74,12 +76,12 @@ fn one(name: &str, bytes: &[u8], seed: u64) -> Result<u8> {
             Ok(0)
         }
         Ok(unmet) => {
-            say(format_args!("{name}: not met: {}\n", unmet.join(", ")))?;
+            say(fit(&format!("{name}: not met: {}", unmet.join(", ")), 2))?;
             Ok(NOT_AS_EXPECTED)
         }
         Err(reports) => {
             for report in &reports {
-                eprintln!("{report}");
+                complain(report);
             }
             Ok(BAD_INPUT)
         }
@@ -94,7 +96,7 @@ fn unmet(Described { scenario, what_if }: &Described, seed: u64) -> Vec<String> 
     trial.run(until, |_, _| ControlFlow::Continue(()));
     let verdicts = trial.panel().verdicts(until);
     let unmet = scenario.expect.iter().filter(|expectation| !expectation.is_met(&verdicts));
-    let unmet = unmet.map(|e| format!("{}({:?})", e.word(), e.property()));
+    let unmet = unmet.map(Expectation::standard_form);
     let otherwise = what_if.iter().filter(|what_if| !what_if.is_met(seed));
     unmet.chain(otherwise.map(ToString::to_string)).collect()
 }

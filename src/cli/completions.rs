@@ -7,10 +7,10 @@ use clap_complete::Shell;
 
 use super::{Cli, Result, say};
 
-/// What `completions` is given.
+/// The arguments of `completions`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// For which shell
+    /// The shell to generate the script for
     shell: Shell,
 }
 

@@ -1,28 +1,28 @@
 //! `faultlab experiment`: one measurement.
 
-use std::fmt::Write;
 use std::process::ExitCode;
 
 use crate::experiments::table::in_columns;
-use crate::experiments::{self, Outcome};
+use crate::experiments::{self, Cell, Outcome, Row};
 
+use super::text::{WIDTH, count, hanging, paragraph};
 use super::{Result, input, say, say_json};
 
-/// What `experiment` is given.
+/// The arguments of `experiment`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Which; `experiments` lists them with their parameters
+    /// The experiment; `faultlab experiments` lists them with their parameters
     name: String,
-    /// Set a parameter
+    /// Set a parameter; can be repeated
     #[arg(long, value_name = "NAME=VALUE")]
     set: Vec<String>,
-    /// How many trials for each row; each experiment has its own default
+    /// Number of trials per row [default: depends on the experiment]
     #[arg(long)]
     trials: Option<u64>,
-    /// The seed that the seed of each trial is derived from
+    /// The seed from which the seed of each trial is derived
     #[arg(long, default_value_t = input::SEED)]
     seed: u64,
-    /// Write one JSON object
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
 }
@@ -41,16 +41,61 @@ pub fn run(args: &Args) -> Result<ExitCode> {
 }
 
 fn in_words(title: &str, outcome: &Outcome) -> String {
-    let mut text = String::new();
     let Outcome { experiment, parameters, seed, trials, rows, published } = outcome;
-    let _ = writeln!(text, "{experiment}: {title}");
+    let mut text = hanging(&format!("{experiment}: "), title);
     let parameters = parameters.to_string();
     let comma = if parameters.is_empty() { "" } else { ", " };
-    let _ = writeln!(text, "{parameters}{comma}{trials} trials, seed {seed}\n");
-    text.push_str(&in_columns(rows));
+    text += &paragraph(&format!("{parameters}{comma}{}, seed {seed}", count(*trials, "trial")));
+    text += &tables(rows);
     if let Some(published) = published {
-        let _ =
-            write!(text, "\npublished: {}\n\n{}", published.source, in_columns(&published.rows));
+        text = format!("{text}\n{}", hanging("published: ", published.source));
+        text += &tables(&published.rows);
     }
     text
+}
+
+/// Returns the standard term for a column or a value whose name in JSON is not one.
+fn standard(name: &str) -> Option<&'static str> {
+    Some(match name {
+        "calls" => "requests",
+        "answers" => "responses",
+        "as it is by default" => "default",
+        "dice" => "random",
+        "struck" => "in_doubt",
+        "helpless" => "all_in_doubt",
+        "all_out" => "stuck",
+        "mean_out" => "mean_waiting",
+        "surely_sticks_from" => "metastable_from",
+        "names_gone_min" => "dns_outage_min",
+        _ => return None,
+    })
+}
+
+/// Lays out rows as one table, or as several if one would be too wide. Each table repeats the
+/// columns that identify a row: those before `trials`, or else the first.
+fn tables(rows: &[Row]) -> String {
+    let Some(Row(first)) = rows.first() else { return String::new() };
+    let names: Vec<&'static str> = first.iter().map(|(name, _)| *name).collect();
+    let table = |columns: &[&'static str]| {
+        let cell = |row: &Row, name: &'static str| {
+            let cell = match row.get(name) {
+                Some(Cell::Text(text)) => Cell::Text(standard(text).unwrap_or(text).to_owned()),
+                other => other.cloned().unwrap_or(Cell::Unknown),
+            };
+            (standard(name).unwrap_or(name), cell)
+        };
+        let row = |row| Row(columns.iter().map(|name| cell(row, name)).collect());
+        format!("\n{}", in_columns(&rows.iter().map(row).collect::<Vec<_>>()))
+    };
+    let keys = names.iter().position(|name| *name == "trials").unwrap_or(1);
+    let (mut text, mut columns) = (String::new(), names[..keys].to_vec());
+    for name in &names[keys..] {
+        columns.push(name);
+        let is_too_wide = table(&columns).lines().any(|line| line.chars().count() > WIDTH);
+        if is_too_wide && columns.len() > keys + 1 {
+            text += &table(&columns[..columns.len() - 1]);
+            columns.drain(keys..columns.len() - 1);
+        }
+    }
+    text + &table(&columns)
 }

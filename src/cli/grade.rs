@@ -7,18 +7,19 @@ use crate::files;
 use crate::lab::{Replay, token};
 use crate::talks::homework::{Marked, mark};
 
+use super::text::hanging;
 use super::{NOT_AS_EXPECTED, Result, Trouble, present, say};
 
-/// What `grade` is given.
+/// The arguments of `grade`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// A list with a line for each run: who handed it in, and its word
+    /// A file with one submission per line: a name, then a replay token
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// The talk whose homework it is; without one, a run has to break a promise to somebody
+    /// The talk that set the homework; without it, a run passes if it violates a guarantee
     #[arg(long, value_name = "TALK|FILE")]
     talk: Option<String>,
-    /// Write a table for a spreadsheet: comma-separated values
+    /// Print the result as CSV
     #[arg(long)]
     csv: bool,
 }
@@ -26,7 +27,7 @@ pub struct Args {
 /// One line of the table.
 type Row = [String; 5];
 
-/// What stands above the table.
+/// The column names of the CSV output.
 const HEAD: [&str; 5] = ["name", "solved", "faults", "how", "what broke, or what it lacks"];
 
 /// Judges each run; the exit code is 1 where one of them doesn't solve the exercise.
@@ -46,7 +47,8 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| is_run(line)) {
         let Some(at) = line.find("FL").filter(|at| token::is_meant(&line[*at..])) else {
             let file = args.file.display();
-            let message = format!("{file}:{number} has no word; expected a name and a word FL3-…");
+            let message =
+                format!("{file}:{number} has no replay token; expected a name and a token (FL3-…)");
             return Err(Trouble::from(message));
         };
         let name = line[..at].trim_matches(|c: char| c.is_whitespace() || ",;:\"".contains(c));
@@ -81,15 +83,13 @@ fn row(name: &str, marked: &Marked) -> Row {
 }
 
 fn table(rows: &[Row]) -> String {
-    let head = HEAD.map(str::to_owned);
-    let all: Vec<&Row> = std::iter::once(&head).chain(rows).collect();
-    let wide = |k: usize| all.iter().map(|row| row[k].chars().count()).max().unwrap_or(0);
-    let widths: Vec<usize> = (0..HEAD.len()).map(wide).collect();
-    let line = |row: &&Row| {
-        let cells = row.iter().zip(&widths).map(|(cell, width)| format!("{cell:<width$}"));
-        cells.collect::<Vec<_>>().join("  ").trim_end().to_owned() + "\n"
+    let width = rows.iter().map(|row| row[0].chars().count()).fold("name".len(), usize::max);
+    let line = |[name, solved, faults, how, result]: &Row| {
+        let how = if how.is_empty() { String::new() } else { format!(" (injected: {how})") };
+        hanging(&format!("{name:width$}  {solved:6}  {faults:6}  "), &format!("{result}{how}"))
     };
-    all.iter().map(line).collect()
+    let head = ["name", "solved", "faults", "", "result"].map(str::to_owned);
+    std::iter::once(&head).chain(rows).map(line).collect()
 }
 
 fn csv(rows: &[Row]) -> String {

@@ -15,13 +15,13 @@ use super::{Result, Trouble, present, say};
 /// How many lines there are for notes.
 const NOTES: usize = 3;
 
-/// What `handout` is given.
+/// The arguments of `handout`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// A talk that comes with the program, or a file of your own with one
+    /// A built-in talk (see `faultlab present`) or a talk file
     #[arg(value_name = "TALK|FILE")]
     talk: String,
-    /// Write handout.md to this folder, with the screens as pictures
+    /// Write handout.md to this directory, with the screens as SVG files
     #[arg(long, value_name = "FOLDER")]
     pictures: Option<PathBuf>,
 }
@@ -42,7 +42,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
         files::write_out(&folder.join(name(number)), &picture).map_err(Trouble::from)?;
     }
     let page = page(&talk, &shown, |shown, number| {
-        format!("![The stage shows {}]({})\n", shown.verdict, name(number))
+        format!("![The screen shows {}]({})\n", shown.verdict, name(number))
     });
     let path = folder.join("handout.md");
     files::write_out(&path, &page)?;
@@ -54,7 +54,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
 /// the talk.
 fn page(talk: &Talk, shown: &[Shown], picture: impl Fn(&Shown, usize) -> String) -> String {
     let mut page = format!("# {}\n\n{}\n\n## Questions\n", talk.title, talk.goal);
-    let mut after = String::from("\n## What happened\n");
+    let mut after = String::from("\n## Answers\n");
     for (number, shown) in (1..).zip(shown) {
         let beat = &talk.beats[shown.stop.beat];
         let picture = picture(shown, number);
@@ -84,8 +84,8 @@ fn page(talk: &Talk, shown: &[Shown], picture: impl Fn(&Shown, usize) -> String)
     if let Some(homework) = &talk.homework {
         let _ = write!(
             after,
-            "\n## At home\n\n{} Start with `faultlab lab {}`, use {} at most, press `s` when it's \
-             done, and hand in the word.\n",
+            "\n## Homework\n\n{} Start with `faultlab lab {}` and inject at most {}. Then press \
+             `s` and submit the replay token.\n",
             homework.task,
             homework.scenario,
             faults(homework.faults)

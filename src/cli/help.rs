@@ -1,5 +1,5 @@
-//! What help and the manual page say beside the commands: folders, variables, and the names that a
-//! keymap may use.
+//! The parts of the help and the manual page that follow the commands: files, environment
+//! variables and action names.
 
 use std::fmt::Write;
 
@@ -7,64 +7,60 @@ use clap_mangen::roff::{Roff, bold, roman};
 
 use crate::tui::action::ACTIONS;
 
-/// The line under the commands, also where help is short.
-pub const AFTER: &str = "\
-Without a subcommand the home screen opens.
-Exit codes: 0 as expected, 1 not as expected, 2 bad input.";
+use super::text::{definitions, paragraph};
 
-/// Things of one kind, each with what it is for.
-struct Part {
+/// The text after the commands, in both the short and the long help.
+pub const AFTER: &str = "\
+Without a command, faultlab opens the home screen.
+Exit codes: 0 on success, 1 if an expectation fails, 2 for invalid input.";
+
+/// A titled list of terms and their descriptions.
+struct Section {
     heading: &'static str,
     lines: &'static [(&'static str, &'static str)],
 }
 
-const PARTS: [Part; 2] = [
-    Part {
+const SECTIONS: [Section; 2] = [
+    Section {
         heading: "Files",
         lines: &[
-            ("~/.config/faultlab/keys.ron", "your own keys: { \"run\": [\"space\", \"r\"] }"),
-            ("~/.config/faultlab/page.txt", "the address of your page, for `link`"),
             (
-                "~/.local/share/faultlab",
-                "progress in lessons, the runs that you keep, where a talk stands",
+                "~/.config/faultlab/keys.ron",
+                "Key bindings, such as { \"run\": [\"space\", \"r\"] }",
             ),
+            ("~/.config/faultlab/page.txt", "URL of your web build, used by `link`"),
+            ("~/.local/share/faultlab", "Lesson progress, saved replays and the state of a talk"),
         ],
     },
-    Part {
+    Section {
         heading: "Environment",
         lines: &[
-            ("FAULTLAB_CONFIG", "the folder of keys.ron"),
-            ("FAULTLAB_DATA", "the folder of progress and runs"),
-            ("FAULTLAB_PAGE", "the address of your page, for `link`"),
-            ("FAULTLAB_REDUCED_MOTION", "if it is set, messages jump and do not slide"),
-            ("NO_COLOR", "if it is set, there are no colours"),
+            ("FAULTLAB_CONFIG", "Directory of keys.ron and page.txt"),
+            ("FAULTLAB_DATA", "Directory of lesson progress and saved replays"),
+            ("FAULTLAB_PAGE", "URL of your web build, used by `link`"),
+            ("FAULTLAB_REDUCED_MOTION", "If set, messages are not animated"),
+            ("NO_COLOR", "If set, no colours are used"),
         ],
     },
 ];
 
-/// The folders where they are elsewhere.
-const ELSEWHERE: &str = "XDG_CONFIG_HOME and XDG_DATA_HOME move these folders; on Windows both are \
-                         %APPDATA%\\faultlab.";
+const OTHER_LOCATIONS: &str = "XDG_CONFIG_HOME and XDG_DATA_HOME override the default directories. \
+                               On Windows, both default to %APPDATA%\\faultlab.";
 
-const ACTIONS_HEADING: &str = "Actions that keys.ron may name";
+const ACTIONS_HEADING: &str = "Actions for keys.ron";
 
-/// Writes it for a terminal.
-pub fn in_words() -> String {
+/// Returns the text after the commands in the long help.
+pub fn long_text() -> String {
     let mut text = format!("{AFTER}\n");
-    let terms = PARTS.iter().flat_map(|part| part.lines).map(|(term, _)| term.len());
-    let width = terms.max().unwrap_or_default();
-    for Part { heading, lines } in PARTS {
-        let _ = writeln!(text, "\n{heading}:");
-        for (term, says) in lines {
-            let _ = writeln!(text, "  {term:<width$}  {says}");
-        }
+    for Section { heading, lines } in SECTIONS {
+        let _ = write!(text, "\n{heading}:\n{}", definitions(2, lines));
     }
     let names: Vec<&str> = ACTIONS.iter().map(|entry| entry.id).collect();
-    let _ = write!(text, "\n{ELSEWHERE}\n\n{ACTIONS_HEADING}:\n{}", names.join(", "));
-    text
+    let (locations, names) = (paragraph(OTHER_LOCATIONS), paragraph(&names.join(", ")));
+    format!("{text}\n{locations}\n{ACTIONS_HEADING}:\n{}", names.trim_end())
 }
 
-/// Writes it for the manual page, which has room for what each action does.
+/// Returns the same for the manual page, which also describes each action.
 pub fn in_roff() -> Roff {
     let mut page = Roff::new();
     let mut list = |heading: &str, lines: &mut dyn Iterator<Item = (&str, &str)>| {
@@ -73,10 +69,10 @@ pub fn in_roff() -> Roff {
             page.control("TP", []).text([bold(term)]).text([roman(says)]);
         }
     };
-    for Part { heading, lines } in PARTS {
+    for Section { heading, lines } in SECTIONS {
         list(heading, &mut lines.iter().copied());
     }
     list(ACTIONS_HEADING, &mut ACTIONS.iter().map(|entry| (entry.id, entry.says)));
-    page.control("PP", []).text([roman(ELSEWHERE)]);
+    page.control("PP", []).text([roman(OTHER_LOCATIONS)]);
     page
 }

@@ -4,7 +4,11 @@ use std::path::Path;
 
 use crate::files;
 use crate::lab::reading::FILE_BYTES_MAX;
-use crate::lab::{Described, Replay, decode, embedded, named, setting, token};
+use crate::lab::scenario::PlannedSwitch;
+use crate::lab::setting::{self, Unsettable};
+use crate::lab::wording::same_name;
+use crate::lab::{Described, Replay, Scenario, build, decode, embedded, named, token};
+use crate::mechanisms::switch_id;
 use crate::protocols;
 use crate::sim::{Instant, Span};
 
@@ -28,13 +32,52 @@ impl Given {
             return Ok(self);
         }
         let Given::Scenario(name, described) = self else {
-            let message = "--set: a replay has its own settings; expected none".to_owned();
+            let message =
+                "--set cannot be used with a replay, which has its own settings".to_owned();
             return Err(Trouble::from(message));
         };
-        let changed = setting::set(&described.scenario, &settings.join(", "));
+        let changed = with_settings(&described.scenario, &settings.join(", "));
         let scenario = changed.map_err(|wrong| Trouble::from(format!("--set: {wrong}")))?;
         Ok(Given::Scenario(name, Box::new(Described { scenario, what_if: Vec::new() })))
     }
+}
+
+/// Applies comma-separated settings. `NAME=true` or `NAME=false` also sets a mechanism's switch
+/// from the start of the run, if no field of that name accepts the value.
+pub fn with_settings(
+    scenario: &Scenario,
+    settings: &str,
+) -> std::result::Result<Scenario, Unsettable> {
+    setting::set(scenario, settings).or_else(|error| {
+        let switches = build::switches(scenario);
+        let (mut fields, mut toggles) = (Vec::new(), Vec::new());
+        for one in setting::settings(settings) {
+            let toggle = setting::parts(one).ok().and_then(|(name, value)| {
+                let switch = switches.iter().find(|known| same_name(known, switch_id(name)))?;
+                Some(PlannedSwitch {
+                    at: Span::ZERO,
+                    switch: (*switch).into(),
+                    on: value.parse().ok()?,
+                })
+            });
+            match toggle.filter(|_| setting::set(scenario, one).is_err()) {
+                Some(toggle) => toggles.push(toggle),
+                None => fields.push(one),
+            }
+        }
+        if toggles.is_empty() {
+            return Err(error);
+        }
+        let mut changed = scenario.clone();
+        for toggle in toggles {
+            changed.switches.retain(|planned| planned.switch != toggle.switch);
+            changed.switches.insert(0, toggle);
+        }
+        if !fields.is_empty() {
+            return setting::set(&changed, &fields.join(","));
+        }
+        changed.check().map_or(Err(error), |()| Ok(changed))
+    })
 }
 
 /// Finds what an argument names: a token, a scenario that comes with the program, the algorithm of
@@ -62,8 +105,8 @@ pub fn is_file(argument: &str) -> bool {
 fn unknown(name: &str) -> String {
     let scenarios = embedded::SCENARIOS.iter().map(|(name, _)| *name);
     let protocols = protocols::PROTOCOLS.iter().map(|entry| entry.name);
-    let expected = "a file, a token that begins with FL3-, or a name that `faultlab scenarios` or \
-                    `faultlab protocols` lists";
+    let expected = "a file, a replay token (FL3-…), or a name from `faultlab scenarios` or \
+                    `faultlab protocols`";
     named::unknown("scenario", name, expected, &scenarios.chain(protocols).collect::<Vec<_>>())
 }
 

@@ -39,7 +39,9 @@ pub fn write(session: &Session, trace: Option<&Path>, history: Option<&Path>) ->
     });
     if again.world().digest() != session.digest() {
         let moves = session.position().moves;
-        return Err(Trouble::from(format!("not deterministic before move {moves}")));
+        return Err(Trouble::from(format!(
+            "the run is not deterministic: it diverged before event {moves}"
+        )));
     }
     for (path, lines) in [(trace, records), (history, calls)] {
         if let Some(path) = path {

@@ -81,8 +81,8 @@ impl Display for Kinds {
         }
         let width = self.0.iter().map(|fate| fate.kind.chars().count()).max().unwrap_or(0).max(14);
         let mut text = format!(
-            "\n{:<width$}  {:>8}  {:>8}  {:>8}  slowest 1 %\n",
-            "requests", "calls", "answered", "median"
+            "\n{:<width$}  {:>8}  {:>8}  {:>8}  {:>11}\n",
+            "request kind", "requests", "ok", "p50", "p99"
         );
         for fate in &self.0 {
             let Fate { kind, calls, answered_percent, .. } = fate;

@@ -5,16 +5,17 @@ use crate::tui::Start;
 
 use super::{Result, Trouble, input, screen};
 
-/// What `lab` is given.
+/// The arguments of `lab`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// A protocol, the name of a scenario or its file; `protocols` and `scenarios` list them
+    /// A protocol, a built-in scenario or a scenario file; see `faultlab protocols` and
+    /// `faultlab scenarios`
     #[arg(value_name = "PROTOCOL|SCENARIO.ron", default_value = embedded::DEFAULT)]
     what: String,
-    /// The seed of the run
+    /// The random seed
     #[arg(long, default_value_t = input::SEED)]
     seed: u64,
-    /// Set something otherwise, such as "api.db.pool=20"; see `run --help`
+    /// Override a setting, such as "api.db.pool=20"; see `faultlab run --help`
     #[arg(long, value_name = "SETTING=VALUE")]
     set: Vec<String>,
     #[command(flatten)]
@@ -24,9 +25,9 @@ pub struct Args {
 /// Finds what the lab opens with.
 pub fn start(args: &Args) -> Result<Start> {
     match screen::started(&args.what, args.seed, &args.set)? {
-        Start::Replay { .. } | Start::Reopened { .. } => {
-            Err(Trouble::from("that is a replay; expected a scenario: see `replay`".to_owned()))
-        }
+        Start::Replay { .. } | Start::Reopened { .. } => Err(Trouble::from(
+            "expected a scenario, found a replay; use `faultlab replay`".to_owned(),
+        )),
         start => Ok(start),
     }
 }

@@ -1,24 +1,26 @@
-//! `faultlab lattice`: which class of failure can imitate which, each arrow proved by runs.
+//! `faultlab lattice`: the hierarchy of failure models, with each claim tested by simulation.
 
+use std::fmt::Write;
 use std::process::ExitCode;
 
 use serde_json::json;
 
 use crate::experiments::Trials;
-use crate::experiments::lattice::{ARROWS, BOUNDS, Proved};
+use crate::experiments::lattice::{ARROWS, BOUNDS, Claim, Proved};
 
+use super::text::{capitalised, definitions, fit, paragraph};
 use super::{NOT_AS_EXPECTED, Result, input, say, say_json};
 
-/// What `lattice` is given.
+/// The arguments of `lattice`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// How many runs, or pairs of runs, each arrow is held against
+    /// Number of runs, or pairs of runs, that test each claim
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..=100_000))]
     trials: u64,
-    /// The seed that the seed of each run is derived from
+    /// The seed from which the seed of each run is derived
     #[arg(long, default_value_t = input::SEED)]
     seed: u64,
-    /// Write one JSON object
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
 }
@@ -35,18 +37,50 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     if args.json {
         say_json(&json!({ "arrows": proved, "bounds": BOUNDS }))?;
     } else {
-        for one in &proved {
-            let (by, how, of) = (one.by.word(), one.claim.words(), one.of.word());
-            let doubt = if one.holds { "" } else { "not confirmed: " };
-            say(format_args!("{doubt}{by} {how} {of}: {}\n  {}\n", one.says, one.evidence))?;
-        }
-        say(format_args!("\nfewest nodes for t faults   synchronous  asynchronous  partially\n"))?;
-        for bound in BOUNDS {
-            let (sync, none) = (bound.synchronous, bound.asynchronous);
-            let line = format!("{:<27} {sync:<12} {none:<13} {}", bound.fault, bound.partial);
-            say(format_args!("{line}\n"))?;
-        }
-        say(format_args!("(Dwork, Lynch and Stockmeyer, JACM 1988, table I)\n"))?;
+        say(format_args!("{HIERARCHY}{}{}", claims(&proved), bounds()))?;
     }
     Ok(if borne_out { ExitCode::SUCCESS } else { ExitCode::from(NOT_AS_EXPECTED) })
+}
+
+const HIERARCHY: &str = "\
+Hierarchy of failure models
+
+  crash ⊂ omission ⊂ timing ⊂ Byzantine
+
+Each model includes those to its left, so a protocol that tolerates one also tolerates those.
+A partition is a special case of omission. Amnesia (a restart without the disk) is outside the
+chain: it is neither omission nor timing, and can do the same damage as a Byzantine node.
+";
+
+fn claims(proved: &[Proved]) -> String {
+    let mut text = String::new();
+    for (claim, heading) in [
+        (Claim::Imitates, "Inclusions: the other nodes cannot tell the two faults apart"),
+        (Claim::Harms, "Same damage: both faults violate the same property"),
+        (Claim::CannotImitate, "Separations: random runs can support these claims, not prove them"),
+    ] {
+        let _ = writeln!(text, "\n{heading}");
+        for one in proved.iter().filter(|one| one.claim == claim) {
+            let doubt = if one.holds { "" } else { "NOT CONFIRMED: " };
+            let (by, of, evidence) = (one.by.title(), one.of.title(), capitalised(&one.evidence));
+            let _ = writeln!(text, "  {doubt}{by} {} {of}", claim.words());
+            text += &fit(&format!("    {}\n    {evidence}.", one.says), 0);
+        }
+    }
+    text
+}
+
+fn bounds() -> String {
+    let row = |cells: [&str; 3]| {
+        let [first, second, third] =
+            cells.map(|cell| if cell == "none" { "impossible" } else { cell });
+        format!("{first:11}  {second:21}  {third}")
+    };
+    let head = ("", row(["synchronous", "partially synchronous", "asynchronous"]));
+    let rows = BOUNDS
+        .map(|bound| (bound.fault, row([bound.synchronous, bound.partial, bound.asynchronous])));
+    let rows: Vec<_> = std::iter::once(head).chain(rows).collect();
+    let title = "Minimum number of nodes for consensus with t faulty nodes (Dwork, Lynch and \
+                 Stockmeyer 1988)";
+    format!("\n{}{}", paragraph(title), definitions(2, &rows))
 }

@@ -16,13 +16,13 @@ use super::{Result, Trouble, screen};
 /// How the file of a lesson ends.
 const ENDING: &str = ".ron";
 
-/// What `learn` is given.
+/// The arguments of `learn`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// A lesson, or a file of your own with one; `lessons` lists those that come along
+    /// A built-in lesson (see `faultlab lessons`) or a lesson file
     #[arg(value_name = "LESSON|FILE")]
     lesson: Option<String>,
-    /// List the lessons of this folder too, and read them again when they change
+    /// Also list the lessons in this directory, and reload them when they change
     #[arg(long, value_name = "FOLDER")]
     lessons: Option<PathBuf>,
     #[command(flatten)]
@@ -36,9 +36,7 @@ pub fn folders(named: Option<PathBuf>) -> Result<Vec<PathBuf>> {
         files::by_name(folder, ENDING)?;
         if read_own(&folders).is_empty() {
             let folder = folder.display();
-            return Err(Trouble::from(format!(
-                "no file of {folder} that ends in {ENDING} has a lesson"
-            )));
+            return Err(Trouble::from(format!("{folder} contains no lesson file (*{ENDING})")));
         }
     }
     Ok(folders)

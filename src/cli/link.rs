@@ -16,20 +16,20 @@ const PAGE: &str = "page.txt";
 /// How long an address may be, in bytes.
 const ADDRESS_BYTES_MAX: u64 = 2_000;
 
-/// What `link` is given.
+/// The arguments of `link`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Scenarios, lessons, files and words of runs; each gets a line
+    /// Scenarios, lessons, files or replay tokens; one URL is printed for each
     #[arg(value_name = "RUN|LESSON", required = true)]
     what: Vec<String>,
-    /// How far the run has come when it opens; a scenario opens at its beginning, and runs
+    /// Open the run at this simulated time instead of at its start
     #[arg(long, value_name = "TIME", value_parser = input::instant)]
     at: Option<Instant>,
-    /// The seed of the run
+    /// The random seed
     #[arg(long)]
     seed: Option<u64>,
-    /// The address of the page; `page.txt` in the configuration folder names it for good
-    #[arg(long, value_name = "ADDRESS", env = "FAULTLAB_PAGE")]
+    /// The URL of the web build [default: the content of page.txt in the configuration directory]
+    #[arg(long, value_name = "URL", env = "FAULTLAB_PAGE")]
     page: Option<String>,
 }
 
@@ -53,7 +53,8 @@ fn page(named: Option<String>) -> Result<String> {
     let page = page.trim().split('#').next().unwrap_or_default();
     if page.is_empty() {
         let file = file.map_or_else(|| PAGE.to_owned(), |file| file.display().to_string());
-        let message = format!("there is no address of a page; expected --page, or one in {file}");
+        let message =
+            format!("the URL of the web build is not set; use --page or put it in {file}");
         return Err(Trouble::from(message));
     }
     Ok(page.to_owned())

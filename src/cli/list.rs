@@ -1,7 +1,5 @@
-//! `faultlab experiments`, `lessons`, `faults`, `mechanisms`, `scenarios`: what there
-//! is, from the catalogues.
+//! `faultlab experiments`, `lessons`, `faults` and `scenarios`: lists from the catalogues.
 
-use std::fmt::Write;
 use std::process::ExitCode;
 
 use serde_json::{Value, json};
@@ -10,15 +8,14 @@ use crate::experiments;
 use crate::faults::FAULTS;
 use crate::lab::{embedded, read_scenario};
 use crate::lessons::{LESSONS, read_lesson};
-use crate::mechanisms::{self, Mechanism};
-use crate::tui::frame::wrapped;
 
+use super::text::{definitions, hanging};
 use super::{Result, say, say_json};
 
-/// What a list is given.
+/// The arguments of the list commands.
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub struct Args {
-    /// Write one JSON object
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
 }
@@ -27,6 +24,8 @@ pub struct Args {
 struct Line {
     name: String,
     says: String,
+    /// Sub-entries, each with its description.
+    parts: Vec<(String, String)>,
     all: Value,
 }
 
@@ -38,17 +37,18 @@ pub fn experiments(args: Args) -> Result<ExitCode> {
             let expected = p.kind.expected();
             json!({"name": p.name, "about": p.about, "default": p.default, "expected": expected})
         };
-        let mut says = experiment.title.to_owned();
-        for p in experiment.parameters {
-            let _ = write!(says, "\n  --set {}={}  {}", p.name, p.default, p.about);
-        }
+        let says = experiment.title.to_owned();
+        let part = |p: &experiments::Parameter| {
+            (p.name.to_owned(), format!("{} [default: {}]", p.about, p.default))
+        };
+        let parts = experiment.parameters.iter().map(part).collect();
         let all = json!({
             "name": experiment.name,
             "title": experiment.title,
             "trials": experiment.trials,
             "parameters": parameters.map(of_parameter).collect::<Vec<_>>(),
         });
-        Line { name: experiment.name.to_owned(), says, all }
+        Line { name: experiment.name.to_owned(), says, parts, all }
     });
     list("experiments", lines.collect(), args)
 }
@@ -60,7 +60,7 @@ pub fn lessons(args: Args) -> Result<ExitCode> {
         let lesson = read_lesson(name, text)?;
         let says = lesson.title.clone();
         let all = json!({ "name": name, "title": lesson.title, "minutes": lesson.minutes });
-        lines.push(Line { name: (*name).to_owned(), says, all });
+        lines.push(Line { name: (*name).to_owned(), says, parts: Vec::new(), all });
     }
     list("lessons", lines, args)
 }
@@ -68,10 +68,11 @@ pub fn lessons(args: Args) -> Result<ExitCode> {
 /// Lists the classes of faults with their variants.
 pub fn faults(args: Args) -> Result<ExitCode> {
     let lines = FAULTS.iter().map(|class| {
-        let mut says = class.summary.to_owned();
-        for variant in class.variants {
-            let _ = write!(says, "\n  {}{} {}", class.digit, variant.letter, variant.name);
-        }
+        let says = class.summary.to_owned();
+        let parts = class.variants.iter().map(|variant| {
+            let keys = format!("{} {}  {}", class.digit, variant.letter, variant.title());
+            (keys, variant.summary.to_owned())
+        });
         let variants = class.variants.iter().map(|variant| {
             json!({
                 "letter": variant.letter,
@@ -90,55 +91,9 @@ pub fn faults(args: Args) -> Result<ExitCode> {
             "summary": class.summary,
             "variants": variants.collect::<Vec<_>>(),
         });
-        Line { name: class.name.to_owned(), says, all }
+        Line { name: class.title().to_owned(), says, parts: parts.collect(), all }
     });
     list("faults", lines.collect(), args)
-}
-
-/// Lists the mechanisms that contain: what each does, what it does not, and what it costs.
-pub fn mechanisms(args: Args) -> Result<ExitCode> {
-    if !args.json {
-        for mechanism in mechanisms::all() {
-            say(format_args!("{}\n", in_words(mechanism)))?;
-        }
-        return Ok(ExitCode::SUCCESS);
-    }
-    let all = mechanisms::all().map(|mechanism| {
-        json!({
-            "name": mechanism.name,
-            "contains": mechanism.contains,
-            "misses": mechanism.misses,
-            "costs": mechanism.costs,
-            "source": mechanism.source,
-            "switch": mechanism.switch,
-        })
-    });
-    say_json(&json!({ "mechanisms": all.collect::<Vec<_>>() }))?;
-    Ok(ExitCode::SUCCESS)
-}
-
-/// How wide a text is written that takes several rows, in columns.
-const WIDTH: usize = 80;
-
-/// Writes a mechanism as a paragraph, with the switch that a scenario or the lab turns it by.
-fn in_words(mechanism: &Mechanism) -> String {
-    let mut text = mechanism.name.to_owned();
-    if let Some(switch) = mechanism.switch {
-        let _ = write!(text, " (switch: {switch})");
-    }
-    text.push('\n');
-    let said = [
-        ("contains", mechanism.contains),
-        ("misses", mechanism.misses),
-        ("costs", mechanism.costs),
-    ];
-    for (mut label, says) in said {
-        for row in wrapped(says, WIDTH - 12) {
-            let _ = writeln!(text, "  {label:<8}  {row}");
-            label = "";
-        }
-    }
-    text
 }
 
 /// Lists the scenarios that come with the program.
@@ -147,7 +102,7 @@ pub fn scenarios(args: Args) -> Result<ExitCode> {
     for (name, text) in embedded::SCENARIOS {
         let title = read_scenario(name, text)?.title;
         let all = json!({ "name": name, "title": title });
-        lines.push(Line { name: (*name).to_owned(), says: title, all });
+        lines.push(Line { name: (*name).to_owned(), says: title, parts: Vec::new(), all });
     }
     list("scenarios", lines, args)
 }
@@ -158,8 +113,11 @@ fn list(what: &str, lines: Vec<Line>, args: Args) -> Result<ExitCode> {
         say_json(&json!({ what: all }))?;
     } else {
         let width = lines.iter().map(|line| line.name.chars().count()).max().unwrap_or_default();
-        for Line { name, says, .. } in lines {
-            say(format_args!("{name:<width$}  {says}\n"))?;
+        let nested = lines.iter().any(|line| !line.parts.is_empty());
+        for (place, Line { name, says, parts, .. }) in lines.iter().enumerate() {
+            let gap = if nested && place > 0 { "\n" } else { "" };
+            let name = if nested { format!("{name}: ") } else { format!("{name:width$}  ") };
+            say(format_args!("{gap}{}{}", hanging(&name, says), definitions(2, parts)))?;
         }
     }
     Ok(ExitCode::SUCCESS)

@@ -7,10 +7,10 @@ use clap_mangen::Man;
 
 use super::{Cli, Result, Trouble, help, say};
 
-/// What `man` is given.
+/// The arguments of `man`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// A subcommand; the program itself where none is named
+    /// Print the page of this command instead of the main page
     #[arg(value_name = "COMMAND")]
     command: Option<String>,
 }

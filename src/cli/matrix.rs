@@ -1,36 +1,44 @@
 //! `faultlab matrix`: the table of algorithms and failure classes, computed.
 
+use std::fmt::Write as _;
 use std::io::{self, IsTerminal, Write};
 use std::process::ExitCode;
 
 use serde_json::json;
 
 use crate::experiments::Trials;
-use crate::experiments::matrix::table::in_words;
+use crate::experiments::matrix::table::{Line, in_words};
 use crate::experiments::matrix::{Cell, Demand, cells, compute};
+use crate::faults::FAULTS;
 use crate::lab::named;
+use crate::protocols::PROTOCOLS;
 
+use super::text::{count, fit};
 use super::{NOT_AS_EXPECTED, Result, input, say, say_json};
 
-/// What `matrix` is given.
+/// The arguments of `matrix`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Compute the cells of one algorithm alone
+    /// Run only the scenarios of this protocol
     #[arg(long, value_name = "NAME")]
     protocol: Option<String>,
-    /// Compute only what must be survived, or only what must break
+    /// Run only the scenarios that the protocol must tolerate (survive), or only those that
+    /// exceed its failure model (break)
     #[arg(long, value_name = "survive|break")]
     demand: Option<String>,
-    /// How many variations of each cell to play besides its script
+    /// Number of randomised variations to run for each scenario
     #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u64).range(0..=SEEDS_MAX))]
     seeds: u64,
-    /// The seed that the seed of each variation is derived from
+    /// The seed from which the seed of each variation is derived
     #[arg(long, default_value_t = input::SEED)]
     seed: u64,
-    /// On how many threads; the output is the same for any number
+    /// Number of threads; it does not affect the result [default: the number of cores]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=256))]
     threads: Option<u16>,
-    /// Write one JSON object
+    /// Also list every scenario with its result
+    #[arg(long, short)]
+    verbose: bool,
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
 }
@@ -45,7 +53,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
         Some("survive") => Some(Demand::Survive),
         Some("break") => Some(Demand::Break),
         Some(other) => {
-            let wrong = format!("`{other}` isn't a demand; expected survive or break");
+            let wrong = format!("--demand: found `{other}`, expected survive or break");
             return Err(wrong.into());
         }
     };
@@ -67,9 +75,56 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     if args.json {
         say_json(&json!({ "seed": args.seed, "seeds": args.seeds, "cells": lines }))?;
     } else {
-        say(in_words(&lines))?;
+        let listed = lines.iter().filter(|line| args.verbose || !line.is_right());
+        let details = fit(&in_words(&listed.cloned().collect::<Vec<_>>()), 4);
+        say(format_args!(
+            "{}{details}\n{}\n",
+            grid(&lines),
+            total(lines.len(), args.seeds, wrong)
+        ))?;
     }
     Ok(if wrong == 0 { ExitCode::SUCCESS } else { ExitCode::from(NOT_AS_EXPECTED) })
+}
+
+/// Draws one mark for each protocol and fault class.
+fn grid(lines: &[Line]) -> String {
+    let protocols = PROTOCOLS.iter().map(|entry| entry.name);
+    let protocols: Vec<&str> =
+        protocols.filter(|name| lines.iter().any(|line| line.protocol == *name)).collect();
+    let width = protocols.iter().map(|name| name.len()).max().unwrap_or(0);
+    let mut text = String::new();
+    for (place, class) in FAULTS.iter().enumerate() {
+        let _ = writeln!(text, "{:width$}  {}{}", "", "│   ".repeat(place), class.title());
+    }
+    for protocol in protocols {
+        let marks = FAULTS.map(|class| {
+            let own = lines.iter().filter(|l| l.protocol == protocol && l.class == class.name);
+            mark(&own.collect::<Vec<_>>())
+        });
+        let _ = writeln!(text, "{protocol:width$}  {}", marks.join("   "));
+    }
+    text + "\n● tolerated   ◐ tolerated in some scenarios   ○ not tolerated, as expected\n\
+            · not tested  ! unexpected result\n"
+}
+
+fn mark(lines: &[&Line]) -> &'static str {
+    let any = |demand| lines.iter().any(|line| line.demand == demand);
+    match (any(Demand::Survive), any(Demand::Break)) {
+        _ if lines.iter().any(|line| !line.is_right()) => "!",
+        (true, false) => "●",
+        (true, true) => "◐",
+        (false, true) => "○",
+        (false, false) => "·",
+    }
+}
+
+fn total(scenarios: usize, seeds: u64, unexpected: usize) -> String {
+    let seeds = if seeds == 0 { String::new() } else { format!(", {} each", count(seeds, "seed")) };
+    let result = match unexpected {
+        0 => "all as expected".to_owned(),
+        some => count(some as u64, "unexpected result"),
+    };
+    format!("{}{seeds}: {result}", count(scenarios as u64, "scenario"))
 }
 
 /// Says how far it is, to whoever watches; a log has no use for it.

@@ -27,6 +27,7 @@ mod link;
 mod list;
 mod man;
 mod matrix;
+mod mechanisms;
 mod new;
 mod notes;
 mod outcome;
@@ -36,6 +37,7 @@ mod protocols;
 mod remedies;
 mod render;
 mod replay;
+mod report;
 mod review;
 pub mod run;
 mod screen;
@@ -62,13 +64,12 @@ pub const NOT_AS_EXPECTED: u8 = 1;
 /// The exit code of bad input.
 pub const BAD_INPUT: u8 = 2;
 
-/// A lab in which you break a cluster on purpose, and watch a fault become an error become a
-/// failure, or be contained.
+/// A lab for the failure modes of distributed systems.
 #[derive(Debug, Parser)]
-#[command(name = "faultlab", version, about)]
-#[command(after_help = help::AFTER, after_long_help = help::in_words())]
+#[command(name = "faultlab", version, about, max_term_width = text::WIDTH)]
+#[command(after_help = help::AFTER, after_long_help = help::long_text())]
 pub struct Cli {
-    /// List the lessons of this folder too, and read them again when they change
+    /// Also list the lessons in this directory, and reload them when they change
     #[arg(long, value_name = "FOLDER")]
     lessons: Option<PathBuf>,
     #[command(flatten)]
@@ -83,55 +84,55 @@ enum Command {
     Lab(lab::Args),
     /// Open a lesson
     Learn(learn::Args),
-    /// Answer again what is due: five minutes, your surest mistakes first
+    /// Review the lesson questions that are due
     Review(review::Args),
     /// Define a term, or print the whole glossary
     Glossary(glossary::Args),
-    /// Give a talk: each beat is a place to which every way leads back
+    /// Present a prepared talk
     Present(present::Args),
-    /// Show the speaker's notes of the talk that is given in another window
+    /// Show the speaker notes of a talk that is running in another window
     Notes(notes::Args),
-    /// Write a talk as a page to hand out: its questions, its screens, and room for notes
+    /// Write a Markdown handout for a talk
     Handout(handout::Args),
-    /// Judge homework that was handed in as words of runs
+    /// Grade homework submitted as replay tokens
     Grade(grade::Args),
-    /// Open a run where it was left
+    /// Open a saved run or a historical incident
     Replay(replay::Args),
-    /// Print the address at which a run or a lesson opens in a browser
+    /// Print a URL that opens a run or a lesson in the web build
     Link(link::Args),
-    /// Run a scenario without a screen, and print what happened
+    /// Run a scenario and print a report
     Run(run::Args),
-    /// Run a scenario with many values of one setting, and find where it tips over
+    /// Run a scenario over a range of values of one setting
     Sweep(sweep::Args),
-    /// Write a file to start from: `new mesh` for a system of your own, `new lesson` for a lesson
+    /// Create a service graph or a lesson from a template
     New(new::Args),
-    /// Read lessons and scenarios, and play each to its end
+    /// Validate lessons, talks and scenarios, and check their expectations
     Check(check::Args),
-    /// Draw a moment of a run as a picture
+    /// Render one frame of a run as SVG
     Render(render::Args),
-    /// Run an experiment, and compare it with published results
+    /// Run an experiment and compare it with published results
     Experiment(experiment::Args),
-    /// Compute the table of algorithms and failure classes
+    /// Test each protocol against each fault class
     Matrix(matrix::Args),
-    /// Compute the table of mechanisms and failure classes: what helps against what
+    /// Measure the effect of each mechanism on each fault class
     Remedies(remedies::Args),
-    /// Prove which class of failure can imitate which
+    /// Show the hierarchy of failure models and test it by simulation
     Lattice(lattice::Args),
     /// List the experiments
     Experiments(list::Args),
     /// List the lessons
     Lessons(list::Args),
-    /// List the protocols
+    /// List the protocols, or describe one
     Protocols(protocols::Args),
-    /// List the classes of faults
+    /// List the fault classes and their variants
     Faults(list::Args),
-    /// List the mechanisms that contain errors
-    Mechanisms(list::Args),
-    /// List the scenarios that come with the program
+    /// List the fault-tolerance mechanisms, or describe one
+    Mechanisms(mechanisms::Args),
+    /// List the built-in scenarios
     Scenarios(list::Args),
-    /// Write a script with which a shell completes commands
+    /// Print a shell completion script
     Completions(completions::Args),
-    /// Write the manual page
+    /// Print the manual page
     Man(man::Args),
 }
 
@@ -152,7 +153,7 @@ impl Display for Trouble {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Trouble::Input(text) => f.write_str(text.trim_end()),
-            Trouble::Unread => f.write_str("nobody reads what is written"),
+            Trouble::Unread => f.write_str("standard output was closed"),
             Trouble::Terminal(report) => write!(f, "{report}"),
         }
     }
@@ -205,7 +206,7 @@ pub fn main() -> color_eyre::Result<ExitCode> {
         Err(Trouble::Unread) => Ok(ExitCode::SUCCESS),
         Err(Trouble::Terminal(report)) => Err(report),
         Err(trouble @ Trouble::Input(_)) => {
-            let _ = writeln!(io::stderr(), "{trouble}");
+            complain(&trouble);
             Ok(ExitCode::from(BAD_INPUT))
         }
     }
@@ -243,11 +244,16 @@ fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Lessons(args)) => list::lessons(args),
         Some(Command::Protocols(args)) => protocols::run(&args),
         Some(Command::Faults(args)) => list::faults(args),
-        Some(Command::Mechanisms(args)) => list::mechanisms(args),
+        Some(Command::Mechanisms(args)) => mechanisms::run(&args),
         Some(Command::Scenarios(args)) => list::scenarios(args),
         Some(Command::Completions(args)) => completions::run(&args),
         Some(Command::Man(args)) => man::run(&args),
     }
+}
+
+/// Writes an error or a warning to standard error, wrapped.
+fn complain(message: &impl Display) {
+    let _ = write!(io::stderr(), "{}", text::fit(&message.to_string(), "error: ".len()));
 }
 
 /// Writes to standard output.

@@ -9,13 +9,13 @@ use crate::lessons;
 
 use super::{Result, Trouble, say};
 
-/// What `new` is given.
+/// The arguments of `new`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// What to write: a system of services, or a lesson
+    /// The template: `mesh` for a service graph, `lesson` for a lesson
     #[arg(value_parser = ["mesh", "lesson"])]
     what: String,
-    /// The file; mesh.ron or lesson.ron where none is named
+    /// The file to create [default: mesh.ron or lesson.ron]
     #[arg(value_name = "FILE")]
     file: Option<PathBuf>,
 }
@@ -25,14 +25,14 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     let file = args.file.clone().unwrap_or_else(|| format!("{}.ron", args.what).into());
     if file.is_file() {
         let shown = file.display();
-        return Err(Trouble::from(format!("{shown} is there already; expected a new name")));
+        return Err(Trouble::from(format!("{shown} already exists; choose another name")));
     }
     let (text, how) = match &*args.what {
-        "lesson" => (lessons::START, "Play it: faultlab learn"),
-        _ => (embedded::START, "Run it: faultlab run"),
+        "lesson" => (lessons::START, "Open it with: faultlab learn"),
+        _ => (embedded::START, "Run it with: faultlab run"),
     };
     files::write_out(&file, text)?;
     let shown = file.display();
-    say(format_args!("{shown} is written. {how} {shown}\n"))?;
+    say(format_args!("Created {shown}\n{how} {shown}\n"))?;
     Ok(ExitCode::SUCCESS)
 }

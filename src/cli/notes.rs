@@ -28,12 +28,12 @@ const UP: &str = "\x1b7\x1b[H";
 const CLEAR: &str = "\x1b[K\n";
 const DOWN: &str = "\x1b8";
 /// What may be typed.
-const KEYS: &str = "Enter on · p back · r this beat again · b blank · 12 7 3 hands";
+const KEYS: &str = "Enter next · p previous · r repeat · b blank · 12 7 3 vote counts";
 
-/// What `notes` is given.
+/// The arguments of `notes`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Print the notes of this moment, and end
+    /// Print the current notes and exit
     #[arg(long)]
     once: bool,
 }
@@ -57,7 +57,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
         }
         let page = match (&kept, &talk) {
             (Some(kept), Some((_, talk))) => page(talk, kept, present::now(), width()),
-            _ => "No talk is being given. `faultlab present TALK` begins one.\n".to_owned(),
+            _ => "No talk is running. Start one with `faultlab present TALK`.\n".to_owned(),
         };
         if !follows {
             return if kept.is_some() {
@@ -112,7 +112,7 @@ fn page(talk: &Talk, kept: &Kept, now: u64, width: usize) -> String {
         }
     };
     rows(&format!(
-        "{}   {} of {}   beat {} of {}",
+        "{}   {} of {}   step {} of {}",
         talk.title,
         minutes(elapsed),
         minutes(talk.takes()),
@@ -123,13 +123,13 @@ fn page(talk: &Talk, kept: &Kept, now: u64, width: usize) -> String {
     let pace = if late > 0 { format!("   {} late", minutes(Span(late))) } else { String::new() };
     rows(&format!("{}: planned {} to {}{pace}\n", beat.name, minutes(begins), minutes(ends)));
     if stop.phase == Phase::Opens {
-        rows(&format!("The title stands on the screen. {}", talk.goal));
+        rows(&format!("The title screen is shown. {}", talk.goal));
         rows(&format!("\nNEXT  {}", next(talk, stop)));
         return page;
     }
     beat.notes.lines().for_each(|line| rows(line.trim()));
     if let Some(question) = &beat.asks {
-        rows(&format!("\nASKS  {}", question.question));
+        rows(&format!("\nASK   {}", question.question));
         let votes = kept.votes.get(&beat.name);
         for (k, answer) in question.answers.iter().enumerate() {
             let mark = if answer.misconception().is_none() { "►" } else { " " };
@@ -139,18 +139,18 @@ fn page(talk: &Talk, kept: &Kept, now: u64, width: usize) -> String {
             rows(&format!("{mark} {} {}{behind}  {hands}", k + 1, answer.text()));
         }
     }
-    rows(&format!("\nSEEN  {}: {}", beat.shows, beat.says));
+    rows(&format!("\nSHOWN {}: {}", beat.shows, beat.says));
     rows(&format!("\nNEXT  {}", next(talk, stop)));
     page
 }
 
 /// Says what the next key of the remote brings.
 fn next(talk: &Talk, stop: Stop) -> String {
-    let Some(next) = talk.after(stop) else { return "nothing: this is the end".to_owned() };
+    let Some(next) = talk.after(stop) else { return "end of the talk".to_owned() };
     let beat = &talk.beats[next.beat];
     match (&beat.asks, next.phase) {
         (Some(question), Phase::Begins) => format!("{}: {}", beat.name, question.question),
-        (Some(_), _) => "the run answers".to_owned(),
+        (Some(_), _) => "the run continues and shows the answer".to_owned(),
         _ => format!("{}: {}, {}", beat.name, beat.shows, beat.says),
     }
 }

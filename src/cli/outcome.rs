@@ -1,17 +1,14 @@
-//! What came of a run, as one JSON object and in words.
-
-use std::fmt;
+//! The result of a run as a JSON object.
 
 use serde::Serialize;
 
 use crate::causes::{self, Remedies};
 use crate::faults;
 use crate::lab::replay::Digest;
-use crate::lab::words::asked_for;
 use crate::lab::{Origin, Parted, Replay, Session, WhatIf};
+use crate::oracles::Verdict;
 use crate::oracles::views::Cell;
-use crate::oracles::{Grade, State, Verdict};
-use crate::sim::{Address, Input, Instant};
+use crate::sim::{Address, Input};
 
 use super::chain::OfChain;
 use super::why::{self, Explained};
@@ -155,21 +152,15 @@ impl Outcome {
         }
     }
 
-    /// Plays the run with each thing that its file sets otherwise, and adds what came of it.
-    pub fn with(mut self, what_if: &[WhatIf], seed: u64) -> Outcome {
-        let change = |one: &WhatIf| OfChange {
+    /// Adds the `what_if` entries of the scenario, each with whether it was met.
+    pub fn with(mut self, what_if: &[(WhatIf, bool)]) -> Outcome {
+        let change = |(one, met): &(WhatIf, bool)| OfChange {
             change: one.change.clone(),
             expect: one.expect().to_string(),
-            met: one.is_met(seed),
+            met: *met,
         };
         self.what_if = what_if.iter().map(change).collect();
         self
-    }
-
-    /// Returns whether all that the scenario expects came true.
-    pub fn as_expected(&self) -> bool {
-        let met = self.expectations.iter().map(|expectation| expectation.met);
-        met.chain(self.what_if.iter().map(|change| change.met)).all(|met| met)
     }
 }
 
@@ -188,28 +179,6 @@ fn views(session: &Session) -> Vec<OfView> {
     (1..=truth.nodes()).map(Address::Node).flat_map(of_node).collect()
 }
 
-impl OfView {
-    /// Returns whether anybody ever found the node ill.
-    fn is_notable(&self) -> bool {
-        self.alarm_us + self.gray_us + self.detected_us > 0
-    }
-}
-
-impl fmt::Display for OfView {
-    /// Writes how long somebody found the node ill: `n1 to m1 (ping): gray 9.1s, detected 0.4s`.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} to {} ({}):", self.node, self.monitor, self.probe)?;
-        let times = [self.well_us, self.alarm_us, self.gray_us, self.detected_us];
-        let cells = Cell::ALL.iter().zip(times).skip(1).filter(|(_, us)| *us > 0);
-        for (place, (cell, us)) in cells.enumerate() {
-            let comma = if place > 0 { "," } else { "" };
-            let (whole, tenths) = (us / 1_000_000, us / 100_000 % 10);
-            write!(f, "{comma} {} for {whole}.{tenths}s", cell.word())?;
-        }
-        writeln!(f)
-    }
-}
-
 impl OfProperty {
     fn of(verdict: &Verdict) -> OfProperty {
         OfProperty {
@@ -220,77 +189,5 @@ impl OfProperty {
             count: verdict.count,
             text: verdict.first.as_ref().map(|finding| finding.text.clone()),
         }
-    }
-
-    fn holds(&self) -> bool {
-        self.verdict == State::Held.word()
-    }
-}
-
-impl fmt::Display for Outcome {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{} ({}), seed {}", self.title, self.scenario, self.seed)?;
-        let at = Instant(self.virtual_us);
-        writeln!(f, "{at}, {} events, digest {}", self.events, self.digest)?;
-        if !self.faults.is_empty() || !self.switches.is_empty() {
-            writeln!(f)?;
-        }
-        for OfFault { id, label, at_us, stage, .. } in &self.faults {
-            writeln!(f, "{id:<4} {:>9}  {label} ({stage})", Instant(*at_us))?;
-        }
-        for OfSwitch { switch, on, at_us } in &self.switches {
-            let turned = || format!("{switch} is turned {}", if *on { "on" } else { "off" });
-            let what = asked_for(switch, *on).map_or_else(turned, str::to_owned);
-            writeln!(f, "{:<4} {:>9}  {what}", "", Instant(*at_us))?;
-        }
-        writeln!(f)?;
-        for verdict in &self.verdicts {
-            verdict.fmt(f)?;
-        }
-        for (place, view) in self.views.iter().filter(|view| view.is_notable()).enumerate() {
-            if place == 0 {
-                writeln!(f)?;
-            }
-            view.fmt(f)?;
-        }
-        for chain in self.chains.iter().filter(|chain| !chain.told.is_empty()) {
-            write!(f, "\n{chain}")?;
-        }
-        if !self.harmless.is_empty() {
-            writeln!(f)?;
-        }
-        for Harmless { id, text } in &self.harmless {
-            writeln!(f, "{id:<4} {text}")?;
-        }
-        if !self.expectations.is_empty() {
-            writeln!(f)?;
-        }
-        for OfExpectation { expect, met } in &self.expectations {
-            writeln!(f, "{:<8} {expect}", if *met { "met" } else { "not met" })?;
-        }
-        if !self.what_if.is_empty() {
-            writeln!(f, "\nwhat if")?;
-        }
-        for OfChange { change, expect, met } in &self.what_if {
-            writeln!(f, "{:<8} {change}: {expect}", if *met { "met" } else { "not met" })?;
-        }
-        writeln!(f, "\n{}", self.token)
-    }
-}
-
-impl fmt::Display for OfProperty {
-    /// Writes the verdict with its first finding; a deviation that was seen is no violation.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let seen = !self.holds() && self.grade == Grade::Deviation.word();
-        let word = if seen { "seen" } else { self.verdict };
-        write!(f, "{word:<8} {}", self.property)?;
-        if let (Some(at), Some(text)) = (self.at_us, &self.text) {
-            let more = self.count.saturating_sub(1);
-            write!(f, " at {}: {text}", Instant(at))?;
-            if more > 0 {
-                write!(f, " (and {more} more)")?;
-            }
-        }
-        writeln!(f)
     }
 }

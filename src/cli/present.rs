@@ -17,6 +17,7 @@ use crate::tui::rehearsal;
 use crate::tui::show::Show;
 
 use super::input::is_file;
+use super::text::{count, fit, hanging, paragraph};
 use super::{NOT_AS_EXPECTED, Result, Trouble, say, screen};
 
 /// The file, among the data, that says where a talk stands.
@@ -30,14 +31,13 @@ const ASKED_WAIT: Duration = Duration::from_millis(50);
 /// is another lecture.
 const RESUMED_WITHIN: u64 = 2 * 3_600;
 
-/// What `present` is given.
+/// The arguments of `present`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// A talk or a lesson, a file of your own with one, or the word of a run; the talks that come
-    /// along are listed where none is named
+    /// A talk or lesson, by name or file, or a replay token; if omitted, the talks are listed
     #[arg(value_name = "TALK|FILE|TOKEN")]
     talk: Option<String>,
-    /// Rehearse it without a screen: print the running order, and what would surprise you
+    /// Do a dry run: print the outline, and report steps that do not go as written
     #[arg(long)]
     check: bool,
     #[command(flatten)]
@@ -53,12 +53,12 @@ pub fn talk(wanted: &str) -> Result<(String, Talk)> {
     if let Some(name) = named::find(wanted, names.clone()).filter(|_| !is_file(wanted)) {
         let lesson = lessons::find(name).transpose()?.map(|lesson| made::of_lesson(&lesson));
         let talk = talks::find(name).transpose()?.or(lesson);
-        let talk = talk.expect("its name stands in one of the lists");
+        let talk = talk.expect("the name is in one of the lists");
         return with_beats(name.to_owned(), talk);
     }
     if !is_file(wanted) {
         let names: Vec<&str> = names.collect();
-        let expected = format!("a file, a token, or one of {}", names.join(", "));
+        let expected = format!("a file, a replay token, or one of {}", names.join(", "));
         return Err(Trouble::from(named::unknown("talk", wanted, &expected, &names)));
     }
     let bytes = files::read_bytes(Path::new(wanted), FILE_BYTES_MAX as u64)?;
@@ -75,7 +75,9 @@ pub fn talk(wanted: &str) -> Result<(String, Talk)> {
 /// Refuses a lesson that asks nothing, of which no talk can be made.
 fn with_beats(name: String, talk: Talk) -> Result<(String, Talk)> {
     if talk.beats.is_empty() {
-        return Err(Trouble::from(format!("{name} asks nothing; `faultlab learn` opens it")));
+        return Err(Trouble::from(format!(
+            "{name} has no questions to present; open it with `faultlab learn`"
+        )));
     }
     Ok((name, talk))
 }
@@ -92,7 +94,8 @@ pub fn run(args: &Args, own: Vec<PathBuf>, look: screen::Look) -> Result<ExitCod
 fn list() -> Result<ExitCode> {
     for (name, text) in TALKS {
         let talk = read_talk(name, text)?;
-        say(format_args!("{name:<14} {} ({} minutes)\n", talk.title, minutes(talk.takes())))?;
+        let title = format!("{} ({} minutes)", talk.title, minutes(talk.takes()));
+        say(hanging(&format!("{name:<14} "), &title))?;
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -177,8 +180,8 @@ pub fn minutes(span: Span) -> String {
 fn check(wanted: &str) -> Result<ExitCode> {
     let (name, talk) = talk(wanted)?;
     let (shown, surprises) = rehearsal::rehearse(&talk, 1);
-    let (beats, takes) = (talk.beats.len(), minutes(talk.takes()));
-    say(format_args!("{}\n{beats} beats, {takes} minutes\n\n", talk.title))?;
+    let (beats, takes) = (count(talk.beats.len() as u64, "step"), minutes(talk.takes()));
+    say(format_args!("{}{beats}, {takes} minutes\n\n", paragraph(&talk.title)))?;
     let mut begins = Span::ZERO;
     for (beat, k) in talk.beats.iter().zip(0..) {
         let stands = shown.iter().find(|s| s.stop.beat == k && s.stop.phase == Phase::Stands);
@@ -186,17 +189,16 @@ fn check(wanted: &str) -> Result<ExitCode> {
         let (at, asks) = (minutes(begins), beat.asks.as_ref().map(|asks| &asks.question));
         say(format_args!("{at:>6}  {verdict:<12}  {}\n", beat.name))?;
         for text in asks.into_iter().chain([&beat.says]) {
-            say(format_args!("{:>6}  {text}\n", ""))?;
+            say(hanging(&" ".repeat(8), text))?;
         }
         begins = begins + beat.takes;
     }
     if surprises.is_empty() {
-        say(format_args!("\n{name}: no surprises\n"))?;
+        say(format_args!("\n{name}: no problems found\n"))?;
         return Ok(ExitCode::SUCCESS);
     }
     for surprise in surprises {
-        say(format_args!("\n{name}: {surprise}"))?;
+        say(format_args!("\n{}", fit(&format!("{name}: {surprise}"), 2)))?;
     }
-    say("\n")?;
     Ok(ExitCode::from(NOT_AS_EXPECTED))
 }

@@ -56,7 +56,8 @@ fn read(path: &Path) -> (Option<Progress>, Option<String>) {
         Kept::Nothing => (None, None),
         Kept::Read(Ok(progress)) => (Some(progress), None),
         Kept::Read(Err(newer)) => {
-            let line = format!("{}: {newer}; what is new is kept beside it", path.display());
+            let line =
+                format!("{}: {newer}; new progress is saved to a separate file", path.display());
             (None, Some(line))
         }
         Kept::Damaged(line) => (None, Some(line)),

@@ -8,19 +8,21 @@ use serde_json::{Value, json};
 use crate::experiments::matrix::cells;
 use crate::lab::named;
 use crate::lab::scenario::Expectation;
-use crate::oracles::{self, Kind, OF_LOAD, OF_MONITORS};
+use crate::oracles::names::{self, Category};
+use crate::oracles::{self, Grade, Kind, OF_LOAD, OF_MONITORS};
 use crate::protocols::{Entry, PROTOCOLS, ProtocolSpec};
 use crate::sim::Nature;
 
+use super::text::{definitions, fit, hanging, paragraph};
 use super::{Result, say, say_json};
 
-/// What `protocols` is given.
+/// The arguments of `protocols`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Show the page of one algorithm
+    /// Describe this protocol
     #[arg(value_name = "NAME")]
     name: Option<String>,
-    /// Write one JSON object
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
 }
@@ -44,10 +46,8 @@ fn list(as_json: bool) -> Result<ExitCode> {
         say_json(&json!({ "protocols": all }))?;
         return Ok(ExitCode::SUCCESS);
     }
-    let width = PROTOCOLS.iter().map(|entry| entry.name.len()).max().unwrap_or_default();
-    for entry in PROTOCOLS {
-        say(format_args!("{:<width$}  {}\n", entry.name, entry.title))?;
-    }
+    let rows: Vec<_> = PROTOCOLS.iter().map(|entry| (entry.name, entry.title)).collect();
+    say(definitions(0, &rows))?;
     Ok(ExitCode::SUCCESS)
 }
 
@@ -112,44 +112,74 @@ impl Page {
 
     fn in_words(&self) -> String {
         let entry = self.entry;
-        let mut text = format!("{}: {}\n", entry.name, entry.title);
-        if !entry.also.is_empty() {
-            let _ = writeln!(text, "also called {}", entry.also.join(", "));
-        }
-        let _ = writeln!(text, "\nsurvives  {}\nbreaks    {}", entry.bears, entry.breaks);
-        let _ = writeln!(text, "source    {}", entry.source);
-        let _ = writeln!(text, "nodes     {} to {}", entry.nodes.start(), entry.nodes.end());
-        text.push_str("\nMessages\n");
-        for kind in entry.messages {
+        let mut text = hanging(&format!("{}: ", entry.display_name()), entry.title);
+        let _ = writeln!(text, "\n{}", paragraph(entry.how_it_works()));
+        let nodes = format!("{} to {}", entry.nodes.start(), entry.nodes.end());
+        let names: Vec<&str> =
+            std::iter::once(entry.name).chain(entry.also.iter().copied()).collect();
+        text += &definitions(
+            0,
+            &[
+                ("tolerates", entry.bears),
+                ("fails under", entry.breaks),
+                ("nodes", &nodes),
+                ("names", &names.join(", ")),
+                ("source", entry.source),
+            ],
+        );
+        text += &self.properties();
+        let messages = entry.messages.iter().map(|kind| {
             let fields = kind.fields.join(", ");
-            let (glyph, name, nature) = (kind.glyph, kind.name, word(kind.nature));
-            let _ = writeln!(text, "  {glyph}  {name:<18} {nature:<8} {fields}");
-        }
-        text.push_str("\nWhat a liar says: `Lie(says: …)`\n");
-        for (name, says) in UNTRUTHS.iter().zip(entry.lies) {
-            let _ = writeln!(text, "  {name:<9} {says}");
-        }
-        text.push_str("\nWhat is checked, and the word for `expect` if it breaks\n");
-        for kind in judged(entry) {
-            let (name, broken, says) = (kind.property, Expectation::broken(kind.grade), kind.says);
-            let needs = oracles::needs(name).map(|field| format!(" (with `{field}`)"));
-            let _ = writeln!(text, "  {name:<26} {broken:<10} {says}{}", needs.unwrap_or_default());
-        }
+            (kind.name, format!("{:7}  {fields}", word(kind.nature)))
+        });
+        let _ = write!(text, "\nMessages\n{}", definitions(2, &messages.collect::<Vec<_>>()));
+        let lies: Vec<_> = UNTRUTHS.into_iter().zip(entry.lies).collect();
+        let _ =
+            write!(text, "\nByzantine behaviours, for `Lie(says: …)`\n{}", definitions(2, &lies));
         if !self.cells.is_empty() {
-            text.push_str("\nIts cells in the table (`faultlab matrix --protocol ");
-            let _ = writeln!(text, "{}` plays them)", entry.name);
+            let rows: Vec<_> = self.cells.iter().map(|(_, _, name, title)| (name, title)).collect();
+            let command = format!("faultlab matrix --protocol {}", entry.name);
+            let _ = write!(text, "\nScenarios (`{command}` runs them)\n{}", definitions(2, &rows));
         }
-        let width = self.cells.iter().map(|(_, _, scenario, _)| scenario.len()).max().unwrap_or(0);
-        for (id, class, scenario, title) in &self.cells {
-            let _ = writeln!(text, "  {id:<4} {class:<18} {scenario:<width$} {title}");
-        }
-        let _ = writeln!(text, "\nIts settings in a scenario\n{}", self.settings());
+        let _ = write!(text, "\nDefault settings\n{}", fit(&self.settings(), 4));
         let further = self.settings.further();
         if !further.is_empty() {
-            text.push_str("\nAnd these, which stand so where a file doesn't have them\n");
+            let _ =
+                write!(text, "\nFurther settings and their defaults\n{}", definitions(2, further));
         }
-        for (setting, says) in further {
-            let _ = writeln!(text, "  {setting:<26} {says}");
+        text
+    }
+
+    /// Lists the checked properties by category, each with how `expect` names it.
+    fn properties(&self) -> String {
+        let mut text = String::new();
+        for (category, heading) in [
+            (Category::Safety, "Safety properties (`expect` them as Held or Violated)"),
+            (Category::Liveness, "Liveness properties (`expect` them as Held or as noted)"),
+            (
+                Category::Internal,
+                "Internal errors, each with the condition it breaks (`expect` as Seen or NotSeen)",
+            ),
+        ] {
+            let kinds = judged(self.entry).map(|kind| (kind, names::of(kind.property)));
+            let rows =
+                kinds.filter(|(_, names)| names.category() == category).map(|(kind, names)| {
+                    let needs =
+                        oracles::needs(kind.property).map(|field| format!(" Needs `{field}`."));
+                    let (name, says) = match (category, kind.grade) {
+                        (_, Grade::Deviation) => (names.violation, kind.says.to_owned()),
+                        (Category::Liveness, grade) => (
+                            names.guarantee,
+                            format!("{} Otherwise {}.", kind.says, Expectation::broken(grade)),
+                        ),
+                        _ => (names.guarantee, kind.says.to_owned()),
+                    };
+                    (name, says + &needs.unwrap_or_default())
+                });
+            let rows: Vec<_> = rows.collect();
+            if !rows.is_empty() {
+                let _ = write!(text, "\n{heading}\n{}", definitions(2, &rows));
+            }
         }
         text
     }

@@ -9,6 +9,7 @@ use crate::experiments::Trials;
 use crate::experiments::remedies::{Comparison, Difference, Line, Metric, Played, Runs, Trend};
 use crate::faults::FAULTS;
 use crate::lab::named;
+use crate::mechanisms::switch_title;
 
 use super::text::{count, hanging, paragraph, thousands};
 use super::{Result, input, say, say_json};
@@ -82,7 +83,8 @@ impl Results {
                  would have helped in a given scenario.",
             );
         }
-        let width = self.lines.iter().map(|line| line.mechanism.chars().count()).max().unwrap_or(0);
+        let width =
+            self.lines.iter().map(|line| switch_title(line.switch).len()).max().unwrap_or(0);
         let mut text = paragraph(
             "Counts are totals over all seeds, without → with the mechanism. They are shown only \
              if several seeds agree; ? means that too few did, and · means no difference. A run is \
@@ -96,11 +98,12 @@ impl Results {
         }
         let _ = writeln!(text, "\nCost without faults\n  {:width$}  events  mean latency", "");
         for (place, line) in self.lines.iter().enumerate() {
-            let Line { mechanism, events_percent, time_percent, .. } = line;
+            let Line { events_percent, time_percent, .. } = line;
+            let mechanism = switch_title(line.switch);
             let cost = if self.runs.has_cost(&self.played, place) {
                 format!("{events_percent:>+4} %  {time_percent:>+10} %")
             } else {
-                "not tested (needs request queues, which only the overload runs have)".to_owned()
+                "not tested (applies only to the overload runs)".to_owned()
             };
             let _ = writeln!(text, "  {mechanism:width$}  {cost}");
         }
@@ -123,7 +126,11 @@ impl Results {
             (0..self.lines.len()).map(|mechanism| self.compare(mechanism, class)).collect();
         for (line, comparison) in self.lines.iter().zip(&compared) {
             if comparison.finding().is_some() {
-                text += &row(&line.mechanism, width, comparison.differences.each_ref().map(cell));
+                text += &row(
+                    &switch_title(line.switch),
+                    width,
+                    comparison.differences.each_ref().map(cell),
+                );
             }
         }
         if compared.iter().all(Comparison::is_harmless) {

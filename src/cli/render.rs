@@ -22,34 +22,34 @@ use super::{Result, Trouble, input, run, why};
 /// The most columns and lines of a picture: more than any screen has.
 const SIZE_MAX: (u16, u16) = (500, 300);
 
-/// What `render` is given.
+/// The arguments of `render`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The name of a scenario, its file, or a token
+    /// A built-in scenario, a scenario file or a replay token
     #[arg(value_name = "SCENARIO.ron|TOKEN")]
     what: String,
-    /// The moment, such as 5.3s
+    /// The simulated time to render, such as 5.3s
     #[arg(long, value_name = "TIME", value_parser = input::instant)]
     at: Instant,
-    /// Columns and lines
+    /// The terminal size, as COLUMNSxROWS
     #[arg(long, default_value = "120x36", value_parser = size)]
     size: (u16, u16),
-    /// The seed; a token has its own
+    /// The random seed [default: 1]; not allowed with a replay token
     #[arg(long)]
     seed: Option<u64>,
-    /// Set something otherwise, such as "api.db.pool=20"; see `run --help`
+    /// Override a setting, such as "api.db.pool=20"; see `faultlab run --help`
     #[arg(long, value_name = "SETTING=VALUE")]
     set: Vec<String>,
-    /// How it looks
+    /// The colour theme
     #[arg(long, default_value = THEMES[0].0)]
     theme: String,
-    /// Show every pane rather than the stage
-    #[arg(long)]
+    /// Render the details view instead of the overview
+    #[arg(long, visible_alias = "details")]
     panes: bool,
-    /// Show who told whom what, time running down
-    #[arg(long, conflicts_with = "panes")]
+    /// Render the sequence diagram instead of the cluster
+    #[arg(long, visible_alias = "sequence-diagram", conflicts_with = "panes")]
     space_time: bool,
-    /// The picture
+    /// The SVG file to write
     #[arg(long, value_name = "FILE")]
     svg: PathBuf,
 }
@@ -95,7 +95,7 @@ fn size(text: &str) -> std::result::Result<(u16, u16), String> {
     let (most_wide, most_high) = SIZE_MAX;
     let wrong = || {
         format!(
-            "`{text}` isn't a size; expected columns and lines such as 120x36, from \
+            "`{text}` isn't a size; expected columns and rows such as 120x36, from \
              {WIDTH_MIN}x{HEIGHT_MIN} to {most_wide}x{most_high}"
         )
     };

@@ -5,10 +5,10 @@ use crate::tui::Start;
 
 use super::{Result, Trouble, input, screen};
 
-/// What `replay` is given.
+/// The arguments of `replay`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// A token, a file with a replay, or an outage that happened: `facebook-2021`
+    /// A replay token, a replay file, or an incident such as `facebook-2021`
     #[arg(value_name = "TOKEN|FILE|INCIDENT")]
     replay: String,
     #[command(flatten)]
@@ -24,6 +24,8 @@ pub fn start(args: &Args) -> Result<Start> {
     }
     match screen::started(&args.replay, input::SEED, &[])? {
         start @ (Start::Replay { .. } | Start::Reopened { .. }) => Ok(start),
-        _ => Err(Trouble::from("that is a scenario; expected a replay: see `lab`".to_owned())),
+        _ => {
+            Err(Trouble::from("expected a replay, found a scenario; use `faultlab lab`".to_owned()))
+        }
     }
 }

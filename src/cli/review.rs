@@ -4,7 +4,7 @@ use std::time::SystemTime;
 
 use super::screen;
 
-/// What `review` is given.
+/// The arguments of `review`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
     #[command(flatten)]

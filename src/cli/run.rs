@@ -1,7 +1,7 @@
-//! `faultlab run`: one run without a screen, and what came of it.
+//! `faultlab run`: runs one scenario without the terminal UI and reports the result.
 
 use std::collections::BTreeMap;
-use std::io::{self, Write};
+use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -14,94 +14,126 @@ use crate::sim::Instant;
 use super::input::{self, Given};
 use super::kinds::Kinds;
 use super::outcome::Outcome;
+use super::report::{Report, Source};
 use super::traffic::Traffic;
-use super::{NOT_AS_EXPECTED, Result, Trouble, journal, say, say_json, why};
+use super::{NOT_AS_EXPECTED, Result, Trouble, complain, journal, say, say_json, why};
 
-/// What `run` is given.
+/// The longest replay token that is printed to a terminal without `--share`.
+const TOKEN_CHARS_MAX: usize = 200;
+
+/// The arguments of `run`.
 #[derive(Debug, clap::Args)]
 #[expect(clippy::doc_markdown, reason = "the help shows these lines as they stand")]
 pub struct Args {
-    /// The name of a scenario, its file, or a token; `scenarios` lists those that come along
+    /// A built-in scenario (see `faultlab scenarios`), a scenario file or a replay token
     #[arg(value_name = "SCENARIO.ron|TOKEN")]
     what: String,
-    /// The seed; a token has its own
+    /// The random seed [default: 1]; not allowed with a replay token
     #[arg(long)]
     seed: Option<u64>,
-    /// When to end, such as 60s; the scenario and the token have an end of their own
+    /// Stop at this simulated time, such as 60s, instead of at the end of the scenario
     #[arg(long, value_name = "TIME", value_parser = input::instant)]
     until: Option<Instant>,
-    /// Set something otherwise, such as "api.db.pool=20"; may be given again
+    /// Override a setting, such as "api.db.pool=20"; can be repeated
     ///
-    /// The way to a setting goes by the names in the file. Of services it is the
-    /// part, whom it needs, and the field; of a fault its id and the field:
-    /// "slow.by=300ms". Of an algorithm, the network and whoever calls the name of
-    /// the field will do: "heartbeat=20ms", "loss=1%", "nodes=7".
+    /// Settings are named after the fields of the scenario file:
+    ///   protocol, network, workload  FIELD: "heartbeat=20ms", "loss=1%", "nodes=7"
+    ///   fault                        ID.FIELD: "slow.by=300ms"
+    ///   service                      SERVICE.FIELD: "api.copies=8"
+    ///   dependency of a service      SERVICE.DEPENDENCY.FIELD: "api.db.pool=20"
+    ///   mechanism                    SWITCH: "retry_budget=true"
     #[arg(long, value_name = "SETTING=VALUE", verbatim_doc_comment)]
     set: Vec<String>,
-    /// Write one JSON object
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
-    /// Write what happened, one JSON line for each record
+    /// Print the replay token even if it is long; it is always printed to a pipe or file
+    #[arg(long)]
+    share: bool,
+    /// Write every event of the run to a file, as JSON Lines
     ///
-    ///   id       its number, from 0
-    ///   at_us    when, in virtual microseconds since the run began
-    ///   who      where: "n1", "c1" for a client, "m1" for a monitor;
-    ///            null for what happens to the world
-    ///   because  what led to it: {"of": ID}, or {"lack_of": ID} where a
-    ///            record says that something did not happen
-    ///   what     its kind, which says what other fields there are:
-    ///            "sent" has "to", "message" and "values"
+    ///   id       the event's number, from 0
+    ///   at_us    simulated microseconds since the start of the run
+    ///   who      "n1" for a node, "c1" for a client, "m1" for a monitor,
+    ///            or null for a global event
+    ///   because  its causes: {"of": ID}, or {"lack_of": ID} if event ID
+    ///            records that something did not happen
+    ///   what     the kind of event, which determines the other fields;
+    ///            for example, "sent" has "to", "message" and "values"
     #[arg(long, value_name = "FILE", verbatim_doc_comment)]
     trace: Option<PathBuf>,
-    /// Write the calls and returns of the clients, one JSON line each
+    /// Write the history of client requests to a file, as JSON Lines
     ///
-    ///   at_us      when, in virtual microseconds since the run began
-    ///   client     who calls: "c3", or "m1" for a monitor, which has
-    ///              keys of its own
-    ///   process    which of its calls, such as "c3#17"; a process makes
-    ///              one call and no more
+    ///   at_us      simulated microseconds since the start of the run
+    ///   client     "c3" for a client, or "m1" for a monitor, which uses
+    ///              its own keys
+    ///   process    the request's id, such as "c3#17"; each process makes
+    ///              exactly one request
     ///   operation  "read" or "write"
-    ///   key        of what
-    ///   value      what is written or was read; null for nothing, and
-    ///              where it is not known yet
-    ///   type       "invoke" where the call begins, and then how it ended:
-    ///     "ok"     the write took effect, or the read saw this value
-    ///     "fail"   it was refused; it had no effect and will have none
-    ///     "info"   the client gave up; nobody knows whether it took
-    ///              effect, or still will
+    ///   key        the key that is read or written
+    ///   value      the value written or read; null if absent or not yet known
+    ///   type       "invoke" when the request starts, then one of:
+    ///     "ok"     the write took effect, or the read returned this value
+    ///     "fail"   the request was rejected and will have no effect
+    ///     "info"   the client gave up, and the outcome is unknown
     ///
-    /// A call that still waits when the run ends has no second line;
-    /// read it as "info".
+    /// A request still in flight at the end of the run has no second line.
+    /// Treat it as "info".
     #[arg(long, value_name = "FILE", verbatim_doc_comment)]
     pub history: Option<PathBuf>,
 }
 
-/// Runs.
+/// Runs the scenario and prints the result.
 pub(super) fn run(args: &Args) -> Result<ExitCode> {
     let given = input::given(&args.what)?.set(&args.set)?;
+    let is_replay = matches!(given, Given::Replay(_));
     let Played { name, session, parted, what_if } = play(given, args.seed, args.until)?;
     if args.trace.is_some() || args.history.is_some() {
         journal::write(&session, args.trace.as_deref(), args.history.as_deref())?;
     }
     let mut chains = why::chains(&session);
-    why::decide(&session, &mut chains);
     let remedies = why::remedies(&session, &chains);
-    let outcome = Outcome::of(&name, &session, parted, (&chains, remedies.as_ref()));
-    // What is expected of changes is expected at the end of the whole run.
-    let what_if = if args.until.is_none() { what_if } else { Vec::new() };
-    let outcome = outcome.with(&what_if, session.seed());
-    let (names, calls) = (Names::of(session.scenario()), Traffic::of(&session));
-    let kinds = Kinds::of(&session);
-    if !args.json {
-        say(names.tell(&format!("{outcome}{calls}{kinds}")))?;
-    } else if names.is_empty() {
-        say_json(&outcome)?;
+    // The `what_if` expectations apply to the whole run only.
+    let what_if = what_if.into_iter().filter(|_| args.until.is_none()).map(|one| {
+        let met = one.is_met(session.seed());
+        (one, met)
+    });
+    let what_if: Vec<(WhatIf, bool)> = what_if.collect();
+    let (calls, kinds) = (Traffic::of(&session), Kinds::of(&session));
+    if args.json {
+        why::decide(&session, &mut chains);
+        let outcome = Outcome::of(&name, &session, parted, (&chains, remedies.as_ref()));
+        let (outcome, names) = (outcome.with(&what_if), Names::of(session.scenario()));
+        if names.is_empty() {
+            say_json(&outcome)?;
+        } else {
+            let names = names.iter().map(|(who, name)| (who.to_string(), name.to_owned()));
+            say_json(&OfSystem { outcome: &outcome, names: names.collect(), calls, kinds })?;
+        }
     } else {
-        let names = names.iter().map(|(who, name)| (who.to_string(), name.to_owned())).collect();
-        say_json(&OfSystem { outcome: &outcome, names, calls, kinds })?;
+        let report = Report::new(&Source {
+            name: &name,
+            session: &session,
+            chains: chains.iter().map(|explained| &explained.chain).collect(),
+            remedies: remedies.as_ref(),
+            what_if: &what_if,
+            is_replay,
+        });
+        say(format_args!("{report}{calls}{kinds}\n{}\n", token(&session, args.share)))?;
     }
-    let as_expected = outcome.as_expected();
+    let verdicts = session.panel().verdicts(session.clock());
+    let as_expected = session.scenario().expect.iter().all(|one| one.is_met(&verdicts))
+        && what_if.iter().all(|(_, met)| *met);
     Ok(if as_expected { ExitCode::SUCCESS } else { ExitCode::from(NOT_AS_EXPECTED) })
+}
+
+/// Returns the replay token, or a hint if it would fill a terminal with noise.
+fn token(session: &Session, share: bool) -> String {
+    let token = Replay::of(session).to_token();
+    if token.len() > TOKEN_CHARS_MAX && !share && io::stdout().is_terminal() {
+        return "Add --share to print the replay token.".to_owned();
+    }
+    format!("Replay token, for `faultlab replay`:\n{token}")
 }
 
 /// What came of a run of services: who is called what, and the calls among them.
@@ -134,21 +166,22 @@ pub(super) fn play(given: Given, seed: Option<u64>, until: Option<Instant>) -> R
             let mut session = Session::new(scenario, seed.unwrap_or(input::SEED));
             if !session.advance_to(until, MOVES_MAX) {
                 let at = session.clock();
-                let message = format!("`{name}` takes more than {MOVES_MAX} moves; it got to {at}");
+                let message = format!("`{name}` exceeds the limit of {MOVES_MAX} events, at {at}");
                 return Err(Trouble::from(message));
             }
             Ok(Played { name, session, parted: None, what_if })
         }
         Given::Replay(replay) => {
             if seed.is_some() {
-                let message = "--seed: a replay has its own seed; expected none".to_owned();
+                let message =
+                    "--seed cannot be used with a replay, which has its own seed".to_owned();
                 return Err(Trouble::from(message));
             }
             let name = replay.name().unwrap_or("replay").to_owned();
             let (session, parted) = again(&replay, until)?;
             if let Some(parted) = parted {
                 // What is asked for is answered all the same.
-                let _ = writeln!(io::stderr(), "note: {parted}");
+                complain(&format_args!("note: {parted}"));
             }
             Ok(Played { name, session, parted, what_if: Vec::new() })
         }

@@ -26,13 +26,13 @@ const REPLAYS_MAX: usize = 20;
 /// How the screen looks, before the subcommand or after it.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub struct Look {
-    /// The colours: default, light, projector, terminal, high-contrast, colour-blind-safe
+    /// The colour theme: default, light, projector, terminal, high-contrast, colour-blind-safe
     #[arg(long, value_name = "NAME", value_parser = theme)]
     theme: Option<String>,
-    /// Draw with plain ASCII alone
+    /// Use only ASCII characters
     #[arg(long)]
     ascii: bool,
-    /// Leave the mouse to the terminal, which marks text with it
+    /// Do not capture the mouse, so that the terminal can select text
     #[arg(long)]
     no_mouse: bool,
 }
@@ -137,7 +137,7 @@ fn name(title: &str, digest: u64) -> String {
 }
 
 fn no_folder() -> String {
-    "nothing can be kept: there is no home folder, and FAULTLAB_DATA names none".to_owned()
+    "cannot save: there is no home directory, and FAULTLAB_DATA is not set".to_owned()
 }
 
 /// Reads what is kept of one lesson, or says what cannot be read.

@@ -7,31 +7,34 @@ use serde_json::json;
 
 use crate::experiments::Trials;
 use crate::experiments::sweep::{Point, Sweep, Swept};
+use crate::oracles::names;
 
 use super::input::{self, Given};
+use super::text::{hanging, paragraph};
 use super::{Result, Trouble, say, say_json};
 
 /// How many columns a full bar has.
-const BAR: usize = 30;
+const BAR: usize = 20;
 
-/// What `sweep` is given.
+/// The arguments of `sweep`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The name of a scenario, or its file; `scenarios` lists those that come along
+    /// A built-in scenario (see `faultlab scenarios`) or a scenario file
     #[arg(value_name = "SCENARIO.ron")]
     what: String,
     /// The setting and its values: "api.db.pool=5..40", "slow.by=100ms..500ms step 50ms", "a=1,2,4"
     ///
-    /// Given again, it sets something else for all runs. `run --help` says how a setting is called.
+    /// Repeat the flag with a single value to override another setting in all runs. See
+    /// `faultlab run --help` for the names of settings.
     #[arg(long, value_name = "SETTING=VALUES", required = true)]
     set: Vec<String>,
-    /// How many seeds each value is played with
+    /// Number of seeds per value
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=1_000))]
     seeds: u64,
     /// The first seed
     #[arg(long, default_value_t = input::SEED)]
     seed: u64,
-    /// Write one JSON object
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
 }
@@ -39,7 +42,7 @@ pub struct Args {
 /// Plays every value.
 pub fn run(args: &Args) -> Result<ExitCode> {
     let Given::Scenario(name, described) = input::given(&args.what)? else {
-        return Err(Trouble::from("that is a replay; expected a scenario".to_owned()));
+        return Err(Trouble::from("expected a scenario, found a replay".to_owned()));
     };
     let sweep = Sweep::new(&described.scenario, &args.set);
     let sweep = sweep.map_err(|wrong| Trouble::from(format!("--set: {wrong}")))?;
@@ -60,27 +63,26 @@ pub fn run(args: &Args) -> Result<ExitCode> {
 fn in_words(title: &str, Swept { setting, seeds, points, cliff }: &Swept) -> String {
     let widths = points.iter().map(|point| point.value.chars().count());
     let wide = widths.max().unwrap_or(0).max(setting.chars().count());
-    let mut text = format!("{title}\n\n{setting:>wide$}  good answers");
-    let _ = writeln!(text, "{:BAR$} slowest 1 %  fails", "");
+    let mut text = format!("{}\n{setting:>wide$}  ", paragraph(title));
+    let _ = writeln!(text, "{:1$}  p99 latency  violated", "success rate", BAR + 9);
     for Point { value, good_percent, slowest_ms, fails } in points {
         let (bar, slowest) = (bar(*good_percent), format!("{slowest_ms:.0} ms"));
-        let fails = fails.iter().map(|(property, runs)| match seeds {
-            all if runs == all => (*property).to_owned(),
-            all => format!("{property} ({runs} of {all} runs)"),
+        let fails = fails.iter().map(|(property, runs)| match names::of(property).guarantee {
+            name if runs == seeds => name.to_owned(),
+            name => format!("{name} ({runs} of {seeds} runs)"),
         });
         let fails = fails.collect::<Vec<_>>().join(", ");
-        let line =
-            format!("{value:>wide$}  {good_percent:>5.1} %  {bar:<BAR$}  {slowest:>11}  {fails}");
-        let _ = writeln!(text, "{}", line.trim_end());
+        let line = format!("{value:>wide$}  {good_percent:>5.1} %  {bar:<BAR$}  {slowest:>11}  ");
+        text += &hanging(&line, &fails);
         if cliff.as_ref().is_some_and(|[before, _]| before == value) {
             let _ = writeln!(text, "{:>wide$}  {}", "", "─ ".repeat(BAR / 2 + 4).trim_end());
         }
     }
     let _ = match cliff {
         Some([before, after]) => {
-            writeln!(text, "\nIt tips over between {before} and {after}.")
+            writeln!(text, "\nThe success rate changes most between {before} and {after}.")
         }
-        None => writeln!(text, "\nNo value makes much of a difference."),
+        None => writeln!(text, "\nThe success rate hardly depends on this setting."),
     };
     text
 }

@@ -11,26 +11,58 @@ pub const WIDTH: usize = 100;
 
 /// Wraps `text` after `prefix`, and indents the following lines to the width of the prefix.
 pub fn hanging(prefix: &str, text: &str) -> String {
-    let indent = prefix.width();
-    let (mut out, mut column) = (prefix.to_owned(), indent);
-    for word in text.split(' ') {
-        if column > indent && column + 1 + word.width() > WIDTH {
+    wrap(prefix, prefix.width(), text)
+}
+
+fn wrap(prefix: &str, indent: usize, text: &str) -> String {
+    let (mut out, mut column, mut is_first) = (prefix.to_owned(), prefix.width(), true);
+    for word in &unbreakable(text) {
+        if !is_first && column + 1 + word.width() > WIDTH {
             out.truncate(out.trim_end().len());
             let _ = write!(out, "\n{:indent$}", "");
             column = indent;
-        } else if column > indent {
+        } else if !is_first {
             out.push(' ');
             column += 1;
         }
         out.push_str(word);
         column += word.width();
+        is_first = false;
     }
     format!("{}\n", out.trim_end())
+}
+
+/// Splits a text at spaces, except between a number and its unit or in short `quoted code`.
+fn unbreakable(text: &str) -> Vec<String> {
+    let mut words: Vec<String> = Vec::new();
+    for word in text.split(' ') {
+        let is_unit = ["ms", "s", "%"].contains(&word.trim_end_matches([',', '.', ';', ')']));
+        let continues = |last: &&mut String| {
+            last.len() < WIDTH / 3 && (is_unit || last.matches('`').count() % 2 == 1)
+        };
+        match words.last_mut().filter(continues) {
+            Some(last) => *last = format!("{last} {word}"),
+            None => words.push(word.to_owned()),
+        }
+    }
+    words
 }
 
 /// Wraps a paragraph.
 pub fn paragraph(text: &str) -> String {
     hanging("", text)
+}
+
+/// Wraps each line that is too long, and indents its continuation by `indent` more columns.
+pub fn fit(text: &str, indent: usize) -> String {
+    let fit_line = |line: &str| {
+        if line.width() <= WIDTH {
+            return format!("{line}\n");
+        }
+        let own = line.len() - line.trim_start_matches(' ').len();
+        wrap(&line[..own], own + indent, &line[own..])
+    };
+    text.lines().map(fit_line).collect()
 }
 
 /// Lays out terms and their descriptions in two columns, and wraps the descriptions.

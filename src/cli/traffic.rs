@@ -140,10 +140,10 @@ impl Display for Traffic {
             return Ok(());
         }
         let mut text =
-            format!("\n{:<width$}  {:>8}  {:>8}  timeouts\n", "calls a second", "usual", "most");
+            format!("\n{:<width$}  {:>8}  peak 10 s  timeouts\n", "requests/s", "baseline");
         for (way, name) in self.0.iter().zip(named) {
             let Way { usual, most, timeouts, .. } = way;
-            writeln!(text, "{name:<width$}  {usual:>8.1}  {most:>8.1}  {timeouts:>8}")?;
+            writeln!(text, "{name:<width$}  {usual:>8.1}  {most:>9.1}  {timeouts:>8}")?;
         }
         f.write_str(&text)
     }

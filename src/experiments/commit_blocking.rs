@@ -31,7 +31,7 @@ use super::{Experiment, Measured, Trials};
 /// The experiment.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "commit-blocking",
-    title: "how long locks are held when the coordinator stops, and which can be freed without it",
+    title: "how long participants block when the coordinator crashes, in 2PC and 3PC",
     parameters: PARAMETERS,
     trials: 200,
     measure,
@@ -40,19 +40,19 @@ pub const EXPERIMENT: Experiment = Experiment {
 const PARAMETERS: &[Parameter] = &[
     Parameter {
         name: "participants",
-        about: "participants beside the coordinator",
+        about: "number of participants, excluding the coordinator",
         default: "3",
         kind: Kind::Whole(1, 20),
     },
     Parameter {
         name: "outage_ms",
-        about: "for how long the coordinator is away",
+        about: "how long the coordinator is down",
         default: "1500",
         kind: Kind::Whole(1_000, 10_000),
     },
     Parameter {
         name: "loss",
-        about: "share of messages that are lost",
+        about: "fraction of messages lost",
         default: "0.05",
         kind: Kind::Number(0.0, 0.5),
     },

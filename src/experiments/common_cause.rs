@@ -23,7 +23,7 @@ use super::{Experiment, Measured, Trials};
 /// The experiment.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "common-cause",
-    title: "what more servers are worth if some of their failures have a common cause",
+    title: "how correlated failures limit the availability gained by adding servers",
     parameters: PARAMETERS,
     trials: 100_000,
     measure,
@@ -32,19 +32,19 @@ pub const EXPERIMENT: Experiment = Experiment {
 const PARAMETERS: &[Parameter] = &[
     Parameter {
         name: "unavailable",
-        about: "share of the time that a server is down",
+        about: "fraction of the time that a server is down",
         default: "0.01",
         kind: Kind::Number(0.0, 1.0),
     },
     Parameter {
         name: "beta",
-        about: "share of that which is common to all; each makes a row of its own",
+        about: "fraction of the downtime that has a common cause; one row per value",
         default: "0;0.01;0.1",
         kind: Kind::Numbers(0.0, 1.0),
     },
     Parameter {
         name: "servers",
-        about: "servers in the cluster; each makes a row of its own",
+        about: "number of servers; one row per value",
         default: "3;5",
         kind: Kind::Wholes(1, 9),
     },

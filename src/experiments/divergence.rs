@@ -23,8 +23,8 @@ use super::{Experiment, Measured, Trials};
 /// The experiment.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "divergence",
-    title: "how many acknowledged writes differ between two sides of a partition, available or \
-            consistent",
+    title: "how far the two sides of a partition diverge, in an available and in a consistent \
+        store",
     parameters: PARAMETERS,
     trials: 20,
     measure,
@@ -33,19 +33,19 @@ pub const EXPERIMENT: Experiment = Experiment {
 const PARAMETERS: &[Parameter] = &[
     Parameter {
         name: "cut_s",
-        about: "how long the network is cut into two and three; each is a row for each form",
+        about: "duration of a partition into two and three nodes; one row per value and store",
         default: "1;2;4;8",
         kind: Kind::Numbers(0.1, 600.0),
     },
     Parameter {
         name: "writes_per_s",
-        about: "writes each second, all clients together",
+        about: "total writes per second",
         default: "50",
         kind: Kind::Whole(1, 1_000),
     },
     Parameter {
         name: "clients",
-        about: "clients, each of which calls the node that answered it last",
+        about: "number of clients; each stays with the node that last responded to it",
         default: "20",
         kind: Kind::Whole(1, 100),
     },

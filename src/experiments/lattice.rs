@@ -15,7 +15,7 @@ use serde::Serialize;
 use crate::faults::storm::{Weather, storm};
 use crate::lab::scenario::PlannedFault;
 use crate::lab::{Report, Scenario, Trial, embedded, read_scenario};
-use crate::oracles::State;
+use crate::oracles::{State, names};
 use crate::sim::{Address, Instant, Keep, Record, Span, What};
 
 use super::Trials;
@@ -40,6 +40,11 @@ pub enum Model {
 }
 
 impl Model {
+    /// Returns the display name.
+    pub(crate) const fn title(self) -> &'static str {
+        if matches!(self, Model::Byzantine) { "Byzantine" } else { self.word() }
+    }
+
     /// Returns the word for it.
     pub const fn word(self) -> &'static str {
         match self {
@@ -70,7 +75,7 @@ impl Claim {
     pub const fn words(self) -> &'static str {
         match self {
             Claim::Imitates => "can imitate",
-            Claim::Harms => "does the harm of",
+            Claim::Harms => "does the same damage as",
             Claim::CannotImitate => "cannot imitate",
         }
     }
@@ -148,14 +153,14 @@ pub static ARROWS: &[Arrow] = &[
     Arrow {
         by: Model::Omission,
         of: Model::Crash,
-        says: "Nobody can tell a node that neither sends nor receives from a crashed one.",
+        says: "A node that neither sends nor receives is indistinguishable from a crashed one.",
         source: DLS,
         proof: Proof::Alike { of: STOP, by: MUTE_AND_DEAF, clients: true },
     },
     Arrow {
         by: Model::Timing,
         of: Model::Crash,
-        says: "As long as a node is paused, nobody can tell it from a crashed one.",
+        says: "While a node is paused, it is indistinguishable from a crashed one.",
         source: CRISTIAN,
         proof: Proof::Alike { of: STOP, by: FROZEN, clients: true },
     },
@@ -169,36 +174,36 @@ pub static ARROWS: &[Arrow] = &[
     Arrow {
         by: Model::Timing,
         of: Model::Omission,
-        says: "A message that takes too long is as good as lost for everyone who waits for it.",
+        says: "A message that is delayed indefinitely is indistinguishable from a lost one.",
         source: CRISTIAN,
         proof: Proof::Alike { of: LINKS_LOSE, by: LINKS_LATE, clients: true },
     },
     Arrow {
         by: Model::Byzantine,
         of: Model::Omission,
-        says: "A node that may do anything may also say nothing.",
+        says: "A node that can behave arbitrarily can also drop messages.",
         source: DLS,
         proof: Proof::Alike { of: MUTE, by: WITHHOLDS, clients: false },
     },
     Arrow {
         by: Model::Partition,
         of: Model::Crash,
-        says: "To the other nodes, a node that is cut off has stopped.",
+        says: "To the other nodes, a partitioned node looks crashed.",
         source: DLS,
         proof: Proof::Alike { of: STOP, by: CUT, clients: false },
     },
     Arrow {
         by: Model::Byzantine,
         of: Model::Timing,
-        says: "To everyone who waits, a silent node is one that speaks too late.",
+        says: "A Byzantine node can withhold its messages for as long as a slow link would.",
         source: CRISTIAN,
         proof: Proof::Alike { of: SPEAKS_LATE, by: WITHHOLDS, clients: false },
     },
     Arrow {
         by: Model::Byzantine,
         of: Model::Amnesia,
-        says: "A liar denies its promise, a wiped node forgets it: both vote twice.",
-        source: "D. Ongaro and J. Ousterhout, USENIX ATC 2014, §5.2, for the promise",
+        says: "A Byzantine node denies its vote and a wiped node forgets it: both vote twice.",
+        source: "D. Ongaro and J. Ousterhout, USENIX ATC 2014, §5.2, for one vote per term",
         proof: Proof::Harms {
             of: "amnesia-double-vote",
             by: "raft-v1-double-vote",
@@ -208,9 +213,9 @@ pub static ARROWS: &[Arrow] = &[
     Arrow {
         by: Model::Crash,
         of: Model::Omission,
-        says: "A stopped node decides nothing. A node that only hears nothing may decide \
-               differently.",
-        source: "D. Skeen, SIGMOD 1981, for the three phases that tolerate only crashes",
+        says: "A crashed node decides nothing, but a node that misses messages may decide \
+            differently from the others.",
+        source: "D. Skeen, SIGMOD 1981, for three-phase commit, which tolerates only crashes",
         proof: Proof::Apart {
             scenario: "three-phase-commit-v1-partition",
             property: "AC1 agreement",
@@ -220,7 +225,7 @@ pub static ARROWS: &[Arrow] = &[
     Arrow {
         by: Model::Omission,
         of: Model::Timing,
-        says: "A lost write does no harm later. A late one does.",
+        says: "A lost write has no later effect, but a delayed write can overwrite newer data.",
         source: CRISTIAN,
         proof: Proof::Apart {
             scenario: "primary-backup-v1-stale-write",
@@ -231,7 +236,7 @@ pub static ARROWS: &[Arrow] = &[
     Arrow {
         by: Model::Omission,
         of: Model::Amnesia,
-        says: "Lost messages don't make a node forget a promise: omission leaves its disk alone.",
+        says: "Lost messages do not make a node forget its vote, because its disk is intact.",
         source: CRISTIAN,
         proof: Proof::Apart {
             scenario: "amnesia-double-vote",
@@ -242,7 +247,7 @@ pub static ARROWS: &[Arrow] = &[
     Arrow {
         by: Model::Timing,
         of: Model::Amnesia,
-        says: "A late node remembers its vote: neither a delay nor a pause makes it vote twice.",
+        says: "A slow or paused node remembers its vote, so it does not vote twice.",
         source: CRISTIAN,
         proof: Proof::Apart {
             scenario: "amnesia-double-vote",
@@ -253,7 +258,7 @@ pub static ARROWS: &[Arrow] = &[
     Arrow {
         by: Model::Crash,
         of: Model::Byzantine,
-        says: "A stopped node says nothing wrong.",
+        says: "A crashed node sends no incorrect messages.",
         source: DLS,
         proof: Proof::Apart {
             scenario: "raft-v1-double-vote",
@@ -264,7 +269,7 @@ pub static ARROWS: &[Arrow] = &[
     Arrow {
         by: Model::Omission,
         of: Model::Byzantine,
-        says: "A lost message isn't a false one: the node still follows its state machine.",
+        says: "A node that loses messages still follows the protocol.",
         source: DLS,
         proof: Proof::Apart {
             scenario: "raft-v1-double-vote",
@@ -319,16 +324,17 @@ impl Arrow {
                     trials.run(|seed| seen_by_others(&of, seed) == seen_by_others(&by, seed));
                 let alike = same.iter().filter(|same| **same).count() as u64;
                 let all = trials.count;
-                let evidence = format!("in {alike} of {all} pairs of runs all others saw the same");
+                let evidence =
+                    format!("pairs of runs that looked identical to all others: {alike} of {all}");
                 (alike == all, evidence, all, token(&by, trials.seed_of(0)))
             }
             Proof::Harms { of, by, property } => {
                 let (of, by) = (known(of)?, known(by)?);
                 let count = |scenario| breaks(property, trials, |_| Cow::Borrowed(scenario));
                 let (first, second, all) = (count(&by), count(&of), trials.count);
+                let (violation, runs) = (names::of(property).violation, runs(all));
                 let evidence = format!(
-                    "{property} broken in {first} of {all} runs of the first, and in {second} of \
-                     {all} of the second"
+                    "{violation} in {first} of {runs} with one and {second} with the other"
                 );
                 let token = token(&by, trials.seed_of(0));
                 (first > 0 && second > 0, evidence, 2 * all, token)
@@ -339,9 +345,16 @@ impl Arrow {
                 let storm = |seed| Cow::Owned(stormy(&scenario, storms, seed));
                 let fallen = breaks(property, trials, storm);
                 let all = trials.count;
+                let (violation, runs) = (names::of(property).violation, runs(all));
+                let found = if fallen == 0 {
+                    "no counterexample in".to_owned()
+                } else {
+                    format!("also in {fallen} of")
+                };
                 let evidence = format!(
-                    "{property} broken in {broken} of {all} runs, and by {fallen} of {all} storms \
-                     of {storms}"
+                    "{violation} in {broken} of {runs} with a scripted {} fault; \
+                     {found} {runs} with random {storms} faults",
+                    self.of.title()
                 );
                 let token = token(&scenario, trials.seed_of(0));
                 (broken > 0 && fallen == 0, evidence, 2 * all, token)
@@ -350,6 +363,10 @@ impl Arrow {
         let Arrow { by, of, says, source, .. } = *self;
         Ok(Proved { by, claim: self.claim(), of, holds, says, evidence, runs, token, source })
     }
+}
+
+fn runs(count: u64) -> String {
+    format!("{count} run{}", if count == 1 { "" } else { "s" })
 }
 
 /// Returns five Raft nodes with these faults.
@@ -363,7 +380,7 @@ fn cluster(faults: &str, clients: bool) -> Result<Scenario, Report> {
 }
 
 fn known(name: &str) -> Result<Scenario, Report> {
-    let text = embedded::find(name).expect("the lattice names scenarios that come along");
+    let text = embedded::find(name).expect("the lattice names built-in scenarios");
     read_scenario(name, text)
 }
 

@@ -29,7 +29,7 @@ use super::{Experiment, Measured, Trials};
 /// The experiment.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "messages",
-    title: "messages and message delays of one request, if nothing fails",
+    title: "messages and message delays per request, without faults",
     parameters: PARAMETERS,
     trials: 1,
     measure,
@@ -38,13 +38,13 @@ pub const EXPERIMENT: Experiment = Experiment {
 const PARAMETERS: &[Parameter] = &[
     Parameter {
         name: "protocol",
-        about: "which algorithm; `protocols` lists them",
+        about: "the protocol; see `faultlab protocols`",
         default: "raft",
         kind: Kind::Name,
     },
     Parameter {
         name: "nodes",
-        about: "the paper's n: nodes, or participants beside their coordinator",
+        about: "number of nodes; in 2PC and 3PC, excluding the coordinator",
         default: "4",
         kind: Kind::Whole(1, 100),
     },

@@ -19,7 +19,7 @@ use super::{Experiment, Measured, Trials};
 /// The experiment.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "facebook-2021",
-    title: "what Facebook's outage of 4 October 2021 cost its users, and what would have helped",
+    title: "the impact of Facebook's outage of 4 October 2021, and of possible mitigations",
     parameters: &[],
     trials: 10,
     measure,
@@ -62,9 +62,9 @@ pub struct Course {
 }
 
 fn measure(_: &Settings, trials: &Trials) -> Result<Measured, String> {
-    let text = embedded::find(SCENARIO).expect("it comes along");
+    let text = embedded::find(SCENARIO).expect("it is built in");
     let scenario = read_scenario(SCENARIO, text).expect("a test reads it");
-    let changes = &Incident::find(SCENARIO).expect("it comes along").changes;
+    let changes = &Incident::find(SCENARIO).expect("it is built in").changes;
     let mut changed = vec![scenario.clone()];
     for change in changes {
         changed.push(setting::set(&scenario, &change.set).map_err(|wrong| wrong.to_string())?);

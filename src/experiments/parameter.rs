@@ -72,14 +72,14 @@ impl Kind {
                 format!("a number or a range `a..b` within {least} to {most}")
             }
             Kind::Ranges(least, most) => {
-                format!("ranges `a..b` within {least} to {most}, with `;` between them")
+                format!("ranges `a..b` within {least} to {most}, separated by `;`")
             }
             Kind::Numbers(least, most) => {
-                format!("numbers from {least} to {most}, with `;` between them, {ROWS_MAX} at most")
+                format!("up to {ROWS_MAX} numbers from {least} to {most}, separated by `;`")
             }
             Kind::Wholes(least, most) => format!(
-                "whole numbers from {least} to {most}, with `;` between them or as `a..b`, \
-                 {ROWS_MAX} at most"
+                "up to {ROWS_MAX} whole numbers from {least} to {most}, separated by `;` or as \
+                    `a..b`"
             ),
         }
     }
@@ -170,7 +170,7 @@ impl Settings {
         let mut set = vec![false; parameters.len()];
         for setting in settings {
             let Some((name, text)) = setting.split_once('=') else {
-                return Err(format!("`{setting}` sets nothing; expected `name=value`"));
+                return Err(format!("`{setting}` has no value; expected `name=value`"));
             };
             let (name, text) = (name.trim(), text.trim());
             let Some(place) = parameters.iter().position(|parameter| parameter.name == name) else {
@@ -179,7 +179,7 @@ impl Settings {
                 return Err(format!("there is no parameter `{name}`; expected one of {names}"));
             };
             if std::mem::replace(&mut set[place], true) {
-                return Err(format!("`{name}` is set twice; expected it once"));
+                return Err(format!("`{name}` is set more than once"));
             }
             let kind = parameters[place].kind;
             values[place].1 = kind

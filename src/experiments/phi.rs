@@ -25,8 +25,8 @@ use super::{Experiment, Measured, Trials};
 /// The experiment.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "phi",
-    title: "mistakes and detection time of phi accrual in three forms, compared with a fixed \
-            timeout",
+    title: "false suspicions and detection time of three phi accrual detectors and a fixed \
+        timeout",
     parameters: PARAMETERS,
     trials: 50,
     measure,
@@ -35,13 +35,13 @@ pub const EXPERIMENT: Experiment = Experiment {
 const PARAMETERS: &[Parameter] = &[
     Parameter {
         name: "threshold",
-        about: "Φ; each is a row for each form",
+        about: "suspicion threshold Φ; one row per value and detector",
         default: "0.5;1;1.5;2;3;5;8;10;12",
         kind: Kind::Numbers(0.001, 1_000.0),
     },
     Parameter {
         name: "timeout_ms",
-        about: "silence after which a fixed timeout suspects; each is a row",
+        about: "timeout of the fixed detector; one row per value",
         default: "110;120;150;200;250;350;500",
         kind: Kind::Numbers(1.0, 60_000.0),
     },
@@ -53,43 +53,43 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "latency_ms",
-        about: "least one-way latency",
+        about: "minimum one-way latency",
         default: "140",
         kind: Kind::Number(0.1, 10_000.0),
     },
     Parameter {
         name: "jitter_ms",
-        about: "mean of what comes on top of the latency, exponentially distributed",
+        about: "mean additional latency, exponentially distributed",
         default: "10",
         kind: Kind::Number(0.0, 10_000.0),
     },
     Parameter {
         name: "loss",
-        about: "share of heartbeats that are lost",
+        about: "fraction of heartbeats lost",
         default: "0.004",
         kind: Kind::Number(0.0, 1.0),
     },
     Parameter {
         name: "window",
-        about: "how many intervals are remembered",
+        about: "number of heartbeat intervals in the sampling window",
         default: "1000",
         kind: Kind::Whole(1, 10_000),
     },
     Parameter {
         name: "min_deviation_ms",
-        about: "the least deviation that is believed (normal and Akka)",
+        about: "lower bound on the standard deviation (normal and Akka)",
         default: "1",
         kind: Kind::Number(0.0, 60_000.0),
     },
     Parameter {
         name: "pause_ms",
-        about: "how long a pause is tolerated on top of the mean (normal and Akka)",
+        about: "acceptable heartbeat pause, added to the mean (normal and Akka)",
         default: "0",
         kind: Kind::Number(0.0, 60_000.0),
     },
     Parameter {
         name: "watch_s",
-        about: "virtual seconds that a trial watches a peer that is up, before it crashes",
+        about: "simulated seconds before the monitored node crashes",
         default: "60",
         kind: Kind::Number(1.0, 3_000.0),
     },

@@ -29,7 +29,7 @@ use super::{Experiment, Measured, Trials};
 /// The experiment.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "raft-election",
-    title: "how long a Raft cluster is without a leader after its leader crashed",
+    title: "time to elect a new Raft leader after a leader crash",
     parameters: PARAMETERS,
     trials: 1_000,
     measure,
@@ -38,13 +38,13 @@ pub const EXPERIMENT: Experiment = Experiment {
 const PARAMETERS: &[Parameter] = &[
     Parameter {
         name: "servers",
-        about: "servers in the cluster, the leader included",
+        about: "number of servers, including the leader",
         default: "5",
         kind: Kind::Whole(3, 99),
     },
     Parameter {
         name: "timeout_ms",
-        about: "range that election timeouts are drawn from; each range is a row",
+        about: "range of the random election timeout; one row per range",
         default: "150..300",
         kind: Kind::Ranges(1.0, 60_000.0),
     },
@@ -56,31 +56,31 @@ const PARAMETERS: &[Parameter] = &[
     },
     Parameter {
         name: "jitter",
-        about: "how far a latency may be off its mean, as a share of it; each is equally likely",
+        about: "uniform variation of the latency, as a fraction of its mean",
         default: "0.3",
         kind: Kind::Number(0.0, 1.0),
     },
     Parameter {
         name: "write_ms",
-        about: "how long a disk takes to keep a vote or an entry",
+        about: "time to persist a vote or a log entry",
         default: "4",
         kind: Kind::Number(0.0, 10_000.0),
     },
     Parameter {
         name: "heartbeat",
-        about: "time between heartbeats in ms, or half of the shortest timeout",
+        about: "heartbeat interval in ms, or `half` of the minimum election timeout",
         default: "half",
         kind: Kind::WordOr("half", 0.1, 60_000.0),
     },
     Parameter {
         name: "electable",
-        about: "how many survivors can win: those with the longer logs",
+        about: "number of surviving servers whose logs are complete enough to win",
         default: "2",
         kind: Kind::Whole(1, 98),
     },
     Parameter {
         name: "cap_s",
-        about: "virtual seconds after which a trial counts as undecided",
+        about: "simulated seconds after which a trial counts as undecided",
         default: "200",
         kind: Kind::Number(0.1, 3_600.0),
     },

@@ -31,7 +31,7 @@ use members::Way;
 /// The experiment.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "raft-storm",
-    title: "whether Raft stays safe under random benign faults, and commits again after them",
+    title: "whether Raft stays safe under random non-Byzantine faults, and recovers afterwards",
     parameters: PARAMETERS,
     trials: 1_000,
     measure,
@@ -40,26 +40,26 @@ pub const EXPERIMENT: Experiment = Experiment {
 const PARAMETERS: &[Parameter] = &[
     Parameter {
         name: "strikes",
-        about: "faults in each storm",
+        about: "number of faults per trial",
         default: "6",
         kind: Kind::Whole(0, 50),
     },
     Parameter {
         name: "seconds",
-        about: "virtual seconds that the storm lasts; then all is healed",
+        about: "simulated seconds until all faults are healed",
         default: "6",
         kind: Kind::Whole(2, 600),
     },
     Parameter {
         name: "amnesia",
-        about: "1 lets crashes wipe disks, which Raft can't survive",
+        about: "1 lets crashes wipe disks, which Raft does not tolerate",
         default: "0",
         kind: Kind::Whole(0, 1),
     },
     Parameter {
         name: "members",
-        about: "members change: 1 one at a time, 2 by joint consensus, 3 without waiting for a \
-                commit of the leader's own, which Raft can't survive",
+        about: "membership changes: 0 none, 1 one server at a time, 2 joint consensus, 3 before \
+            the leader has committed in its term (unsafe)",
         default: "0",
         kind: Kind::Whole(0, 3),
     },

@@ -27,7 +27,7 @@ use super::{Experiment, Measured, Trials};
 /// The experiment.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "retry-storm",
-    title: "whether a burst of requests clears, or retries keep the service busy forever",
+    title: "whether a service recovers from a burst, or retries cause a metastable failure",
     parameters: PARAMETERS,
     trials: 20,
     measure,
@@ -36,38 +36,38 @@ pub const EXPERIMENT: Experiment = Experiment {
 const PARAMETERS: &[Parameter] = &[
     Parameter {
         name: "burst",
-        about: "requests that come at once, each a row; from `surely_sticks_from` on none clears, \
-                and what is asked besides the burst may make a smaller one stick",
+        about: "size of the burst; one row per value. A burst of 2 × capacity × timeout never \
+            clears, and background load can make a smaller one persist too",
         default: "350;400",
         kind: Kind::Wholes(0, 10_000),
     },
     Parameter {
         name: "servers",
-        about: "servers that ask",
+        about: "number of servers that send requests",
         default: "1000",
         kind: Kind::Whole(1, 10_000),
     },
     Parameter {
         name: "capacity",
-        about: "requests that the service serves in a second",
+        about: "capacity of the service, in requests per second",
         default: "20",
         kind: Kind::Whole(1, 1_000),
     },
     Parameter {
         name: "timeout_s",
-        about: "how long a server waits before it asks again",
+        about: "request timeout, after which a server retries",
         default: "10",
         kind: Kind::Whole(1, 100),
     },
     Parameter {
         name: "refresh_s",
-        about: "how long after an answer a server asks anew",
+        about: "time from a response to the server's next request",
         default: "300",
         kind: Kind::Whole(1, 10_000),
     },
     Parameter {
         name: "policy",
-        about: "what is done about it: `at-once`, `cancel` or `backoff`",
+        about: "retry policy: `at-once`, `cancel` or `backoff`",
         default: "at-once",
         kind: Kind::Name,
     },

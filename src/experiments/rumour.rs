@@ -22,7 +22,7 @@ use super::{Experiment, Measured, Trials};
 /// The experiment.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "rumour",
-    title: "how far and how fast an update spreads, by rumours or by anti-entropy",
+    title: "how far and how fast an update spreads by rumour mongering or anti-entropy",
     parameters: PARAMETERS,
     trials: 400,
     measure,
@@ -31,44 +31,46 @@ pub const EXPERIMENT: Experiment = Experiment {
 const PARAMETERS: &[Parameter] = &[
     Parameter {
         name: "by",
-        about: "how it spreads: `rumour` or `anti-entropy`",
+        about: "dissemination method: `rumour` or `anti-entropy`",
         default: "rumour",
         kind: Kind::Name,
     },
     Parameter {
         name: "sites",
-        about: "how many sites there are; each number is a row",
+        about: "number of sites; one row per value",
         default: "1000",
         kind: Kind::Wholes(2, 1_000),
     },
     Parameter {
         name: "way",
-        about: "who tells whom: `push`, `pull` or `push-pull`",
+        about: "direction of an exchange: `push`, `pull` or `push-pull`",
         default: "push",
         kind: Kind::Name,
     },
     Parameter {
         name: "counts",
-        about: "which tellings count: `feedback` (those who knew) or `blind` (each)",
+        about: "contacts that reduce interest: `feedback` (only with informed sites) or `blind` \
+            (all)",
         default: "feedback",
         kind: Kind::Name,
     },
     Parameter {
         name: "interest",
-        about: "how it is lost: by `counter` after k of them, by `coin` at each with chance 1/k",
+        about: "how a site loses interest: `counter` (after k contacts) or `coin` (with \
+            probability 1/k per contact)",
         default: "counter",
         kind: Kind::Name,
     },
     Parameter {
         name: "k",
-        about: "how soon interest is lost; each number is a row",
+        about: "the k of `interest`; one row per value",
         default: "1;2;3;4;5",
         kind: Kind::Wholes(1, 100),
     },
     Parameter {
         name: "knows",
-        about: "from when a site counts as one that knows: the end of the `cycle` in which it \
-                heard, with counters set back by who did not, or `now`, with no setting back",
+        about: "when a site counts as informed: `cycle` (at the end of the cycle; contact with \
+            an uninformed site resets the counter) or `now` (at once; no reset)",
         default: "cycle",
         kind: Kind::Name,
     },

@@ -24,7 +24,7 @@ use super::{Experiment, Measured, Trials};
 /// The experiment.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "split-vote",
-    title: "how often a vote is split, so that a term has no leader",
+    title: "how often a Raft election ends in a split vote",
     parameters: PARAMETERS,
     trials: 10_000,
     measure,
@@ -33,19 +33,20 @@ pub const EXPERIMENT: Experiment = Experiment {
 const PARAMETERS: &[Parameter] = &[
     Parameter {
         name: "servers",
-        about: "servers in the cluster",
+        about: "number of servers",
         default: "5",
         kind: Kind::Whole(1, 99),
     },
     Parameter {
         name: "failed",
-        about: "how many of them are down",
+        about: "number of crashed servers",
         default: "1",
         kind: Kind::Whole(0, 98),
     },
     Parameter {
         name: "latency",
-        about: "one-way latency as a share of the range of the timeouts; a range varies evenly",
+        about: "one-way latency as a fraction of the election timeout range; a range is sampled \
+            uniformly",
         default: "0.2",
         kind: Kind::Range(0.0, 1.0),
     },
@@ -131,7 +132,7 @@ impl Vote {
             let over = |who: &Address| world.state(*who).term > 1;
             let elected = up.iter().any(led);
             if elected || up.iter().any(over) {
-                let first = first.expect("nobody leads or stands again before the first stood");
+                let first = first.expect("every election starts with a timeout");
                 return Tally { split: !elected, first };
             }
         }

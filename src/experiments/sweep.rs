@@ -83,7 +83,8 @@ impl Sweep {
                 Ok(changed) => fixed = changed,
                 Err(unfit) if !several => return Err(unfit),
                 Err(_) if swept.is_some() => {
-                    let wording = Wording::new("a second setting has several values", "one value");
+                    let wording =
+                        Wording::new("only one setting can have several values", "one value");
                     return Err(wrong(&setting, wording));
                 }
                 Err(_) => swept = Some((way.to_owned(), text.to_owned())),
@@ -91,7 +92,14 @@ impl Sweep {
         }
         let Some((way, text)) = swept else {
             let expected = "a range or a list for one of them, such as `api.db.pool=5..40`";
-            return Err(wrong(&settings.join(", "), Wording::new("nothing varies", expected)));
+            return Err(wrong(
+                &settings.join(", "),
+                Wording::new(
+                    "no setting has more than one \
+                value",
+                    expected,
+                ),
+            ));
         };
         let fits = |value: &str| setting::set(&fixed, &format!("{way} = {value}")).is_ok();
         let values = values(&text, fits).map_err(|wording| wrong(&way, wording))?;

@@ -20,7 +20,7 @@ use super::{Experiment, Measured, Trials};
 /// The experiment.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "swim",
-    title: "how soon a crash is noticed, what each member sends, and who is accused wrongly",
+    title: "detection time, message load and false suspicions in SWIM",
     parameters: PARAMETERS,
     trials: 1_000,
     measure,
@@ -29,32 +29,31 @@ pub const EXPERIMENT: Experiment = Experiment {
 const PARAMETERS: &[Parameter] = &[
     Parameter {
         name: "members",
-        about: "members of the group; each number is a row",
+        about: "group size; one row per value",
         default: "10;50;100",
         kind: Kind::Wholes(3, 1_000),
     },
     Parameter {
         name: "helpers",
-        about: "how many others are asked to probe a member that did not answer; each number is a \
-                row",
+        about: "number of members asked for an indirect probe; one row per value",
         default: "3",
         kind: Kind::Wholes(0, 20),
     },
     Parameter {
         name: "loss",
-        about: "share of messages that are lost",
+        about: "fraction of messages lost",
         default: "0",
         kind: Kind::Number(0.0, 0.9),
     },
     Parameter {
         name: "order",
-        about: "which member is probed next: one at `random`, or each in `turn` of a shuffled list",
+        about: "probe order: `random`, or `turn` for round-robin over a shuffled list",
         default: "random",
         kind: Kind::Name,
     },
     Parameter {
         name: "periods",
-        about: "how many periods the group lives before one of it crashes",
+        about: "number of protocol periods before a member crashes",
         default: "5",
         kind: Kind::Whole(1, 1_000),
     },

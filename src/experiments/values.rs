@@ -77,10 +77,10 @@ pub fn values(text: &str, fits: impl Fn(&str) -> bool) -> Result<Vec<Tried>, Wor
     }
     let expected = "a range or a list, such as `5..40`, `5..40 step 5` or `5, 10, 20`";
     match all.len() {
-        0 | 1 => Err(Wording::new(format!("`{text}` is one value"), expected)),
+        0 | 1 => Err(Wording::new(format!("`{text}` is a single value"), expected)),
         2..=VALUES_MAX => Ok(all),
         many => {
-            let message = format!("`{text}` makes {many} values");
+            let message = format!("`{text}` expands to {many} values");
             Err(Wording::new(message, format!("at most {VALUES_MAX}")))
         }
     }

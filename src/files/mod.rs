@@ -87,7 +87,7 @@ fn text(bytes: Vec<u8>, bytes_max: u64) -> Result<String, String> {
     }
     String::from_utf8(bytes).map_err(|error| {
         let place = error.utf8_error().valid_up_to();
-        format!("it isn't text: byte {place} is not UTF-8")
+        format!("it isn't a text file: byte {place} is not valid UTF-8")
     })
 }
 

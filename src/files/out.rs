@@ -22,7 +22,7 @@ pub fn write_out(path: &Path, text: &str) -> Result<(), FileError> {
     if error.kind() == ErrorKind::BrokenPipe {
         return Ok(());
     }
-    let rest = if is_file { "; what is there now is cut short" } else { "" };
+    let rest = if is_file { "; the file is incomplete" } else { "" };
     Err(FileError { path: path.to_owned(), doing: "write", why: plain(&error) + rest })
 }
 

@@ -65,7 +65,7 @@ pub fn write_new(
             }
         }
     }
-    let why = format!("there are {COPIES_MAX} of that name already");
+    let why = format!("{COPIES_MAX} files with that name already exist");
     Err(FileError { path: folder.join(name(1)), doing: "write", why })
 }
 
@@ -185,7 +185,9 @@ pub fn read_kept<T, E: fmt::Display>(
         Err(error) if error.kind() == ErrorKind::NotFound => return Kept::Nothing,
         Err(error) => {
             let why = plain(&error);
-            return Kept::Damaged(format!("cannot read {shown}: {why}; it is left as it is"));
+            return Kept::Damaged(format!(
+                "cannot read {shown}: {why}; the file was left unchanged"
+            ));
         }
         Ok(found) => found,
     };
@@ -195,7 +197,7 @@ pub fn read_kept<T, E: fmt::Display>(
         Err(why) => why,
     };
     Kept::Damaged(match set_aside(path) {
-        Ok(to) => format!("{shown} is damaged ({why}); it is kept as {}", to.display()),
+        Ok(to) => format!("{shown} is damaged ({why}); it was moved to {}", to.display()),
         Err(error) => format!("{shown} is damaged ({why}); {error}"),
     })
 }
@@ -231,7 +233,7 @@ mod tests {
         let error = write(&path, "text").expect_err("a folder is in the way");
         assert!(error.to_string().starts_with("cannot write"), "{error}");
         let read = read_kept(&path, str::parse::<u32>);
-        assert!(matches!(read, Kept::Damaged(line) if line.contains("left as it is")));
+        assert!(matches!(read, Kept::Damaged(line) if line.contains("left unchanged")));
         assert_eq!(fs::read_to_string(path.join("inside")).expect("read"), "kept");
         assert_eq!(names(folder.path()), ["progress.ron"]);
     }

@@ -6,8 +6,10 @@ mod pty;
 mod cli {
     mod commands;
     mod glossary;
+    mod report;
     mod talks;
     mod terminal;
+    mod text;
 }
 
 mod formats {

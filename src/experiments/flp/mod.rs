@@ -28,7 +28,7 @@ use board::{Board, Contestant};
 /// The experiment.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "flp",
-    title: "how long a scheduler that reads messages keeps a cluster from deciding",
+    title: "how long an adversarial scheduler can prevent a decision (FLP impossibility)",
     parameters: PARAMETERS,
     trials: 100,
     measure,
@@ -37,14 +37,14 @@ pub const EXPERIMENT: Experiment = Experiment {
 const PARAMETERS: &[Parameter] = &[
     Parameter {
         name: "protocol",
-        about: "`paxos`, where two nodes propose, or `raft`, where nobody leads yet",
+        about: "`paxos` with two proposers, or `raft` before the first election",
         default: "paxos",
         kind: Kind::Name,
     },
-    Parameter { name: "nodes", about: "nodes", default: "3", kind: Kind::Whole(3, 99) },
+    Parameter { name: "nodes", about: "number of nodes", default: "3", kind: Kind::Whole(3, 99) },
     Parameter {
         name: "steps",
-        about: "how many steps the adversary gets, and how many the dice at most",
+        about: "maximum number of steps for the adversarial and the random scheduler",
         default: "2000",
         kind: Kind::Whole(1, 1_000_000),
     },

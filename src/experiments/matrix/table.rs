@@ -5,9 +5,7 @@ use std::fmt::Write;
 
 use serde::Serialize;
 
-use crate::faults::FAULTS;
-use crate::oracles::State;
-use crate::protocols::PROTOCOLS;
+use crate::oracles::{State, names};
 
 use super::judge::Played;
 use super::sweep::best_token;
@@ -127,74 +125,30 @@ impl Swept {
     }
 }
 
-/// Writes the table: a grid of algorithms and classes, then a line for each cell.
+/// Lists the scenarios by protocol, each with its result.
 pub fn in_words(lines: &[Line]) -> String {
-    let mut text = grid(lines);
-    text.push_str("\n✓ held   ✗ violated   … stalled   ! not what the cell demands\n");
+    let mut text = String::new();
     let mut protocol = "";
     for line in lines {
         if line.protocol != protocol {
             protocol = line.protocol;
             let _ = writeln!(text, "\n{protocol}");
         }
-        let flag = if line.is_right() { ' ' } else { '!' };
-        let verdict = match line.property {
-            Some(property) => format!("{}: {property}", line.verdict),
-            None => line.verdict.to_owned(),
+        let result = match line.property.map(names::of) {
+            Some(names) => format!("not tolerated: {}", names.violation),
+            None => "tolerated".to_owned(),
         };
-        let over = line.sweep.as_ref().map_or_else(String::new, |sweep| {
-            let Swept { seeds, held, violated, stalled, .. } = sweep;
-            format!("; of {seeds} seeds {held} held, {violated} violated, {stalled} stalled")
-        });
-        let (id, mark) = (&line.id, line.mark());
-        let _ = writeln!(text, " {flag}{id:<4} {mark} {}", line.title);
-        let _ = writeln!(text, "         {verdict}{over}");
-        let _ = writeln!(text, "         {} · faultlab lab {}", line.class, line.scenario);
+        let seeds =
+            line.sweep.as_ref().map_or_else(String::new, |Swept { seeds, held, .. }| {
+                format!("; variations tolerated: {held} of {seeds}")
+            });
+        let flag = if line.is_right() { "" } else { "UNEXPECTED  " };
+        let _ = writeln!(text, "  {flag}{} ({})", line.scenario, line.class);
+        let _ = writeln!(text, "    {}\n    {result}{seeds}", line.title);
         let unexpected = line.sweep.as_ref().filter(|_| !line.is_right());
         if let Some(token) = unexpected.and_then(|sweep| sweep.token.as_ref()) {
-            let _ = writeln!(text, "         faultlab replay {token}");
+            let _ = writeln!(text, "    replay token: {token}");
         }
-    }
-    text
-}
-
-fn grid(lines: &[Line]) -> String {
-    let names: Vec<&str> = FAULTS.iter().map(|class| class.name).collect();
-    let protocols = PROTOCOLS.iter().map(|entry| entry.name);
-    let protocols: Vec<&str> =
-        protocols.filter(|name| lines.iter().any(|line| line.protocol == *name)).collect();
-    let cell = |protocol: &str, class: &str| {
-        let here = lines.iter().filter(|line| line.protocol == protocol && line.class == class);
-        let marks = here.map(|line| {
-            let flag = if line.is_right() { "" } else { "!" };
-            format!("{flag}{}{}", line.mark(), line.id)
-        });
-        marks.collect::<Vec<_>>().join(" ")
-    };
-    let first = protocols.iter().map(|name| name.len()).max().unwrap_or(0);
-    let mut columns: Vec<(&str, Vec<String>)> = Vec::new();
-    for name in names {
-        let cells: Vec<String> = protocols.iter().map(|protocol| cell(protocol, name)).collect();
-        if cells.iter().any(|cell| !cell.is_empty()) {
-            columns.push((name, cells));
-        }
-    }
-    let width = |(name, cells): &(&str, Vec<String>)| {
-        cells.iter().map(|cell| cell.chars().count()).max().unwrap_or(0).max(name.len())
-    };
-    let mut text = format!("{:first$}", "");
-    for column in &columns {
-        let _ = write!(text, "  {:<1$}", column.0, width(column));
-    }
-    text.truncate(text.trim_end().len());
-    text.push('\n');
-    for (k, protocol) in protocols.iter().enumerate() {
-        let mut line = format!("{protocol:first$}");
-        for column in &columns {
-            let _ = write!(line, "  {:<1$}", column.1[k], width(column));
-        }
-        text.push_str(line.trim_end());
-        text.push('\n');
     }
     text
 }

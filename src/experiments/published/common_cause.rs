@@ -3,9 +3,9 @@
 use crate::experiments::table::{Cell, Row};
 
 /// Where the figures are from.
-pub const SOURCE: &str = "the arithmetic of majorities under the beta-factor model, worked out for \
-    u = 1 %: independent failures gain thirty times from three servers to five, with a tenth of \
-    them common 1.2 times.";
+pub const SOURCE: &str = "the beta-factor model for majority quorums, with 1 % unavailability \
+    per server. Going from three servers to five reduces unavailability by a factor of 30 if \
+    failures are independent, and by 1.2 if a tenth of them have a common cause.";
 
 /// Servers, beta, unavailability of the majority for 1 % of each server.
 const STATED: [(u16, f64, f64); 6] = [

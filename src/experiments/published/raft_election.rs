@@ -6,9 +6,9 @@ use crate::experiments::table::{Cell, Row};
 /// Where the figures are from.
 pub const SOURCE: &str = "Ongaro and Ousterhout, In search of an understandable consensus \
     algorithm, USENIX ATC 2014, figure 16 (Ongaro's dissertation, 2014, section 9.4): 5 servers, \
-    1,000 trials a line, 100 for 150..150. Stated in the text: the median of 150..155, the longest \
-    of 150..200, mean and longest of 12..24; the others are read off the figure's drawing, to \
-    about 1 ms.";
+    1,000 trials per line, 100 for 150..150. The text states the median of 150..155, the maximum \
+        of 150..200, and the mean and maximum of 12..24. The other values were read from the \
+        figure, to about 1 ms.";
 
 /// The columns of `LINES` after the range, all in milliseconds.
 const COLUMNS: [&str; 9] =

@@ -10,7 +10,7 @@ use serde_json::Value;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_faultlab");
 
-fn faultlab(arguments: &[&str]) -> Output {
+pub fn faultlab(arguments: &[&str]) -> Output {
     let mut command = Command::new(PROGRAM);
     command.args(arguments).stdin(Stdio::null()).env_remove("RUST_BACKTRACE");
     command.output().expect("the program starts")
@@ -18,7 +18,7 @@ fn faultlab(arguments: &[&str]) -> Output {
 
 /// Runs the program, which has to end with this code; returns what it wrote.
 #[track_caller]
-fn ends(arguments: &[&str], code: i32) -> String {
+pub fn ends(arguments: &[&str], code: i32) -> String {
     let output = faultlab(arguments);
     let said = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(code), "{arguments:?}: {said}");
@@ -27,18 +27,23 @@ fn ends(arguments: &[&str], code: i32) -> String {
 
 /// Runs the program, which has to refuse its input: exit code 2, one error, nothing else.
 #[track_caller]
-fn refused(arguments: &[&str]) -> String {
+pub fn refused(arguments: &[&str]) -> String {
     let output = faultlab(arguments);
     let said = String::from_utf8(output.stderr).expect("it writes text");
     assert_eq!(output.status.code(), Some(2), "{arguments:?}: {said}");
     assert!(output.stdout.is_empty(), "{arguments:?}: it wrote something else");
     assert_eq!(said.matches("error: ").count(), 1, "{arguments:?}: {said}");
     assert!(!said.contains("panicked"), "{arguments:?}: {said}");
-    said
+    unwrapped(&said)
+}
+
+/// Joins wrapped lines, so that a phrase is found wherever the line breaks are.
+pub fn unwrapped(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 #[track_caller]
-fn json(arguments: &[&str]) -> Value {
+pub fn json(arguments: &[&str]) -> Value {
     serde_json::from_str(&ends(arguments, 0)).expect("one JSON object")
 }
 
@@ -51,7 +56,7 @@ fn ran(what: &str, more: &[&str]) -> Value {
 }
 
 /// Writes a file into a folder of its own and returns its path.
-fn file(name: &str, text: &str) -> PathBuf {
+pub fn file(name: &str, text: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("command");
     std::fs::create_dir_all(&folder).expect("the folder of the tests");
     let path = folder.join(name);
@@ -232,7 +237,7 @@ fn a_bad_setting_is_refused_in_words() {
         ("raft-election", "server=5", "expected one of servers, timeout_ms"),
         ("raft-election", "timeout_ms=300..150", "ranges `a..b` within"),
         ("raft-election", "timeout_ms=150..", "ranges `a..b` within"),
-        ("raft-election", "timeout_ms=150..300;;", "with `;` between them"),
+        ("raft-election", "timeout_ms=150..300;;", "separated by `;`"),
         ("raft-election", "latency_ms=-1", "a number from 0"),
         ("raft-election", "latency_ms=NaN", "a number from 0"),
         ("raft-election", "heartbeat=quarter", "`half` or a number"),
@@ -355,25 +360,24 @@ fn what_there_is_can_be_listed() {
         let found = json(&[list, "--json"]);
         let entries = found[list].as_array().unwrap_or_else(|| panic!("{list}: {found}"));
         assert!(entries.len() >= least, "{list}: {found}");
-        let words = ends(&[list], 0);
+        let verbose: &[&str] = if list == "mechanisms" { &["--verbose"] } else { &[] };
+        let words = ends(&[&[list], verbose].concat(), 0).to_lowercase();
         for entry in entries {
             let name = entry["name"].as_str().expect("a name");
-            assert!(words.contains(name), "{list}: {name}");
+            assert!(words.contains(&name.to_lowercase()), "{list}: {name}");
         }
     }
 }
 
 #[test]
 fn a_mechanism_is_listed_with_what_it_misses_and_what_it_costs() {
-    let words = ends(&["mechanisms"], 0);
-    assert!(words.lines().all(|line| line.chars().count() <= 80), "{words}");
-    let joined = words.split_whitespace().collect::<Vec<_>>().join(" ");
+    let joined = unwrapped(&ends(&["mechanisms", "--verbose"], 0));
     let found = json(&["mechanisms", "--json"]);
     for mechanism in found["mechanisms"].as_array().expect("a list") {
-        for said in ["contains", "misses", "costs"] {
-            let text = mechanism[said].as_str().expect("a text");
-            let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
-            assert!(joined.contains(&format!("{said} {line}")), "{mechanism}");
+        let labels = ["protects against", "limitations", "cost"];
+        for (field, label) in ["contains", "misses", "costs"].into_iter().zip(labels) {
+            let text = unwrapped(mechanism[field].as_str().expect("a text"));
+            assert!(joined.contains(&format!("{label} {text}")), "{mechanism}");
         }
     }
 }
@@ -434,7 +438,9 @@ fn shells_and_manuals_know_the_commands() {
     for command in commands {
         assert!(help.lines().any(|line| line.trim_start().starts_with(command)), "{command}");
     }
-    assert!(help.contains("Exit codes: 0 as expected, 1 not as expected, 2 bad input."));
+    assert!(
+        help.contains("Exit codes: 0 on success, 1 if an expectation fails, 2 for invalid input.")
+    );
     assert_eq!(ends(&["--version"], 0).trim(), concat!("faultlab ", env!("CARGO_PKG_VERSION")));
 }
 

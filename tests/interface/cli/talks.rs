@@ -321,7 +321,7 @@ fn a_talk_that_was_killed_goes_on_at_its_beat() {
         if number == 5 {
             let (code, notes) = faultlab(&data, &["notes"]);
             assert_eq!(code, Some(0));
-            assert!(notes.contains(&format!("beat {} of {}", stop.beat + 1, talk.beats.len())));
+            assert!(notes.contains(&format!("step {} of {}", stop.beat + 1, talk.beats.len())));
             pty.signal("KILL");
             pty.exit_code();
             pty = open();
@@ -346,7 +346,8 @@ fn a_list_of_words_becomes_a_table() {
     std::fs::write(&list, format!("Ada {word}\nBob, {word}\nEve FL3-AAAA\n")).unwrap();
     let list = list.to_str().unwrap();
     let (code, table) = faultlab(&data, &["grade", list, "--talk", "silence"]);
-    let rows: Vec<&str> = table.lines().collect();
+    let joined = table.replace("\n ", " ");
+    let rows: Vec<String> = joined.lines().map(super::commands::unwrapped).collect();
     assert_eq!((code, rows.len()), (Some(1), 4), "{table}");
     assert!(rows[1].starts_with("Ada") && rows[1].contains("yes"), "{table}");
     assert!(rows[2].contains("the same run as Ada"), "{table}");
@@ -367,7 +368,7 @@ fn a_handout_asks_before_it_tells() {
     let data = folder("handout");
     let (code, page) = faultlab(&data, &["handout", "silence"]);
     assert_eq!(code, Some(0));
-    let (questions, after) = page.split_once("## What happened").unwrap();
+    let (questions, after) = page.split_once("## Answers").unwrap();
     assert!(questions.contains("- [ ] None of them") && !questions.contains("NO LEADER"));
     assert!(after.contains("### NO LEADER") && after.contains("faultlab lab steady"));
     let pictures = data.join("pictures");

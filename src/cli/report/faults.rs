@@ -1,0 +1,128 @@
+//! Descriptions of the injected faults: class, variant and affected nodes.
+
+use std::fmt::Write;
+
+use crate::cli::text::{count, list};
+use crate::faults::{self, FaultSpec, crash_recovery, crash_stop, overload, partition};
+use crate::lab::{Fault, Names, Session, words};
+use crate::sim::{Address, FaultId, Instant};
+
+use super::measure::{Activity, Measured};
+
+/// How many nodes are listed before they are only counted.
+const LISTED_MAX: usize = 3;
+
+/// A fault of the run, with what is known about its effect.
+pub struct Injected<'a> {
+    session: &'a Session,
+    pub fault: Fault,
+    /// `None` if the fault never took effect.
+    activity: Option<Activity>,
+}
+
+impl<'a> Injected<'a> {
+    /// Lists the faults injected so far.
+    pub fn all(session: &'a Session, run: &Measured) -> Vec<Injected<'a>> {
+        let injected = |(fault, _): (Fault, _)| Injected {
+            session,
+            activity: run.faults.get(&fault.id).copied(),
+            fault,
+        };
+        session.faults().into_iter().map(injected).collect()
+    }
+
+    pub fn id(&self) -> FaultId {
+        self.fault.id
+    }
+
+    /// Returns when the fault took effect, which is after its injection if it has a trigger.
+    pub fn began(&self) -> Instant {
+        self.activity.map_or(self.fault.at, |activity| activity.began)
+    }
+
+    /// Returns whether the fault affected any event.
+    pub fn is_activated(&self) -> bool {
+        self.session.touched(self.id()).is_some()
+    }
+
+    pub fn class(&self) -> &'static str {
+        faults::class(&self.fault.spec).title()
+    }
+
+    /// Names the class and the variant: `timing (GC pause)`.
+    fn kind(&self) -> String {
+        match (self.class(), faults::variant(&self.fault.spec).title()) {
+            (class, variant) if variant.split(' ').any(|word| word == class) => variant.to_owned(),
+            (class, variant) => format!("{class} ({variant})"),
+        }
+    }
+
+    fn nodes(&self) -> &[Address] {
+        self.session.struck(self.id()).unwrap_or_default()
+    }
+
+    /// Names the affected leader by its role in the protocol: `the coordinator n1`.
+    fn leader(&self) -> Option<String> {
+        let (node, role) = self.activity?.leader?;
+        let role = self.session.scenario().protocol.entry().words.role(role);
+        Some(format!("the {role} {node}"))
+    }
+
+    /// Names the affected nodes, or their service if all its instances are affected.
+    fn target(&self) -> Option<String> {
+        let (nodes, names) = (self.nodes(), Names::of(self.session.scenario()));
+        let instance = names.name(*nodes.first().filter(|node| node.is_node())?);
+        let service = instance.and_then(|name| name.split('.').next());
+        if let Some(service) = service.filter(|service| names.find(service) == nodes) {
+            return Some(service.to_owned());
+        }
+        Some(match nodes.len() {
+            1 => self.leader().unwrap_or_else(|| nodes[0].to_string()),
+            ..=LISTED_MAX => list(nodes, "and"),
+            many => count(many as u64, if names.is_empty() { "node" } else { "instance" }),
+        })
+    }
+
+    /// Names the fault in a few words: `crash-stop of the leader n1`.
+    pub fn short(&self) -> String {
+        let class = faults::class(&self.fault.spec).name;
+        let nouns =
+            [&crash_stop::CRASH_STOP, &crash_recovery::CRASH_RECOVERY, &partition::PARTITION];
+        let is_noun = nouns.iter().any(|noun| noun.name == class);
+        match self.target() {
+            _ if class == overload::OVERLOAD.name => self.class().to_owned(),
+            Some(target) if is_noun => format!("{} of {target}", self.class()),
+            Some(target) => format!("{} fault on {target}", self.class()),
+            None => format!("{} fault", self.class()),
+        }
+    }
+
+    /// Names the fault with its id, class, variant and nodes.
+    pub fn heading(&self) -> String {
+        let target = self.target().map_or_else(String::new, |target| format!(" on {target}"));
+        format!("{} {}{target}", self.id(), self.kind())
+    }
+
+    /// Describes the fault in full: its heading, when it ended and its parameters.
+    pub fn description(&self) -> String {
+        let mut text = self.heading();
+        if let Some(leader) = self.leader().filter(|_| self.nodes().len() > 1) {
+            let _ = write!(text, ", including {leader}");
+        }
+        if let Some(ended) = self.activity.and_then(|activity| activity.ended) {
+            let _ = write!(text, ", until {ended}");
+        }
+        // For these the class and the variant say it all.
+        let is_plain = matches!(
+            self.fault.spec.inner(),
+            FaultSpec::CrashStop { .. }
+                | FaultSpec::Pause { .. }
+                | FaultSpec::Partition { kind: faults::Cut::Complete, .. }
+                | FaultSpec::CrashRecovery { disk: crate::sim::Mood::Durable, .. }
+        );
+        if !is_plain {
+            let _ = write!(text, ": {}", words::broke(self.session, &self.fault));
+        }
+        text
+    }
+}

@@ -1,0 +1,207 @@
+//! The size of a failure: how many requests, writes or violations it comprises.
+//!
+//! Sizes are counted from the run. The number of findings is not the size, because one finding may
+//! stand for a key, a failover or a window of time.
+
+use std::collections::BTreeSet;
+
+use crate::cli::text::{capitalised, count, thousands};
+use crate::experiments::requests::Ending;
+use crate::oracles::failures::served::{FRESH, SERVED, WHOLE, WINDOW};
+use crate::oracles::failures::{available, linearizable, on_time, regular};
+use crate::oracles::names::{self, Category, FailureClass, Names};
+use crate::oracles::progress::decides;
+use crate::oracles::{Finding, Grade, Subject};
+use crate::sim::{Instant, Outcome};
+
+use super::measure::{Measured, Request};
+use super::reads::bad_reads;
+
+/// What is counted, from most to least serious.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Unit {
+    LostWrite,
+    WrongRead,
+    StaleRead,
+    StaleResponse,
+    /// A violation of a safety property that has no more specific unit.
+    SafetyViolation,
+    FailedRequest,
+    /// A violation of a liveness property such as progress or convergence.
+    Stall,
+    PartialResponse,
+    SlowRequest,
+}
+
+impl Unit {
+    pub fn is_safety(self) -> bool {
+        self <= Unit::SafetyViolation
+    }
+}
+
+/// All violations of one property, in a run or in one incident.
+#[derive(Clone, Debug)]
+pub struct Impact<'a> {
+    pub unit: Unit,
+    pub count: u64,
+    /// When the first and the last counted item occurred.
+    pub period: (Instant, Instant),
+    /// The first finding.
+    pub first: &'a Finding,
+    /// Whether every counted request timed out.
+    timed_out: bool,
+}
+
+/// Measures `findings` by property, worst first. Incorrect reads are counted up to `until`.
+pub fn impacts<'a>(run: &Measured, findings: &[&'a Finding], until: Instant) -> Vec<Impact<'a>> {
+    let properties: BTreeSet<&str> = findings.iter().map(|finding| finding.property).collect();
+    let mut impacts = Vec::new();
+    for property in properties {
+        let mut these = findings.to_vec();
+        these.retain(|finding| finding.property == property);
+        these.sort_by_key(|finding| finding.at);
+        impacts.extend(of_property(run, &these, until));
+    }
+    // A lack of progress is the least specific stall, and an invariant matters less than a failure.
+    impacts.sort_by_key(|impact| {
+        let first = impact.first;
+        (impact.unit, first.grade == Grade::Breach, impact.is_no_progress(), first.at)
+    });
+    impacts
+}
+
+fn of_property<'a>(run: &Measured, findings: &[&'a Finding], until: Instant) -> Vec<Impact<'a>> {
+    let (Some(&first), Some(last)) = (findings.first(), findings.last()) else { return Vec::new() };
+    let property = first.property;
+    let counted = |unit, count: usize| {
+        let period = (first.at, last.at);
+        Impact { unit, count: count as u64, period, first, timed_out: false }
+    };
+    let of_requests = |unit, requests: Vec<&Request>| {
+        let period = (requests.first()?.ended, requests.last()?.ended);
+        let timed_out = requests.iter().all(|request| run.timed_out(request));
+        Some(Impact { period, timed_out, ..counted(unit, requests.len()) })
+    };
+    let calls: BTreeSet<_> = findings.iter().filter_map(|finding| call(finding)).collect();
+    let mut impacts: Vec<Impact> = Vec::new();
+    if [linearizable::KIND.property, regular::KIND.property].contains(&property) {
+        let bad = bad_reads(run);
+        for (unit, mut reads) in [(Unit::WrongRead, bad.wrong), (Unit::StaleRead, bad.stale)] {
+            reads.retain(|read| (first.at..=until).contains(&read.ended));
+            impacts.extend(of_requests(unit, reads));
+        }
+    } else if let Some((unit, requests)) = in_windows(run, findings) {
+        impacts.extend(of_requests(unit, requests));
+    } else if property == available::KIND.property {
+        let failed = run.requests.iter().filter(|request| calls.contains(&request.operation.call));
+        impacts.extend(of_requests(Unit::FailedRequest, failed.collect()));
+    } else if property == on_time::KIND.property {
+        impacts.push(counted(Unit::SlowRequest, findings.len()));
+    } else if first.grade == Grade::Failure && !calls.is_empty() {
+        // The remaining failures that name a request are the three kinds of lost write.
+        let lost = findings.iter().flat_map(|finding| run.lost_with(finding)).chain(calls);
+        impacts.push(counted(Unit::LostWrite, lost.collect::<BTreeSet<_>>().len()));
+    }
+    if impacts.is_empty() {
+        let is_safety = names::of(property).category() == Category::Safety;
+        let unit = if is_safety { Unit::SafetyViolation } else { Unit::Stall };
+        impacts.push(counted(unit, findings.len()));
+    }
+    impacts
+}
+
+fn call(finding: &Finding) -> Option<(crate::sim::Address, u32)> {
+    match finding.subject {
+        Subject::Call(client, serial) => Some((client, serial)),
+        _ => None,
+    }
+}
+
+/// Selects the bad responses behind findings that each judge a sliding window of requests.
+fn in_windows<'a>(run: &'a Measured, findings: &[&Finding]) -> Option<(Unit, Vec<&'a Request>)> {
+    let kinds = [
+        (SERVED.property, Unit::FailedRequest, None),
+        (WHOLE.property, Unit::PartialResponse, Some(Outcome::IN_PART)),
+        (FRESH.property, Unit::StaleResponse, Some(Outcome::OLD)),
+    ];
+    let property = findings.first()?.property;
+    let (_, unit, bad) = kinds.into_iter().find(|(name, ..)| *name == property)?;
+    let window = |finding: &&Finding| {
+        Instant(finding.at.0.saturating_sub(WINDOW.0))..=run.recovery(finding).unwrap_or(run.end)
+    };
+    let windows: Vec<_> = findings.iter().map(window).collect();
+    let requests = run.requests.iter().filter(|request| {
+        request.operation.returned.map(|(_, outcome)| outcome) == bad
+            && windows.iter().any(|window| window.contains(&request.ended))
+    });
+    Some((unit, requests.collect()))
+}
+
+impl Impact<'_> {
+    pub fn names(&self) -> Names {
+        names::of(self.first.property)
+    }
+
+    pub fn is_no_progress(&self) -> bool {
+        self.first.property == decides::KIND.property
+    }
+
+    /// Returns the failure class that clients observe, or else the category of the property.
+    pub fn class(&self) -> String {
+        let names = self.names();
+        let unobserved = || format!("{} violation", names.category().title());
+        names.class.map_or_else(unobserved, |class| FailureClass::title(class).to_owned())
+    }
+
+    /// Returns the singular name of what is counted; `None` for plain violations.
+    pub fn noun(&self) -> Option<&'static str> {
+        match self.unit {
+            Unit::LostWrite => Some("lost write"),
+            Unit::WrongRead => Some("corrupt read"),
+            Unit::StaleRead => Some("stale read"),
+            Unit::StaleResponse => Some("stale response"),
+            Unit::FailedRequest => Some("failed request"),
+            Unit::PartialResponse => Some("partial response"),
+            Unit::SlowRequest => Some("slow request"),
+            Unit::SafetyViolation | Unit::Stall => None,
+        }
+    }
+
+    /// Names the anomaly: `lost writes`, `split-brain`.
+    pub fn title(&self) -> String {
+        match self.noun() {
+            Some(noun) => format!("{noun}{}", if self.count == 1 { "" } else { "s" }),
+            None if self.first.grade == Grade::Failure => "inconsistent reads".to_owned(),
+            None => self.names().violation.to_owned(),
+        }
+    }
+
+    /// States the size in a sentence without a full stop. With `total`, requests are given as a
+    /// share of that many.
+    pub fn sentence(&self, total: Option<u64>) -> String {
+        let were = if self.count == 1 { "was" } else { "were" };
+        let share = |noun: &str| match total {
+            Some(total) => format!("{} of {}", thousands(self.count), count(total, noun)),
+            None => count(self.count, noun),
+        };
+        match self.unit {
+            Unit::LostWrite => format!("{} {were} lost", count(self.count, "acknowledged write")),
+            Unit::WrongRead => format!("{} returned a wrong value", count(self.count, "read")),
+            Unit::StaleRead => format!("{} returned a stale value", count(self.count, "read")),
+            Unit::StaleResponse => format!("{} {were} stale", share("response")),
+            Unit::FailedRequest if self.timed_out => format!("{} timed out", share("request")),
+            Unit::FailedRequest => format!("{} failed", share("request")),
+            Unit::PartialResponse => format!("{} {were} incomplete", share("response")),
+            Unit::SlowRequest => format!("{} {were} slow", share("request")),
+            Unit::SafetyViolation | Unit::Stall => match self.count {
+                1 => capitalised(&self.title()),
+                times => format!("{}, {} times", capitalised(&self.title()), thousands(times)),
+            },
+        }
+    }
+}
+
+/// Counts the requests that did not succeed.
+pub fn unsuccessful(run: &Measured) -> u64 {
+    run.count(|request| !matches!(request.ending(), Ending::Ok(_)))
+}

@@ -1,0 +1,144 @@
+//! Incidents: the violations that share a cause, grouped so that each is reported once.
+
+use std::collections::BTreeSet;
+
+use crate::causes::{Chain, Confirmed};
+use crate::oracles::names::{self, Category};
+use crate::oracles::{Finding, Grade};
+use crate::sim::{FaultId, Instant};
+
+use super::impact::{Impact, impacts};
+use super::measure::Measured;
+
+/// Safety violations, or liveness violations, that have the same faults behind them.
+#[derive(Debug)]
+pub struct Incident<'a> {
+    /// The explanations, first the one for the worst impact. Empty if the cause was not analysed.
+    pub chains: Vec<&'a Chain>,
+    /// The violated properties, worst first. Never empty.
+    pub impacts: Vec<Impact<'a>>,
+}
+
+/// An incident while findings are being assigned to it.
+struct Group<'a> {
+    chains: Vec<&'a Chain>,
+    findings: Vec<&'a Finding>,
+    is_safety: bool,
+}
+
+pub fn is_safety(finding: &Finding) -> bool {
+    names::of(finding.property).category() == Category::Safety
+}
+
+fn faults(chain: &Chain) -> BTreeSet<FaultId> {
+    chain.faults.iter().map(|named| named.fault).collect()
+}
+
+fn findings(chain: &Chain) -> impl Iterator<Item = &Finding> {
+    chain.failures.iter().chain([&chain.finding])
+}
+
+fn period(chain: &Chain) -> (Instant, Instant) {
+    let at = chain.finding.at;
+    findings(chain).fold((at, at), |(first, last), found| (first.min(found.at), last.max(found.at)))
+}
+
+/// Returns whether two chains of the same category explain one incident. Damage to safety lasts,
+/// so a shared fault is enough; outages with different sets of faults must also overlap in time.
+fn is_same_incident(a: &Chain, b: &Chain) -> bool {
+    let overlap = period(a).0 <= period(b).1 && period(b).0 <= period(a).1;
+    faults(a) == faults(b)
+        || !faults(a).is_disjoint(&faults(b)) && (is_safety(&a.finding) || overlap)
+}
+
+/// Groups the violations of a run into incidents, worst first.
+pub fn incidents<'a>(run: &'a Measured, chains: &[&'a Chain]) -> Vec<Incident<'a>> {
+    let mut groups: Vec<Group> = Vec::new();
+    for &chain in chains.iter().filter(|chain| chain.finding.grade != Grade::Deviation) {
+        let is_safety = is_safety(&chain.finding);
+        let same = groups.iter_mut().find(|group| {
+            group.is_safety == is_safety
+                && group.chains.iter().any(|other| is_same_incident(chain, other))
+        });
+        match same {
+            Some(group) => group.chains.push(chain),
+            None => groups.push(Group { chains: vec![chain], findings: Vec::new(), is_safety }),
+        }
+    }
+    assign(run, &mut groups);
+    let starts: Vec<Instant> = groups.iter().filter_map(Group::first_safety_failure).collect();
+    let mut incidents: Vec<Incident> = Vec::new();
+    for group in groups {
+        let start = group.first_safety_failure().unwrap_or(run.end);
+        let next = starts.iter().filter(|other| **other > start).min();
+        let impacts = impacts(run, &group.findings, next.map_or(run.end, |at| Instant(at.0 - 1)));
+        let Some(worst) = impacts.first() else { continue };
+        let mut chains = group.chains;
+        chains.sort_by_key(|chain| !findings(chain).any(|found| found.same(worst.first)));
+        incidents.push(Incident { chains, impacts });
+    }
+    incidents.sort_by_key(|incident| {
+        let worst = incident.worst();
+        (worst.unit, std::cmp::Reverse(worst.count), worst.first.at)
+    });
+    incidents
+}
+
+/// Gives each violation to the group whose chains list it. A chain lists failures but not every
+/// broken invariant, so the rest go to the latest group with a chain for the same property.
+fn assign<'a>(run: &'a Measured, groups: &mut Vec<Group<'a>>) {
+    let key = |finding: &Finding| (finding.property, finding.subject, finding.event);
+    let listed = |group: &Group| group.chains.iter().flat_map(|c| findings(c)).map(key).collect();
+    let listed: Vec<BTreeSet<_>> = groups.iter().map(listed).collect();
+    for finding in &run.violations {
+        let is_safety = is_safety(finding);
+        let rank = |group: &Group| {
+            let earlier = group.chains.iter().filter(|chain| chain.finding.at <= finding.at);
+            let ranks = earlier.map(|c| (c.finding.property == finding.property, c.finding.at));
+            ranks.max()
+        };
+        let nearest = || {
+            let same = groups.iter().enumerate().filter(|(_, group)| group.is_safety == is_safety);
+            same.max_by_key(|(_, group)| rank(group)).map(|(place, _)| place)
+        };
+        match listed.iter().position(|keys| keys.contains(&key(finding))).or_else(nearest) {
+            Some(place) => groups[place].findings.push(finding),
+            None => groups.push(Group { chains: Vec::new(), findings: vec![finding], is_safety }),
+        }
+    }
+}
+
+impl Group<'_> {
+    fn first_safety_failure(&self) -> Option<Instant> {
+        let failures = self.findings.iter().filter(|finding| finding.grade == Grade::Failure);
+        failures.map(|finding| finding.at).min().filter(|_| self.is_safety)
+    }
+}
+
+impl<'a> Incident<'a> {
+    pub fn worst(&self) -> &Impact<'a> {
+        &self.impacts[0]
+    }
+
+    pub fn is_safety(&self) -> bool {
+        self.worst().unit.is_safety()
+    }
+
+    /// Returns the faults behind any of the incident's violations.
+    pub fn faults(&self) -> BTreeSet<FaultId> {
+        self.chains.iter().flat_map(|chain| faults(chain)).collect()
+    }
+
+    /// Returns the faults behind the worst violation.
+    pub fn main_faults(&self) -> BTreeSet<FaultId> {
+        self.chains.first().map(|chain| faults(chain)).unwrap_or_default()
+    }
+
+    /// Returns whether a rerun confirmed the cause of the worst violation.
+    pub fn is_confirmed(&self) -> bool {
+        let named = self.chains.iter().take(1).flat_map(|chain| &chain.faults);
+        named
+            .map(|named| named.confirmed)
+            .any(|how| matches!(how, Confirmed::ButFor | Confirmed::Minimal))
+    }
+}

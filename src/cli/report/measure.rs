@@ -1,0 +1,188 @@
+//! Measurements of one run: every request, every violation, and when each fault was active.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow;
+
+use crate::experiments::requests::Ending;
+use crate::lab::{Scenario, Session, Trial};
+use crate::oracles::failures::handed_over;
+use crate::oracles::{Finding, Grade, History, Operation, Signal, Verdict};
+use crate::sim::{Address, EventId, FaultId, Instant, Keep, Note, Op, Record, Role, Span, What};
+use crate::workloads::WorkloadSpec;
+
+/// A client request that has ended.
+#[derive(Clone, Copy, Debug)]
+pub struct Request {
+    pub operation: Operation,
+    pub ended: Instant,
+}
+
+impl Request {
+    pub fn ending(&self) -> Ending {
+        Ending::of(&self.operation)
+    }
+
+    /// Returns the key and the value, if this is a write.
+    pub fn written(&self) -> Option<(u64, u64)> {
+        match self.operation.op {
+            Op::Write { key, value } => Some((key, value)),
+            Op::Read { .. } => None,
+        }
+    }
+}
+
+/// When a fault was in effect.
+#[derive(Clone, Copy, Debug)]
+pub struct Activity {
+    pub began: Instant,
+    pub ended: Option<Instant>,
+    /// The affected node that was the leader when the fault took effect, and its role.
+    pub leader: Option<(Address, Role)>,
+}
+
+/// The measurements of a run.
+#[derive(Debug, Default)]
+pub struct Measured {
+    /// Requests in the order in which they ended.
+    pub requests: Vec<Request>,
+    /// Requests still in flight at the end.
+    pub in_flight: Vec<Operation>,
+    /// Every violation of a safety or liveness property.
+    pub violations: Vec<Finding>,
+    pub verdicts: Vec<Verdict>,
+    pub faults: BTreeMap<FaultId, Activity>,
+    pub slo: Span,
+    pub end: Instant,
+    /// The timeout of one attempt, if all clients have the same.
+    timeout: Option<Span>,
+    /// When a violation of a property ended.
+    recoveries: Vec<(&'static str, Instant)>,
+    /// The acknowledged writes that each failover lost. One finding stands for all of them.
+    lost_in_failover: BTreeMap<EventId, BTreeSet<(Address, u32)>>,
+    leaders: BTreeMap<Address, Role>,
+    history: History,
+}
+
+impl Measured {
+    /// Measures the run of a session by replaying it.
+    pub fn of_session(session: &Session) -> Measured {
+        let (scenario, journal) = (session.scenario(), session.journal().to_vec());
+        let trial = Trial::with(scenario, session.seed(), journal, Keep::Milestones);
+        Measured::of_trial(scenario, trial, session.clock())
+    }
+
+    /// Runs a scenario until `end` and measures it.
+    pub fn of(scenario: &Scenario, seed: u64, end: Instant) -> Measured {
+        Measured::of_trial(scenario, Trial::new(scenario, seed, Keep::Milestones), end)
+    }
+
+    fn of_trial(scenario: &Scenario, mut trial: Trial, end: Instant) -> Measured {
+        let timeout = match &scenario.workload {
+            WorkloadSpec::Register(spec) if scenario.services().is_none() => Some(spec.timeout),
+            _ => None,
+        };
+        let mut run =
+            Measured { slo: scenario.bounds.on_time, end, timeout, ..Measured::default() };
+        trial.run(end, |record, signals| {
+            run.observe(record);
+            signals.iter().for_each(|signal| run.observe_signal(record, signal));
+            ControlFlow::Continue(())
+        });
+        run.in_flight = run.history.open().copied().collect();
+        run.verdicts = trial.panel().verdicts(end);
+        // A violation that only the passing of time causes has no signal.
+        for first in run.verdicts.iter().filter_map(|verdict| verdict.first.as_ref()) {
+            let is_known = run.violations.iter().any(|known| known.property == first.property);
+            if first.grade != Grade::Deviation && !is_known {
+                run.violations.push(first.clone());
+            }
+        }
+        run
+    }
+
+    fn observe(&mut self, record: &Record) {
+        self.history.observe(record);
+        if let Some(operation) = self.history.closed() {
+            self.requests.push(Request { operation: *operation, ended: record.at });
+        }
+        match (&record.what, record.who) {
+            (What::Noted(Note::Role { role, .. }), Some(node)) if role.leads() => {
+                self.leaders.insert(node, *role);
+            }
+            (What::Noted(Note::Role { .. }) | What::Booted, Some(node)) => {
+                self.leaders.remove(&node);
+            }
+            (What::Pulled { fault, lever }, _) => {
+                let mut affected = lever.held().into_iter().flatten();
+                let leader = affected.find_map(|node| Some((*node, *self.leaders.get(node)?)));
+                let activity = Activity { began: record.at, ended: None, leader };
+                self.faults.entry(*fault).or_insert(activity);
+            }
+            (What::Healed(fault), _) => {
+                if let Some(activity) = self.faults.get_mut(fault) {
+                    activity.ended = Some(record.at);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn observe_signal(&mut self, record: &Record, signal: &Signal) {
+        match signal {
+            Signal::Raised(finding) if finding.grade == Grade::Deviation => {}
+            Signal::Raised(finding) => {
+                if finding.property == handed_over::KIND.property {
+                    self.count_failover_loss(record);
+                }
+                self.violations.push(finding.clone());
+            }
+            Signal::Cleared { property, at, .. } => self.recoveries.push((property, *at)),
+        }
+    }
+
+    /// Finds the acknowledged writes that are newer than what a new primary starts with.
+    fn count_failover_loss(&mut self, record: &Record) {
+        let What::Noted(Note::Found(copies)) = &record.what else { return };
+        let acknowledged = self.requests.iter().filter(|r| matches!(r.ending(), Ending::Ok(_)));
+        let writes: BTreeMap<(u64, u64), &Request> =
+            acknowledged.filter_map(|request| Some((request.written()?, request))).collect();
+        let held: BTreeMap<u64, u64> = copies.iter().map(|copy| (copy.key, copy.value)).collect();
+        let is_lost = |key: u64, write: &Request| match held.get(&key) {
+            Some(value) => writes
+                .get(&(key, *value))
+                .is_some_and(|kept| write.operation.called_at > kept.ended),
+            None => true,
+        };
+        let lost = writes.iter().filter(|((key, _), write)| is_lost(*key, write));
+        let lost = lost.map(|(_, write)| write.operation.call).collect();
+        self.lost_in_failover.insert(record.id, lost);
+    }
+
+    /// Lists the writes lost in the failover that a finding reports.
+    pub fn lost_with(&self, finding: &Finding) -> impl Iterator<Item = (Address, u32)> {
+        self.lost_in_failover.get(&finding.event).into_iter().flatten().copied()
+    }
+
+    /// Returns when a violation ended, if it did.
+    pub fn recovery(&self, finding: &Finding) -> Option<Instant> {
+        let mut recoveries = self.recoveries.iter();
+        let found = recoveries.find(|(name, at)| *name == finding.property && *at >= finding.at);
+        found.map(|(_, at)| *at)
+    }
+
+    /// Returns whether the client gave up on a request after waiting for at least one timeout.
+    pub fn timed_out(&self, request: &Request) -> bool {
+        let waited = request.ended.since(request.operation.called_at);
+        request.ending() == Ending::GaveUp && self.timeout.is_some_and(|timeout| waited >= timeout)
+    }
+
+    /// Returns the number of requests, including those still in flight.
+    pub fn total(&self) -> u64 {
+        (self.requests.len() + self.in_flight.len()) as u64
+    }
+
+    /// Counts the ended requests that satisfy a condition.
+    pub fn count(&self, condition: impl Fn(&Request) -> bool) -> u64 {
+        self.requests.iter().filter(|request| condition(request)).count() as u64
+    }
+}

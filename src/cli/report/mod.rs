@@ -1,0 +1,231 @@
+//! The report that `faultlab run` prints.
+//!
+//! [`Report::new`] builds it from the causal chains and from measurements of the run, and
+//! `render` lays it out.
+
+mod block;
+mod faults;
+mod fixes;
+mod impact;
+mod incident;
+mod measure;
+mod notes;
+mod reads;
+mod render;
+mod summary;
+
+use std::collections::BTreeSet;
+
+use crate::causes::{Chain, Remedies};
+use crate::experiments::requests::Ending;
+use crate::lab::replay::Digest;
+use crate::lab::scenario::Expectation;
+use crate::lab::{Names, Session, WhatIf};
+use crate::oracles::Verdict;
+use crate::sim::{Instant, Outcome, Span};
+
+use super::text::count;
+use block::Context;
+use faults::Injected;
+use fixes::Fixer;
+use measure::Measured;
+use summary::Status;
+
+/// The result of a run, ready to be printed.
+#[derive(Debug)]
+pub struct Report {
+    status: Status,
+    summary: String,
+    /// The scenario, its protocol and its seed.
+    heading: String,
+    requests: Requests,
+    /// One block per incident, worst first.
+    blocks: Vec<Block>,
+    notes: Vec<Note>,
+    expect: Expectations,
+    what_if: Expectations,
+    /// The names that a service graph gives its nodes.
+    names: Names,
+}
+
+/// The run to report on, and its analysis.
+pub struct Source<'a> {
+    pub name: &'a str,
+    pub session: &'a Session,
+    pub chains: Vec<&'a Chain>,
+    pub remedies: Option<&'a Remedies>,
+    /// Each `what_if` entry of the scenario, and whether it was met.
+    pub what_if: &'a [(WhatIf, bool)],
+    /// Whether the run is a replay, which `--set` cannot change.
+    pub is_replay: bool,
+}
+
+/// Request totals.
+#[derive(Debug)]
+struct Requests {
+    ok: u64,
+    /// Successful requests whose response was incomplete.
+    partial: u64,
+    rejected: u64,
+    /// Requests on which the client gave up for another reason than a timeout.
+    failed: u64,
+    timed_out: u64,
+    in_flight: u64,
+    /// The median, 99th percentile and maximum latency of the successful requests.
+    latency: Option<[Span; 3]>,
+}
+
+/// The description of one incident.
+#[derive(Debug)]
+struct Block {
+    title: String,
+    /// Faults, errors and failures in time order.
+    steps: Vec<Step>,
+    notes: Vec<Note>,
+    fixes: Vec<Fix>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Stage {
+    Fault,
+    Error,
+    Failure,
+}
+
+/// One entry in the timeline of an incident.
+#[derive(Debug)]
+struct Step {
+    stage: Stage,
+    at: Instant,
+    text: String,
+    example: Option<String>,
+    /// The requests that prove a failure: id, operation and period.
+    history: Vec<[String; 3]>,
+}
+
+/// A labelled line.
+#[derive(Debug)]
+struct Note {
+    label: &'static str,
+    text: String,
+}
+
+/// A change that helps, and its measured effect.
+#[derive(Debug)]
+struct Fix {
+    kind: fixes::Kind,
+    setting: String,
+    effect: String,
+}
+
+/// The number of expectations, and a description of each that was not met.
+#[derive(Debug)]
+struct Expectations {
+    total: usize,
+    unmet: Vec<String>,
+}
+
+impl Report {
+    pub fn new(source: &Source) -> Report {
+        let session = source.session;
+        let run = Measured::of_session(session);
+        let faults = Injected::all(session, &run);
+        let context = Context { session, run: &run, faults: &faults };
+        let incidents = incident::incidents(&run, &source.chains);
+        let mut fixer =
+            source.remedies.map(|remedies| Fixer::new(session, &run, remedies, !source.is_replay));
+        let mut described = BTreeSet::new();
+        let blocks = incidents.iter().map(|incident| {
+            let mut block = context.block(incident, &mut described);
+            if let Some(fixer) = &mut fixer {
+                let (latent, fixes) = fixer.fixes(incident);
+                block.notes.extend(latent);
+                block.fixes = fixes;
+            }
+            block
+        });
+        let expect = Expectations::of(&session.scenario().expect, &run.verdicts);
+        let unmet = source.what_if.iter().filter(|(_, met)| !met).map(|(what_if, _)| {
+            format!("{:?}: {}", what_if.change, what_if.expect().standard_form())
+        });
+        let what_if = Expectations { total: source.what_if.len(), unmet: unmet.collect() };
+        let (status, summary) =
+            context.summary(&incidents, expect.unmet.len() + what_if.unmet.len());
+        Report {
+            status,
+            summary,
+            heading: heading(source),
+            requests: Requests::of(&run),
+            blocks: blocks.collect(),
+            notes: context.notes(&incidents, &source.chains),
+            expect,
+            what_if,
+            names: Names::of(session.scenario()),
+        }
+    }
+}
+
+fn heading(Source { name, session, .. }: &Source) -> String {
+    let scenario = session.scenario();
+    let nodes = u64::from(scenario.nodes);
+    let system = match scenario.services() {
+        Some(services) => {
+            format!("{}, {}", count(services as u64, "service"), count(nodes, "instance"))
+        }
+        None => format!("{}, {}", scenario.protocol.entry().display_name(), count(nodes, "node")),
+    };
+    let (seed, seconds) = (session.seed(), (session.clock().0 / 1_000) as f64 / 1e3);
+    format!("{name}: {system}, seed {seed}, {seconds} s, digest {}", Digest(session.digest()))
+}
+
+impl Requests {
+    fn of(run: &Measured) -> Requests {
+        let latencies = run.requests.iter().filter_map(|request| match request.ending() {
+            Ending::Ok(latency) => Some(latency),
+            Ending::Rejected | Ending::GaveUp => None,
+        });
+        let mut latencies: Vec<Span> = latencies.collect();
+        latencies.sort_unstable();
+        // The nearest-rank percentile.
+        let percentile = |percent: usize| latencies[(latencies.len() * percent).div_ceil(100) - 1];
+        let timed_out = run.count(|request| run.timed_out(request));
+        let outcome = |request: &measure::Request| request.operation.returned.map(|(_, it)| it);
+        Requests {
+            ok: latencies.len() as u64,
+            partial: run.count(|request| outcome(request) == Some(Outcome::IN_PART)),
+            rejected: run.count(|request| request.ending() == Ending::Rejected),
+            failed: run.count(|request| request.ending() == Ending::GaveUp) - timed_out,
+            timed_out,
+            in_flight: run.in_flight.len() as u64,
+            latency: (!latencies.is_empty()).then(|| [50, 99, 100].map(percentile)),
+        }
+    }
+}
+
+impl Expectations {
+    fn of(expected: &[Expectation], verdicts: &[Verdict]) -> Expectations {
+        let describe = |expectation: &Expectation| {
+            let verdict =
+                verdicts.iter().find(|verdict| verdict.property == expectation.property());
+            let actual = match verdict.and_then(|verdict| verdict.first.as_ref()) {
+                Some(first) => format!("at {}, {}", first.at, first.text),
+                None => "this did not happen".to_owned(),
+            };
+            format!("{}: {actual}", expectation.standard_form())
+        };
+        let unmet = expected.iter().filter(|expectation| !expectation.is_met(verdicts));
+        Expectations { total: expected.len(), unmet: unmet.map(describe).collect() }
+    }
+}
+
+impl Step {
+    fn new(stage: Stage, at: Instant, text: impl Into<String>) -> Step {
+        Step { stage, at, text: text.into(), example: None, history: Vec::new() }
+    }
+}
+
+impl Note {
+    fn new(label: &'static str, text: impl Into<String>) -> Note {
+        Note { label, text: text.into() }
+    }
+}

@@ -1,0 +1,134 @@
+//! Lays out a [`Report`] as text.
+
+use std::fmt::{self, Display, Formatter};
+
+use crate::cli::text::{WIDTH, hanging, millis, paragraph, thousands};
+
+use super::fixes::Kind;
+use super::{Block, Expectations, Fix, Report, Requests, Stage, Step};
+
+impl Display for Report {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        writeln!(f, "{}", hanging(&format!("{}  ", self.status.word()), &self.summary))?;
+        write!(f, "{}{}", paragraph(&self.heading), self.requests)?;
+        for (number, block) in (1..).zip(&self.blocks) {
+            let number = if self.blocks.len() > 1 { format!("{number}. ") } else { String::new() };
+            write!(f, "\n{}", hanging(&number, &block.title))?;
+            self.block(f, block)?;
+        }
+        writeln!(f)?;
+        let width = self.notes.iter().map(|note| note.label.len()).fold("expect".len(), usize::max);
+        for note in &self.notes {
+            self.line(f, &format!("{:width$}  ", note.label), &note.text)?;
+        }
+        self.expectations(f, width)
+    }
+}
+
+impl Report {
+    /// Writes wrapped text after a prefix, with service names in place of node ids.
+    fn line(&self, f: &mut Formatter<'_>, prefix: &str, text: &str) -> fmt::Result {
+        f.write_str(&hanging(prefix, &self.names.tell(text)))
+    }
+
+    fn block(&self, f: &mut Formatter<'_>, block: &Block) -> fmt::Result {
+        let width = block.steps.iter().map(|step| step.at.to_string().len()).max().unwrap_or(0);
+        for step in &block.steps {
+            self.step(f, step, width)?;
+        }
+        writeln!(f)?;
+        let labels = block.notes.iter().map(|note| note.label).chain(block.fixes.iter().map(label));
+        let width = labels.map(str::len).max().unwrap_or(0);
+        for note in &block.notes {
+            self.line(f, &format!("  {:width$}  ", note.label), &note.text)?;
+        }
+        for fix in &block.fixes {
+            // A setting is never wrapped, so that it can be pasted.
+            let setting = format!("  {:width$}  {}", label(fix), fix.setting);
+            if setting.chars().count() + 3 + fix.effect.chars().count() <= WIDTH {
+                writeln!(f, "{setting}   {}", fix.effect)?;
+            } else {
+                writeln!(f, "{setting}")?;
+                self.line(f, &" ".repeat(width + 6), &fix.effect)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn step(&self, f: &mut Formatter<'_>, step: &Step, time_width: usize) -> fmt::Result {
+        let stage = match step.stage {
+            Stage::Fault => "fault",
+            Stage::Error => "error",
+            Stage::Failure => "failure",
+        };
+        let prefix = format!("  {stage:7}  {:>time_width$}  ", step.at);
+        self.line(f, &prefix, &step.text)?;
+        let indent = " ".repeat(prefix.len());
+        if let Some(example) = &step.example {
+            self.line(f, &indent, example)?;
+        }
+        let width =
+            |column: usize| step.history.iter().map(|row| row[column].chars().count()).max();
+        let (ids, operations) = (width(0).unwrap_or(0), width(1).unwrap_or(0));
+        for [id, operation, period] in &step.history {
+            writeln!(f, "{indent}  {id:ids$}  {operation:operations$}  {period}")?;
+        }
+        Ok(())
+    }
+
+    fn expectations(&self, f: &mut Formatter<'_>, width: usize) -> fmt::Result {
+        let met = |these: &Expectations| {
+            format!("{} of {} met", these.total - these.unmet.len(), these.total)
+        };
+        let counts = [("", &self.expect), ("what_if ", &self.what_if)];
+        let counts = counts.iter().filter(|(_, these)| these.total > 0);
+        let counts: Vec<String> =
+            counts.map(|(name, these)| format!("{name}{}", met(these))).collect();
+        if !counts.is_empty() {
+            writeln!(f, "{:width$}  {}", "expect", counts.join("; "))?;
+        }
+        let mut unmet = self.expect.unmet.iter().chain(&self.what_if.unmet);
+        unmet.try_for_each(|text| self.line(f, "  not met  ", text))
+    }
+}
+
+fn label(fix: &Fix) -> &'static str {
+    match fix.kind {
+        Kind::Complete => "fix",
+        Kind::Partial => "partial fix",
+        Kind::TradeOff => "unsafe fix",
+    }
+}
+
+impl Display for Requests {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let Requests { ok, partial, rejected, failed, timed_out, in_flight, latency } = *self;
+        if ok + rejected + failed + timed_out + in_flight == 0 {
+            return writeln!(f, "requests  none");
+        }
+        let partial =
+            if partial > 0 { format!(" ({} partial)", thousands(partial)) } else { String::new() };
+        let mut totals = vec![format!("{} ok{partial}", thousands(ok))];
+        let others = [
+            (rejected, "rejected"),
+            (failed, "failed"),
+            (timed_out, "timed out"),
+            (in_flight, "in flight"),
+        ];
+        let others = others.iter().filter(|(number, _)| *number > 0);
+        totals.extend(others.map(|(number, what)| format!("{} {what}", thousands(*number))));
+        if rejected + failed + timed_out == 0 {
+            totals.insert(1, "0 failed".to_owned());
+        }
+        let totals = format!("requests  {}", totals.join(", "));
+        let Some([p50, p99, max]) = latency.map(|spans| spans.map(millis)) else {
+            return writeln!(f, "{totals}");
+        };
+        let latency = format!("p50 {p50}, p99 {p99}, max {max}");
+        if totals.len() + latency.len() + "     latency  ".len() <= WIDTH {
+            writeln!(f, "{totals}     latency  {latency}")
+        } else {
+            writeln!(f, "{totals}\nlatency   {latency}")
+        }
+    }
+}

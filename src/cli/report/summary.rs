@@ -1,0 +1,157 @@
+//! The first line of the report: the status, what clients suffered, how much, and why.
+
+use std::collections::BTreeSet;
+
+use crate::cli::text::{WIDTH, count, thousands};
+use crate::experiments::requests::Ending;
+use crate::lab::Names;
+use crate::oracles::Finding;
+use crate::sim::Outcome;
+
+use super::block::Context;
+use super::impact::{Impact, Unit, impacts, unsuccessful};
+use super::incident::Incident;
+
+/// The worst thing that happened in a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Status {
+    /// A safety property was violated.
+    Unsafe,
+    /// Requests failed.
+    Unavailable,
+    /// A liveness property was violated, but no request failed.
+    Stalled,
+    /// Requests were slow or incomplete, or so few failed that no guarantee was violated.
+    Degraded,
+    Ok,
+}
+
+impl Status {
+    pub const fn word(self) -> &'static str {
+        match self {
+            Status::Unsafe => "UNSAFE",
+            Status::Unavailable => "UNAVAILABLE",
+            Status::Stalled => "STALLED",
+            Status::Degraded => "DEGRADED",
+            Status::Ok => "OK",
+        }
+    }
+}
+
+impl Context<'_> {
+    /// Summarises the run in the most detailed sentence that fits on one line.
+    pub fn summary(&self, incidents: &[Incident], unmet: usize) -> (Status, String) {
+        let violations: Vec<&Finding> = self.run.violations.iter().collect();
+        let impacts = impacts(self.run, &violations, self.run.end);
+        let (status, effects, causes) = match impacts.first() {
+            Some(worst) => (status(worst), self.effects(worst), self.causes(incidents, worst)),
+            None => self.without_violations(),
+        };
+        let unmet = match unmet {
+            0 => String::new(),
+            unmet => format!(" {} not met.", count(unmet as u64, "expectation")),
+        };
+        let names = Names::of(self.session.scenario());
+        let with = |cause: &String| {
+            let lines = effects.iter().map(|effect| format!("{effect}. {cause}.{unmet}"));
+            lines.map(|line| names.tell(&line)).collect::<Vec<_>>()
+        };
+        let lines: Vec<String> = causes.iter().flat_map(with).collect();
+        let fits = |line: &&String| status.word().len() + 2 + line.chars().count() <= WIDTH;
+        (status, lines.iter().find(fits).or(lines.last()).cloned().unwrap_or_default())
+    }
+
+    /// Lists ways to state the worst impact, longest first.
+    fn effects(&self, worst: &Impact) -> Vec<String> {
+        let (full, short) = (worst.sentence(Some(self.run.total())), worst.sentence(None));
+        let longest = match worst.unit {
+            Unit::SlowRequest if unsuccessful(self.run) == 0 => format!("{full}; none failed"),
+            Unit::FailedRequest if worst.count * 100 >= self.run.total() => {
+                format!("{full} ({} %)", worst.count * 100 / self.run.total().max(1))
+            }
+            Unit::SafetyViolation | Unit::Stall if !worst.is_no_progress() => {
+                format!("{full} ({} violation)", worst.names().category().title())
+            }
+            _ => full.clone(),
+        };
+        vec![longest, full, short]
+    }
+
+    /// Lists ways to state the cause of the worst impact, longest first.
+    fn causes(&self, incidents: &[Incident], worst: &Impact) -> Vec<String> {
+        // The size covers the whole run, so the cause covers every incident that adds to it.
+        let adds = |incident: &&Incident| {
+            incident.impacts.iter().any(|impact| impact.first.property == worst.first.property)
+        };
+        let incidents: Vec<&Incident> = incidents.iter().filter(adds).collect();
+        let blamed: BTreeSet<_> = incidents.iter().flat_map(|one| one.main_faults()).collect();
+        let faults: Vec<_> = self.faults.iter().filter(|f| blamed.contains(&f.id())).collect();
+        if faults.is_empty() {
+            let is_analysed = incidents.iter().any(|incident| !incident.chains.is_empty());
+            let cause = if is_analysed { "No injected fault caused this" } else { "Cause unknown" };
+            return vec![cause.to_owned()];
+        }
+        let is_confirmed = incidents.iter().any(|incident| incident.is_confirmed());
+        let label = if is_confirmed { "Cause" } else { "Suspected cause" };
+        let mut named: Vec<String> = Vec::new();
+        let mut classes: Vec<&str> = Vec::new();
+        for fault in &faults {
+            if !named.contains(&fault.short()) {
+                named.push(fault.short());
+            }
+            if !classes.contains(&fault.class()) {
+                classes.push(fault.class());
+            }
+        }
+        let number = count(faults.len() as u64, "fault");
+        let by_class = match classes[..] {
+            [class] => count(faults.len() as u64, &format!("{class} fault")),
+            _ => format!("{number} ({})", classes.join(", ")),
+        };
+        [named.join(" + "), by_class, number].map(|cause| format!("{label}: {cause}")).to_vec()
+    }
+
+    /// Returns the number of requests that failed or got an incomplete response.
+    pub fn harmed(&self) -> u64 {
+        self.run.count(|request| match request.operation.returned {
+            Some((_, outcome)) => outcome == Outcome::IN_PART,
+            None => true,
+        })
+    }
+
+    fn without_violations(&self) -> (Status, Vec<String>, Vec<String>) {
+        let (run, harmed) = (self.run, self.harmed());
+        let failed = run.count(|request| request.ending() == Ending::GaveUp);
+        let of_all = |some| format!("{} of {}", thousands(some), count(run.total(), "request"));
+        let mut effects = match (failed, harmed) {
+            (0, 0) if run.requests.is_empty() || unsuccessful(run) > 0 => Vec::new(),
+            (0, 0) => vec!["No request failed and no guarantee was violated".to_owned()],
+            (0, _) => vec![format!("{} got a partial response, within the SLO", of_all(harmed))],
+            _ => vec![format!("{} failed, within the SLO", of_all(failed))],
+        };
+        if harmed == 0 {
+            effects.push("No guarantee was violated".to_owned());
+        }
+        let active: Vec<_> = self.faults.iter().filter(|fault| fault.is_activated()).collect();
+        let verb = if harmed == 0 { "Masked" } else { "Tolerated" };
+        let causes = match (self.faults.len(), active.len()) {
+            (0, _) => vec!["No fault was injected".to_owned()],
+            (all, 0) => vec![format!("{} injected, but not activated", count(all as u64, "fault"))],
+            (_, number) => {
+                let named: Vec<String> = active.iter().map(|fault| fault.short()).collect();
+                let causes = [named.join(", "), count(number as u64, "fault")];
+                causes.map(|cause| format!("{verb}: {cause}")).to_vec()
+            }
+        };
+        (if harmed == 0 { Status::Ok } else { Status::Degraded }, effects, causes)
+    }
+}
+
+fn status(worst: &Impact) -> Status {
+    match worst.unit {
+        unit if unit.is_safety() => Status::Unsafe,
+        Unit::FailedRequest => Status::Unavailable,
+        Unit::Stall => Status::Stalled,
+        _ => Status::Degraded,
+    }
+}

@@ -1,0 +1,105 @@
+//! The help and the text output of every command fit 100 columns.
+
+use clap::CommandFactory;
+use faultlab::cli::Cli;
+use faultlab::lab::token;
+use faultlab::{experiments, mechanisms, protocols};
+
+use super::commands::{ends, faultlab, file, refused, unwrapped};
+
+/// Runs the program and checks the width of all that it prints, apart from replay tokens.
+#[track_caller]
+pub fn fitting(arguments: &[&str]) -> String {
+    let output = faultlab(arguments);
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).expect("text");
+    assert!(!text.is_empty() && !text.contains("panicked"), "{arguments:?}: {text}");
+    for line in text.lines().filter(|line| !token::is_meant(line.trim())) {
+        assert!(line.chars().count() <= 100, "{arguments:?}: {line}");
+    }
+    text
+}
+
+#[test]
+fn the_help_of_every_command_fits() {
+    fitting(&["--help"]);
+    for command in Cli::command().get_subcommands() {
+        for flag in ["-h", "--help"] {
+            assert!(fitting(&[command.get_name(), flag]).contains("Usage:"));
+        }
+    }
+}
+
+#[test]
+fn lists_and_descriptions_fit() {
+    for list in ["experiments", "lessons", "protocols", "faults", "scenarios", "present"] {
+        fitting(&[list]);
+    }
+    fitting(&["mechanisms", "--verbose"]);
+    for entry in protocols::PROTOCOLS {
+        assert!(fitting(&["protocols", entry.name]).contains("Default settings"));
+    }
+}
+
+#[test]
+fn errors_fit() {
+    let text = r#"Scenario(title: "t", protocol: Raft(), nodes: 3, expect: [Held("luck")])"#;
+    let path = file("unknown-property.ron", text);
+    for arguments in [
+        &["run", "no-such-scenario"][..],
+        &["run", "steady", "--set", "nothing=1"],
+        &["run", path.to_str().expect("a plain name")],
+        &["learn", "no-such-lesson"],
+        &["present", "no-such-talk"],
+        &["protocols", "no-such-protocol"],
+        &["experiment", "no-such-experiment"],
+    ] {
+        assert!(fitting(arguments).starts_with("error: "), "{arguments:?}");
+    }
+}
+
+#[test]
+fn a_wide_table_is_split_and_keeps_its_columns() {
+    let text = fitting(&["experiment", "raft-election", "--trials", "1"]);
+    assert!(text.contains("1 trial,") && text.contains("min_ms") && text.contains("max_ms"));
+    let cheap = ["messages", "split-vote", "commit-blocking", "flp"];
+    for experiment in experiments::all().filter(|one| cheap.contains(&one.name)) {
+        assert!(fitting(&["experiment", experiment.name, "--trials", "1"]).contains("seed 1"));
+    }
+}
+
+#[test]
+fn the_matrix_has_one_mark_per_cell_and_a_total() {
+    let text = fitting(&["matrix", "--protocol", "generals"]);
+    let row = text.lines().find(|line| line.starts_with("generals")).expect("a row");
+    assert_eq!(row.split_whitespace().count(), 1 + faultlab::faults::FAULTS.len(), "{text}");
+    assert!(text.ends_with(" scenarios: all as expected\n") && !text.contains("generals-v1"));
+    assert!(fitting(&["matrix", "--protocol", "generals", "--verbose"]).contains("generals-v1"));
+}
+
+#[test]
+fn the_lattice_and_a_sweep_fit() {
+    let text = fitting(&["lattice", "--trials", "1"]);
+    assert!(text.contains("crash ⊂ omission") && text.contains("impossible"), "{text}");
+    assert!(unwrapped(&text).contains("no counterexample in 1 run with"), "{text}");
+    let sweep = ["sweep", "majority-crash", "--set", "nodes=5,7", "--seeds", "1"];
+    assert!(fitting(&sweep).contains("availability"));
+}
+
+#[test]
+fn one_seed_is_no_evidence_for_a_remedy() {
+    let text = fitting(&["remedies", "generals", "--seeds", "1"]);
+    assert!(text.contains("1 seed per") && text.contains("unsafe runs"), "{text}");
+    assert_eq!(text.matches('→').count(), 1, "only the legend has an arrow: {text}");
+}
+
+#[test]
+fn each_mechanism_has_one_line_and_can_be_looked_up() {
+    let list = fitting(&["mechanisms"]);
+    let entries = list.lines().skip(1).filter(|line| line.starts_with("  "));
+    assert_eq!(entries.count(), mechanisms::all().count(), "{list}");
+    let page = ends(&["mechanisms", "idempotency", "key"], 0);
+    assert!(page.starts_with("idempotency key\n") && page.contains("raft"), "{page}");
+    assert_eq!(page, ends(&["mechanisms", "request id"], 0));
+    assert_ne!(ends(&["mechanisms", "backoff"], 0), ends(&["mechanisms", "back-off"], 0));
+    assert!(refused(&["mechanisms", "bulkhed"]).contains("did you mean `bulkhead`?"));
+}
