@@ -26,17 +26,6 @@ pub(crate) enum Outage {
     Recovering,
 }
 
-impl Outage {
-    pub(crate) const fn word(self) -> &'static str {
-        match self {
-            Outage::Crashed => "crashed",
-            Outage::Paused => "paused",
-            Outage::Partitioned => "partitioned",
-            Outage::Recovering => "recovering",
-        }
-    }
-}
-
 /// Returns the current outage of a node, if it has one.
 pub(crate) fn of(session: &Session, node: Address) -> Option<Outage> {
     at(session, node, session.clock())

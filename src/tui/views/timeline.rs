@@ -188,7 +188,8 @@ fn label(moment: &Moment<'_>, eyes: &Eyes<'_>, area: Rect, buf: &mut Buffer) {
     }
     let beside =
         if row.width() + speed.width() < usize::from(area.width) { row.width() } else { 0 };
-    let left = usize::from(area.width) - if beside == 0 { speed.width() } else { 0 };
+    let kept = if beside == 0 { speed.width() + 1 } else { 0 };
+    let left = usize::from(area.width).saturating_sub(kept);
     row.draw(Rect { width: left as u16, ..area }, buf);
     speed.draw_right(area, beside, buf);
 }

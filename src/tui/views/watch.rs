@@ -135,7 +135,10 @@ pub(super) fn brief<'a>(
         Status::Gray => format!("gray: {monitor} reports healthy"),
         Status::Masked | Status::FalseAlarm => format!("{word}: {monitor} reports unhealthy"),
     };
-    let text = first_fit([&long, word], width.saturating_sub(2));
+    // Peers may already suspect a node that the monitor has not noticed.
+    let unaware = format!("{monitor} unaware");
+    let short = if status == Status::Undetected { &unaware } else { word };
+    let text = first_fit([&long, short], width.saturating_sub(2));
     Some((status, Row::new(eyes.theme).say(ink, format!("{glyph} {text}"))))
 }
 

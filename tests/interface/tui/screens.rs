@@ -415,7 +415,7 @@ fn the_rule_of_the_cluster_tells_when_more_fail_than_the_algorithm_bears() {
     pbft.protocol = ron::from_str("Pbft(())").expect("the default");
     let mut session = Session::new(pbft, 1);
     goes_on(&mut session, 500);
-    assert!(plain(&session, (120, 36)).contains("4 nodes, tolerates 1 faulty · leader n1"));
+    assert!(plain(&session, (120, 36)).contains("4 nodes, tolerates 1 faulty · primary n1"));
     let node = |number| Target::Node(Address::Node(number));
     inject(&mut session, FaultSpec::Equivocate { nodes: node(2), second: None });
     goes_on(&mut session, 100);

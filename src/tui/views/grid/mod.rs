@@ -185,7 +185,7 @@ fn leaders(nodes: &[NodeScene]) -> Option<Part> {
         (None, _) if nodes.iter().any(waits) => Part::topic(0, Ink::Candidate, "no leader"),
         (None, _) => return None,
         (Some(leader), 0) => {
-            let role = if leader.glance.role == Role::Proposer { "proposer" } else { "leader" };
+            let role = leader.glance.role.word();
             Part::topic(3, Ink::Leader, format!("{role} {}", leader.address))
         }
         // Proposers may well be several: a height ends for one node before it does for another.

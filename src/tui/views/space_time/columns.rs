@@ -69,7 +69,7 @@ impl Columns {
         let room = area.width.saturating_sub(TIME + 2 + words + 2);
         // Instances of services have longer names than nodes.
         let names =
-            scene.nodes.iter().map(|node| theme.tell(node.address.to_string()).width() as u16 + 1);
+            scene.nodes.iter().map(|node| theme.tell(node.address.to_string()).width() as u16 + 2);
         let least = names.max().unwrap_or(0).clamp(APART.0, APART.1);
         let most = usize::from(room / least) + 1;
         let nodes: Vec<Address> = scene.nodes.iter().map(|node| node.address).collect();
