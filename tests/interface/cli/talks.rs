@@ -198,7 +198,7 @@ fn a_rehearsal_finds_what_would_surprise_a_speaker() {
     talk.beats[1].says = "After 777 ms nobody knows.".to_owned();
     let (_, surprises) = rehearse(&talk, 1);
     for what in [
-        "calm: the headline is 1 LEADER",
+        "calm: the headline is HEALTHY",
         "calm: no speaker notes",
         "stop: a line takes 124 columns",
         "stop: the text mentions 777",
