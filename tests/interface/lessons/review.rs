@@ -96,12 +96,12 @@ fn another_member_sees_silence_and_no_crash() {
     let now = lab.session.clock();
     lab.session.advance_to(Instant(now.0 + 100_000), u64::MAX);
     lab.refresh();
-    assert!(text(&mut state).contains("stopped"), "{}", text(&mut state));
+    assert!(text(&mut state).contains("crashed"), "{}", text(&mut state));
     press(&mut state, 'o');
     press(&mut state, 'o');
     let seen = text(&mut state);
     assert!(seen.contains("as c1 sees it") && seen.contains("last message"), "{seen}");
-    assert!(!seen.contains("stopped") && !seen.contains("NO LEADER"), "{seen}");
+    assert!(!seen.contains("crashed") && !seen.contains("NO LEADER"), "{seen}");
     let other = Address::Node(if leader == Address::Node(1) { 2 } else { 1 });
     let words = hearsay::last_words(&state.lab.expect("it is open").session, &[other]);
     assert!(words[&leader].at.since(now) < Span::millis(10), "{words:?}");

@@ -46,7 +46,7 @@ fn a_key_goes_to_space_time_and_back() {
     assert!(!text(&mut state).contains("time runs down"));
     press(&mut state, KeyCode::Char('c'));
     let shown = text(&mut state);
-    for said in ["time runs down", "n1 crashes", "n3 is leader in term 2", "late answer for c3"] {
+    for said in ["time runs down", "n1 crashes", "n3 is leader in term 2", "slow response to c3"] {
         assert!(shown.contains(said), "no `{said}` in\n{shown}");
     }
     press(&mut state, KeyCode::Char('c'));
