@@ -1,16 +1,13 @@
-//! Why it happened: the chain from recorded causes, and the runs that confirm it.
+//! Cause analysis: explains a finding as a chain from fault to error to failure.
 //!
-//! Here: the back-slice that proposes which faults led to a finding, the runs of the same seed
-//! without them that confirm or refute it, what contained what, and the chain in words. An inquiry
-//! holds these together and works in slices. A chain is computed for the run at hand, never
-//! written down beforehand.
+//! A backward slice of the trace proposes faults, and reruns of the same seed without them confirm
+//! or refute each one. An [`Inquiry`] does this work incrementally on the caller's thread.
 //!
-//! Absent on purpose: threads (an inquiry is worked a little at a time), any judgement of what is
-//! right (`oracles`), any knowledge of one protocol or one class of faults, and drawing.
+//! The slice and the reruns are largely general. The rules that identify the error between a fault
+//! and a failure are heuristics, with special cases for properties, protocols and fault classes.
 //!
-//! To teach the slice a new kind of cause: an arm in `slice::steps_back`. To name a container that
-//! can be switched off: a line in `containment::switch_of`. To measure either:
-//! `tests/simulation/causes`.
+//! To add a kind of cause, extend `slice::steps_back`. To credit a mechanism that has a switch,
+//! extend `containment::switch_of`. The tests are in `tests/simulation/causes`.
 
 mod answers;
 mod apart;

@@ -1,8 +1,7 @@
-//! Colours and glyphs: the one place of the program that names either.
+//! Themes, shared glyphs and their ASCII fallbacks.
 //!
-//! A view asks for an ink by its role. Meaning never rests on an ink alone: a glyph and a word
-//! stand
-//! beside it, so that a terminal without colours, or without these glyphs, says the same.
+//! Views request a colour by its role (`Ink`). Colour is always accompanied by a glyph or a word,
+//! so no information is lost on a terminal without colours or Unicode.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
-//! The door to the run: all that a hand does to it, and each way through its time.
+//! User commands on a run: injecting and healing faults, toggling switches and seeking.
 //!
-//! Lessons, talks and the run beside it hear of everything here, so no other file of the screen
-//! changes the run. Time that goes by itself is the lab's.
+//! These commands also notify the current lesson, talk or comparison. The lesson tutor (`guide`)
+//! and the talk player (`show`) move the session directly.
 
 use crate::faults::Target;
 use crate::lab::{Act, Fault, Kind, Seek, Session, Stage};

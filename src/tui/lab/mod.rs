@@ -1,6 +1,6 @@
-//! A run on the screen: what is selected, how fast it goes, and what a key does to it.
+//! The state of an open run: its session, the selection and the playback speed.
 //!
-//! What changes it stands in `door`, and nowhere else on the screen.
+//! The user commands that change the run are in `door`.
 
 mod door;
 
