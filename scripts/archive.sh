@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Packs all that a machine without Rust needs: the program, its manual page, completions, licences.
-# Then it unpacks the archive elsewhere and tries it with nothing of the build in reach.
+# Builds an archive with the binary, manual page, shell completions and licences, then unpacks it
+# and smoke-tests it in an empty environment.
 #
-# Usage: scripts/archive.sh [FOLDER], which is `target/archive` where none is named.
+# Usage: scripts/archive.sh [FOLDER]    (default: target/archive)
 set -euo pipefail
 cd "$(dirname "$0")/.."
 folder=${1:-target/archive}
@@ -18,7 +18,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir -p "$work/$name/completions" "$folder"
 cp "$built" README.md CHANGELOG.md LICENSE-MIT LICENSE-APACHE "$work/$name"
-# What a debugger wants is most of the file.
+# Debug symbols are most of the binary's size.
 strip "$work/$name/faultlab"
 "$built" man >"$work/$name/faultlab.1"
 for shell in bash zsh fish; do
@@ -26,14 +26,14 @@ for shell in bash zsh fish; do
 done
 tar -czf "$folder/$name.tar.gz" -C "$work" "$name"
 
-# No cargo, no home, no source: only what was packed and what the system brings.
+# Test with only the archive and the system's own tools available.
 mkdir "$work/elsewhere"
 tar -xzf "$folder/$name.tar.gz" -C "$work/elsewhere"
 tried() {
     (cd "$work/elsewhere" && env -i HOME="$work/elsewhere" PATH=/usr/bin:/bin "$name/faultlab" "$@")
 }
 tried run leader-crash >"$work/run"
-grep -q '^met ' "$work/run"
+grep -Eq '^expect +([0-9]+) of \1 met$' "$work/run"
 tried render leader-crash --at 6s --size 80x24 --svg picture.svg
 for part in $name/{faultlab.1,completions/faultlab.bash,LICENSE-MIT,LICENSE-APACHE} picture.svg; do
     [ -s "$work/elsewhere/$part" ]
