@@ -1,5 +1,6 @@
 //! `faultlab protocols`: the algorithms, and a page on each.
 
+use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::process::ExitCode;
 
@@ -161,11 +162,14 @@ impl Page {
                 "Internal errors, each with the condition it breaks (`expect` as Seen or NotSeen)",
             ),
         ] {
-            let kinds = judged(self.entry).map(|kind| (kind, names::of(kind.property)));
+            let mut seen = BTreeSet::new();
+            let kinds = judged(self.entry).filter(|kind| seen.insert(kind.property));
+            let kinds = kinds.map(|kind| (kind, names::of(kind.property)));
             let rows =
                 kinds.filter(|(_, names)| names.category() == category).map(|(kind, names)| {
-                    let needs =
-                        oracles::needs(kind.property).map(|field| format!(" Needs `{field}`."));
+                    let needs = oracles::needs(kind.property)
+                        .filter(|_| !self.entry.judged.contains(&kind.property))
+                        .map(|field| format!(" Needs `{field}`."));
                     let (name, says) = match (category, kind.grade) {
                         (_, Grade::Deviation) => (names.violation, kind.says.to_owned()),
                         (Category::Liveness, grade) => (

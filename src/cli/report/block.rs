@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use crate::causes::{self, Chain, Confirmed};
-use crate::cli::text::{capitalised, list, millis};
+use crate::cli::text::{capitalised, list, millis, percent};
 use crate::lab::{Session, outage};
 use crate::mechanisms;
 use crate::oracles::{Finding, Grade, Signal, names};
@@ -84,7 +84,7 @@ impl Context<'_> {
         if has_breach || errors.iter().any(|error| error.name.is_some()) {
             errors.retain(|error| error.name.is_some());
         } else {
-            errors.extend(self.last_error_before(incident));
+            errors.extend(self.nearest_error(incident));
         }
         let step = |causes::Step { at, name, text }| {
             Step::new(Stage::Error, at, name.map_or(text.clone(), |name| format!("{name}: {text}")))
@@ -92,17 +92,20 @@ impl Context<'_> {
         errors.into_iter().map(step).collect()
     }
 
-    /// Finds the last internal error between the first fault of an incident and its worst failure.
-    fn last_error_before(&self, incident: &Incident) -> Option<causes::Step> {
+    /// Finds the last internal error between the first fault of an incident and its worst failure,
+    /// or else the first one while that failure lasted.
+    fn nearest_error(&self, incident: &Incident) -> Option<causes::Step> {
+        let (began, ended) = incident.worst().period;
         let blamed = incident.faults();
         let faults = self.faults.iter().filter(|fault| blamed.contains(&fault.id()));
-        let period = faults.map(Injected::began).min()?..=incident.worst().period.0;
+        let period = faults.map(Injected::began).min()?..=ended;
         let errors = self.session.signals().filter_map(Signal::raised).filter(|finding| {
             finding.grade == Grade::Deviation
                 && period.contains(&finding.at)
                 && !outage::explains(self.session, finding)
         });
-        errors.last().map(|error| {
+        let errors: Vec<&Finding> = errors.collect();
+        errors.iter().rfind(|error| error.at <= began).or(errors.first()).map(|error| {
             let name = Some(names::of(error.property).violation);
             causes::Step { at: error.at, name, text: error.text.clone() }
         })
@@ -125,7 +128,7 @@ impl Context<'_> {
             return Step::new(stage, first.at, format!("{text}: {}", first.text));
         }
         let mut text = format!("{}: {}", impact.class(), impact.sentence(None));
-        if impact.unit == Unit::SlowRequest {
+        if matches!(impact.unit, Unit::SlowRequest | Unit::OverdueRequest) {
             let _ = write!(text, " (SLO {})", millis(self.run.slo));
         }
         if ended > began && impact.unit != Unit::LostWrite {
@@ -134,7 +137,7 @@ impl Context<'_> {
         let mut step = Step::new(Stage::Failure, began, text);
         if self.session.scenario().services().is_some() {
             let during = self.run.count(|request| (began..=ended).contains(&request.ended));
-            let percent = (impact.count * 100 + during / 2) / during.max(1);
+            let percent = percent(impact.count, during);
             if percent > 0 && ended > began {
                 let _ = write!(step.text, " ({percent} % of the requests in that period)");
             }

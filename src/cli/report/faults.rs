@@ -3,9 +3,9 @@
 use std::fmt::Write;
 
 use crate::cli::text::{count, list};
-use crate::faults::{self, FaultSpec, crash_recovery, crash_stop, overload, partition};
+use crate::faults::{self, Cut, FaultSpec, crash_recovery, crash_stop, overload, partition};
 use crate::lab::{Fault, Names, Session, words};
-use crate::sim::{Address, FaultId, Instant};
+use crate::sim::{Address, FaultId, Instant, Mood};
 
 use super::measure::{Activity, Measured};
 
@@ -117,8 +117,8 @@ impl<'a> Injected<'a> {
             self.fault.spec.inner(),
             FaultSpec::CrashStop { .. }
                 | FaultSpec::Pause { .. }
-                | FaultSpec::Partition { kind: faults::Cut::Complete, .. }
-                | FaultSpec::CrashRecovery { disk: crate::sim::Mood::Durable, .. }
+                | FaultSpec::Partition { kind: Cut::Complete, .. }
+                | FaultSpec::CrashRecovery { disk: Mood::Durable, .. }
         );
         if !is_plain {
             let _ = write!(text, ": {}", words::broke(self.session, &self.fault));

@@ -7,7 +7,8 @@ use crate::causes::{Remedies, Remedy};
 use crate::cli::input::with_settings;
 use crate::cli::text::{count, thousands};
 use crate::lab::change::as_written;
-use crate::lab::{Change, Scenario, Session, setting, write_ron};
+use crate::lab::scenario::TopologySpec;
+use crate::lab::{Change, Scenario, Session, setting};
 use crate::oracles::Finding;
 use crate::protocols::ProtocolSpec;
 
@@ -68,6 +69,7 @@ impl<'a> Fixer<'a> {
         }
         let limit = if incident.is_safety() { Outcome::Prevented } else { Outcome::Less };
         tried.retain(|remedy| remedy.outcome <= limit && !self.suggested.contains(&remedy.change));
+        tried.retain(|remedy| !incident.is_safety() || trade_off(&remedy.change).is_none());
         let mut candidates = distinct(tried.iter().filter(|remedy| remedy.is_apt));
         candidates.truncate(CANDIDATES_MAX);
         let baseline = (incident.is_safety() && !tried.is_empty())
@@ -84,7 +86,8 @@ impl<'a> Fixer<'a> {
         }
         let measured = |change: Change| Some((self.measure(&change, incident, baseline)?, change));
         let mut fixes: Vec<(Fix, Change)> = candidates.into_iter().filter_map(measured).collect();
-        fixes.sort_by_key(|(fix, _)| fix.kind);
+        // More nodes help against almost anything, so a specific fix comes first.
+        fixes.sort_by_key(|(fix, change)| (fix.kind, matches!(change, Change::Nodes(_))));
         self.suggested.extend(fixes.iter().map(|(_, change)| change.clone()));
         let best = fixes.first().filter(|(fix, _)| has_latent && fix.kind == Kind::Complete);
         let latent = best.map(|(_, change)| Note::new("latent", change.lack(&self.scenario)));
@@ -116,10 +119,8 @@ impl<'a> Fixer<'a> {
                 size(&self.before, incident.worst()).saturating_sub(incident.worst().count);
             size(&after, incident.worst()) <= elsewhere
         };
-        let trade_off = TRADE_OFFS.iter().find(
-            |(risky, _)| matches!(change, Change::Switch { switch, on: true } if switch == risky),
-        );
-        effects.extend(trade_off.map(|(_, risk)| format!("but {risk}")));
+        let trade_off = trade_off(change);
+        effects.extend(trade_off.map(|risk| format!("but {risk}")));
         let kind = match trade_off {
             Some(_) => Kind::TradeOff,
             None if is_complete => Kind::Complete,
@@ -179,6 +180,12 @@ fn distinct<'a>(remedies: impl Iterator<Item = &'a Remedy>) -> Vec<Change> {
     remedies.map(|remedy| &remedy.change).filter(|change| seen.insert(*change)).cloned().collect()
 }
 
+/// Returns the guarantee that a change gives up, if any.
+fn trade_off(change: &Change) -> Option<&'static str> {
+    let Change::Switch { switch, on: true } = change else { return None };
+    TRADE_OFFS.iter().find(|(risky, _)| risky == switch).map(|(_, risk)| *risk)
+}
+
 fn is_alike(a: &Impact, b: &Impact) -> bool {
     (a.unit, a.first.property) == (b.unit, b.first.property)
 }
@@ -199,11 +206,10 @@ fn settings(change: &Change, scenario: &Scenario) -> Option<String> {
         Change::Majorities => {
             "prepare_quorum=None, accept_quorum=None, disjoint_quorums=false".to_owned()
         }
-        Change::Spread => {
-            let topology = write_ron(&change.apply(scenario)?.topology).ok()?;
-            let lines = topology.lines().filter(|line| !line.starts_with("#!"));
-            format!("topology={}", lines.flat_map(str::split_whitespace).collect::<String>())
-        }
+        Change::Spread => match change.apply(scenario)?.topology {
+            TopologySpec::Spread { zones } => format!("topology=Spread(zones: {zones:?})"),
+            _ => return None,
+        },
         Change::Algorithm(_) => return None,
     })
 }

@@ -12,7 +12,7 @@ use crate::oracles::failures::{available, linearizable, on_time, regular};
 use crate::oracles::names::{self, Category, FailureClass, Names};
 use crate::oracles::progress::decides;
 use crate::oracles::{Finding, Grade, Subject};
-use crate::sim::{Instant, Outcome};
+use crate::sim::{Address, Instant, Outcome};
 
 use super::measure::{Measured, Request};
 use super::reads::bad_reads;
@@ -31,6 +31,8 @@ pub enum Unit {
     Stall,
     PartialResponse,
     SlowRequest,
+    /// A request that is still in flight at the end of the run, past the SLO.
+    OverdueRequest,
 }
 
 impl Unit {
@@ -96,7 +98,11 @@ fn of_property<'a>(run: &Measured, findings: &[&'a Finding], until: Instant) -> 
         let failed = run.requests.iter().filter(|request| calls.contains(&request.operation.call));
         impacts.extend(of_requests(Unit::FailedRequest, failed.collect()));
     } else if property == on_time::KIND.property {
-        impacts.push(counted(Unit::SlowRequest, findings.len()));
+        impacts.push(if run.overdue().any(|request| calls.contains(&request.call)) {
+            counted(Unit::OverdueRequest, run.overdue().count())
+        } else {
+            counted(Unit::SlowRequest, findings.len())
+        });
     } else if first.grade == Grade::Failure && !calls.is_empty() {
         // The remaining failures that name a request are the three kinds of lost write.
         let lost = findings.iter().flat_map(|finding| run.lost_with(finding)).chain(calls);
@@ -110,7 +116,7 @@ fn of_property<'a>(run: &Measured, findings: &[&'a Finding], until: Instant) -> 
     impacts
 }
 
-fn call(finding: &Finding) -> Option<(crate::sim::Address, u32)> {
+fn call(finding: &Finding) -> Option<(Address, u32)> {
     match finding.subject {
         Subject::Call(client, serial) => Some((client, serial)),
         _ => None,
@@ -163,6 +169,7 @@ impl Impact<'_> {
             Unit::FailedRequest => Some("failed request"),
             Unit::PartialResponse => Some("partial response"),
             Unit::SlowRequest => Some("slow request"),
+            Unit::OverdueRequest => Some("overdue request"),
             Unit::SafetyViolation | Unit::Stall => None,
         }
     }
@@ -193,6 +200,7 @@ impl Impact<'_> {
             Unit::FailedRequest => format!("{} failed", share("request")),
             Unit::PartialResponse => format!("{} {were} incomplete", share("response")),
             Unit::SlowRequest => format!("{} {were} slow", share("request")),
+            Unit::OverdueRequest => format!("{} {were} overdue at the end", share("request")),
             Unit::SafetyViolation | Unit::Stall => match self.count {
                 1 => capitalised(&self.title()),
                 times => format!("{}, {} times", capitalised(&self.title()), thousands(times)),

@@ -5,9 +5,11 @@ use std::ops::ControlFlow;
 
 use crate::experiments::requests::Ending;
 use crate::lab::{Scenario, Session, Trial};
-use crate::oracles::failures::handed_over;
+use crate::oracles::failures::{durable, handed_over};
 use crate::oracles::{Finding, Grade, History, Operation, Signal, Verdict};
-use crate::sim::{Address, EventId, FaultId, Instant, Keep, Note, Op, Record, Role, Span, What};
+use crate::sim::{
+    Address, CallId, EventId, FaultId, Instant, Keep, Note, Op, Record, Role, Span, What,
+};
 use crate::workloads::WorkloadSpec;
 
 /// A client request that has ended.
@@ -57,8 +59,10 @@ pub struct Measured {
     timeout: Option<Span>,
     /// When a violation of a property ended.
     recoveries: Vec<(&'static str, Instant)>,
-    /// The acknowledged writes that each failover lost. One finding stands for all of them.
+    /// The acknowledged writes that each failover lost. Findings name only a few of them.
     lost_in_failover: BTreeMap<EventId, BTreeSet<(Address, u32)>>,
+    /// When a leader was elected without acknowledged writes, which node it was, and its term.
+    lossy_elections: BTreeMap<EventId, (Instant, Address, u64)>,
     leaders: BTreeMap<Address, Role>,
     history: History,
 }
@@ -67,8 +71,10 @@ impl Measured {
     /// Measures the run of a session by replaying it.
     pub fn of_session(session: &Session) -> Measured {
         let (scenario, journal) = (session.scenario(), session.journal().to_vec());
-        let trial = Trial::with(scenario, session.seed(), journal, Keep::Milestones);
-        Measured::of_trial(scenario, trial, session.clock())
+        let start = Trial::with(scenario, session.seed(), journal, Keep::Milestones);
+        let mut run = Measured::of_trial(scenario, start.clone(), session.clock());
+        run.count_election_losses(start);
+        run
     }
 
     /// Runs a scenario until `end` and measures it.
@@ -134,6 +140,12 @@ impl Measured {
                 if finding.property == handed_over::KIND.property {
                     self.count_failover_loss(record);
                 }
+                if let (What::Noted(Note::Role { epoch, .. }), Some(who)) =
+                    (&record.what, record.who)
+                    && finding.property == durable::KIND.property
+                {
+                    self.lossy_elections.insert(record.id, (record.at, who, *epoch));
+                }
                 self.violations.push(finding.clone());
             }
             Signal::Cleared { property, at, .. } => self.recoveries.push((property, *at)),
@@ -158,6 +170,23 @@ impl Measured {
         self.lost_in_failover.insert(record.id, lost);
     }
 
+    /// Finds the acknowledged writes that are missing from the log of each newly elected leader.
+    fn count_election_losses(&mut self, mut trial: Trial) {
+        for (event, (at, leader, term)) in &self.lossy_elections {
+            trial.run(*at, |_, _| ControlFlow::Continue(()));
+            let truth = trial.panel().truth();
+            let (Some(member), ledger) = (truth.member(*leader), truth.ledger()) else { continue };
+            let last = ledger.acknowledged().min(ledger.decided_up_to(*term));
+            let committed = (1..=last).filter_map(|index| Some((index, ledger.get(index)?)));
+            let missing = committed.filter(|(index, decision)| {
+                decision.acknowledged.is_some()
+                    && member.log.get(*index).is_none_or(|entry| entry.slot != decision.entry)
+            });
+            let lost = missing.filter_map(|(_, decision)| CallId::of_key(decision.entry.value));
+            self.lost_in_failover.insert(*event, lost.collect());
+        }
+    }
+
     /// Lists the writes lost in the failover that a finding reports.
     pub fn lost_with(&self, finding: &Finding) -> impl Iterator<Item = (Address, u32)> {
         self.lost_in_failover.get(&finding.event).into_iter().flatten().copied()
@@ -174,6 +203,11 @@ impl Measured {
     pub fn timed_out(&self, request: &Request) -> bool {
         let waited = request.ended.since(request.operation.called_at);
         request.ending() == Ending::GaveUp && self.timeout.is_some_and(|timeout| waited >= timeout)
+    }
+
+    /// Iterates over the requests that are still in flight at the end and have missed the SLO.
+    pub fn overdue(&self) -> impl Iterator<Item = &Operation> {
+        self.in_flight.iter().filter(|request| self.end.since(request.called_at) > self.slo)
     }
 
     /// Returns the number of requests, including those still in flight.

@@ -16,12 +16,12 @@ mod summary;
 
 use std::collections::BTreeSet;
 
-use crate::causes::{Chain, Remedies};
+use crate::causes::{Chain, Remedies, open_call};
 use crate::experiments::requests::Ending;
 use crate::lab::replay::Digest;
 use crate::lab::scenario::Expectation;
 use crate::lab::{Names, Session, WhatIf};
-use crate::oracles::Verdict;
+use crate::oracles::{Grade, Verdict};
 use crate::sim::{Instant, Outcome, Span};
 
 use super::text::count;
@@ -131,7 +131,9 @@ impl Report {
         let run = Measured::of_session(session);
         let faults = Injected::all(session, &run);
         let context = Context { session, run: &run, faults: &faults };
-        let incidents = incident::incidents(&run, &source.chains);
+        let pending = pending_chain(source, &run);
+        let chains: Vec<&Chain> = source.chains.iter().copied().chain(&pending).collect();
+        let incidents = incident::incidents(&run, &chains);
         let mut fixer =
             source.remedies.map(|remedies| Fixer::new(session, &run, remedies, !source.is_replay));
         let mut described = BTreeSet::new();
@@ -163,6 +165,15 @@ impl Report {
             names: Names::of(session.scenario()),
         }
     }
+}
+
+/// Explains the oldest overdue request, if no other chain explains a liveness violation.
+fn pending_chain(source: &Source, run: &Measured) -> Option<Chain> {
+    let is_liveness = |chain: &&Chain| {
+        chain.finding.grade != Grade::Deviation && !incident::is_safety(&chain.finding)
+    };
+    run.overdue().next().filter(|_| !source.chains.iter().any(is_liveness))?;
+    open_call::waiting(source.session).filter(|chain| !chain.faults.is_empty())
 }
 
 fn heading(Source { name, session, .. }: &Source) -> String {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::cli::text::{WIDTH, count, thousands};
+use crate::cli::text::{WIDTH, count, percent, thousands};
 use crate::experiments::requests::Ending;
 use crate::lab::Names;
 use crate::oracles::Finding;
@@ -67,7 +67,7 @@ impl Context<'_> {
         let longest = match worst.unit {
             Unit::SlowRequest if unsuccessful(self.run) == 0 => format!("{full}; none failed"),
             Unit::FailedRequest if worst.count * 100 >= self.run.total() => {
-                format!("{full} ({} %)", worst.count * 100 / self.run.total().max(1))
+                format!("{full} ({} %)", percent(worst.count, self.run.total()))
             }
             Unit::SafetyViolation | Unit::Stall if !worst.is_no_progress() => {
                 format!("{full} ({} violation)", worst.names().category().title())

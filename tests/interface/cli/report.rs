@@ -73,14 +73,41 @@ fn one_incident_is_reported_once_and_its_fix_can_be_pasted() {
     assert!(!run("lost-writes.ron", LOST_WRITES, &flags).starts_with("UNSAFE"));
 }
 
+/// Runs a scenario, and returns its report and the history of its requests.
+fn with_history(name: &str, scenario: &str) -> (String, Vec<Value>) {
+    let history = file(&format!("{name}.jsonl"), "");
+    let report = run(name, scenario, &["--history", history.to_str().expect("a plain name")]);
+    let history = std::fs::read_to_string(&history).expect("it was written");
+    (report, history.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect())
+}
+
+fn crash_of_all(fault: &str) -> String {
+    let faults = format!("faults: [(id: \"f\", at: \"2s\", fault: {fault})]");
+    format!("Scenario(title: \"t\", protocol: Raft(), nodes: 3, {faults}, until: \"2600ms\")")
+}
+
+#[test]
+fn wiping_every_disk_loses_every_acknowledged_write() {
+    let wipe = r#"CrashRecovery(node: All, disk: Wiped, down: "100ms")"#;
+    let (report, history) = with_history("wipe-all.ron", &crash_of_all(wipe));
+    let early = history.iter().filter(|line| line["at_us"].as_u64() < Some(2_100_000));
+    let writes = early.filter(|line| line["operation"] == "write" && line["type"] == "ok").count();
+    assert!(report.starts_with(&format!("UNSAFE  {writes} acknowledged")), "{writes}: {report}");
+}
+
+#[test]
+fn requests_that_are_overdue_at_the_end_are_counted_and_explained() {
+    let (report, history) = with_history("overdue.ron", &crash_of_all("CrashStop(node: All)"));
+    let early = history.iter().filter(|line| line["at_us"].as_u64() < Some(2_350_000));
+    let open: i32 = early.map(|line| if line["type"] == "invoke" { 1 } else { -1 }).sum();
+    assert!(report.starts_with(&format!("DEGRADED  {open} of ")), "{open}: {report}");
+    assert!(labelled(&report, "fault")[0].contains("F1 crash-stop"), "{report}");
+}
+
 #[test]
 fn the_size_of_an_outage_is_counted_from_the_requests() {
-    let history = file("slow-database.jsonl", "");
-    let flags = ["--history", history.to_str().expect("a plain name")];
-    let report = run("slow-database.ron", SLOW_DATABASE, &flags);
-    let history = std::fs::read_to_string(&history).expect("it was written");
-    let lines = history.lines().map(|line| serde_json::from_str::<Value>(line).expect("JSON"));
-    let failed = lines.filter(|line| line["type"] == "info").count();
+    let (report, history) = with_history("slow-database.ron", SLOW_DATABASE);
+    let failed = history.iter().filter(|line| line["type"] == "info").count();
     assert!(failed > 100, "{failed}");
     assert!(report.starts_with(&format!("UNAVAILABLE  {failed} of ")), "{failed}: {report}");
     assert!(labelled(&report, "fault")[0].contains("timing (slow node) on db"), "{report}");
