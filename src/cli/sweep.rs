@@ -66,7 +66,10 @@ fn in_words(title: &str, Swept { setting, seeds, points, cliff }: &Swept) -> Str
     let mut text = format!("{}\n{setting:>wide$}  ", paragraph(title));
     let _ = writeln!(text, "{:1$}  p99 latency  violated", "success rate", BAR + 9);
     for Point { value, good_percent, slowest_ms, fails } in points {
-        let (bar, slowest) = (bar(*good_percent), format!("{slowest_ms:.0} ms"));
+        let bar = bar(*good_percent);
+        // Without a single response there is no latency to report.
+        let slowest =
+            if *slowest_ms > 0.0 { format!("{slowest_ms:.0} ms") } else { "-".to_owned() };
         let fails = fails.iter().map(|(property, runs)| match names::of(property).guarantee {
             name if runs == seeds => name.to_owned(),
             name => format!("{name} ({runs} of {seeds} runs)"),

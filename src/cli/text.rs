@@ -4,8 +4,6 @@ use std::fmt::Write;
 
 use unicode_width::UnicodeWidthStr;
 
-use crate::sim::Span;
-
 /// The maximum width of a line of output, in columns.
 pub const WIDTH: usize = 100;
 
@@ -99,14 +97,6 @@ pub fn count(number: u64, noun: &str) -> String {
 pub fn percent(part: u64, whole: u64) -> u64 {
     let rounded = (part * 100 + whole / 2) / whole.max(1);
     if part < whole { rounded.min(99) } else { rounded }
-}
-
-/// Writes a duration in milliseconds, with a decimal below 10 ms.
-pub fn millis(span: Span) -> String {
-    match span.0 {
-        ..9_950 if !span.0.is_multiple_of(1_000) => format!("{:.1} ms", span.0 as f64 / 1e3),
-        micros => format!("{} ms", thousands((micros + 500) / 1_000)),
-    }
 }
 
 /// Converts the first letter to upper case.

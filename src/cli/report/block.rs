@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use crate::causes::{self, Chain, Confirmed};
-use crate::cli::text::{capitalised, list, millis, percent};
+use crate::cli::text::{capitalised, list, percent};
 use crate::lab::{Session, outage};
 use crate::mechanisms;
+use crate::oracles::finding::exact;
 use crate::oracles::{Finding, Grade, Signal, names};
 use crate::sim::{FaultId, Op, Outcome, Rate};
 
@@ -129,7 +130,7 @@ impl Context<'_> {
         }
         let mut text = format!("{}: {}", impact.class(), impact.sentence(None));
         if matches!(impact.unit, Unit::SlowRequest | Unit::OverdueRequest) {
-            let _ = write!(text, " (SLO {})", millis(self.run.slo));
+            let _ = write!(text, " (SLO {})", exact(self.run.slo));
         }
         if ended > began && impact.unit != Unit::LostWrite {
             let _ = write!(text, ", the last at {ended}");

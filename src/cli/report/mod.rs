@@ -73,6 +73,7 @@ struct Requests {
     in_flight: u64,
     /// The median, 99th percentile and maximum latency of the successful requests.
     latency: Option<[Span; 3]>,
+    slo: Span,
 }
 
 /// The description of one incident.
@@ -207,6 +208,7 @@ impl Requests {
             rejected: run.count(|request| request.ending() == Ending::Rejected),
             failed: run.count(|request| request.ending() == Ending::GaveUp) - timed_out,
             timed_out,
+            slo: run.slo,
             in_flight: run.in_flight.len() as u64,
             latency: (!latencies.is_empty()).then(|| [50, 99, 100].map(percentile)),
         }

@@ -2,7 +2,8 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use crate::cli::text::{WIDTH, hanging, millis, paragraph, thousands};
+use crate::cli::text::{WIDTH, hanging, paragraph, thousands};
+use crate::oracles::finding::over;
 
 use super::fixes::Kind;
 use super::{Block, Expectations, Fix, Report, Requests, Stage, Step};
@@ -102,7 +103,7 @@ fn label(fix: &Fix) -> &'static str {
 
 impl Display for Requests {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let Requests { ok, partial, rejected, failed, timed_out, in_flight, latency } = *self;
+        let Requests { ok, partial, rejected, failed, timed_out, in_flight, latency, slo } = *self;
         if ok + rejected + failed + timed_out + in_flight == 0 {
             return writeln!(f, "requests  none");
         }
@@ -121,7 +122,7 @@ impl Display for Requests {
             totals.insert(1, "0 failed".to_owned());
         }
         let totals = format!("requests  {}", totals.join(", "));
-        let Some([p50, p99, max]) = latency.map(|spans| spans.map(millis)) else {
+        let Some([p50, p99, max]) = latency.map(|spans| spans.map(|span| over(span, slo))) else {
             return writeln!(f, "{totals}");
         };
         let latency = format!("p50 {p50}, p99 {p99}, max {max}");
