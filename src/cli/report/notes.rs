@@ -15,6 +15,7 @@ use crate::sim::{Address, FaultId, Input};
 use super::Note;
 use super::block::{Context, containers};
 use super::faults::Injected;
+use super::impact::unsuccessful;
 use super::incident::Incident;
 
 /// How many invariants, or nodes, are named before they are only counted.
@@ -70,7 +71,8 @@ impl Context<'_> {
         if let Some(by) = containers(&own) {
             text = format!("{text}; contained by {by}");
         }
-        let is_masked = self.harmed() == 0 || !self.run.violations.is_empty();
+        let is_masked =
+            self.harmed() + unsuccessful(self.run) == 0 || !self.run.violations.is_empty();
         Note::new(if is_masked { "masked" } else { "tolerated" }, text)
     }
 

@@ -64,6 +64,10 @@ impl Context<'_> {
     /// Lists ways to state the worst impact, longest first.
     fn effects(&self, worst: &Impact) -> Vec<String> {
         let (full, short) = (worst.sentence(Some(self.run.total())), worst.sentence(None));
+        // Rejections violate no guarantee, but they matter more to clients than latency does.
+        if let Some(rejected) = self.rejections().filter(|_| worst.unit >= Unit::SlowRequest) {
+            return [full, short].map(|slow| format!("{slow}; {rejected}")).to_vec();
+        }
         let longest = match worst.unit {
             Unit::SlowRequest if unsuccessful(self.run) == 0 => format!("{full}; none failed"),
             Unit::FailedRequest if worst.count * 100 >= self.run.total() => {
@@ -75,6 +79,13 @@ impl Context<'_> {
             _ => full.clone(),
         };
         vec![longest, full, short]
+    }
+
+    /// Says how many requests were rejected or aborted, if any were.
+    fn rejections(&self) -> Option<String> {
+        let rejected = self.run.count(|request| request.ending() == Ending::Rejected);
+        let were = if rejected == 1 { "was" } else { "were" };
+        (rejected > 0).then(|| format!("{} {were} rejected", count(rejected, "request")))
     }
 
     /// Lists ways to state the cause of the worst impact, longest first.
@@ -124,16 +135,19 @@ impl Context<'_> {
         let failed = run.count(|request| request.ending() == Ending::GaveUp);
         let of_all = |some| format!("{} of {}", thousands(some), count(run.total(), "request"));
         let mut effects = match (failed, harmed) {
-            (0, 0) if run.requests.is_empty() || unsuccessful(run) > 0 => Vec::new(),
+            (0, 0) if run.requests.is_empty() => Vec::new(),
+            (0, 0) if unsuccessful(run) > 0 => {
+                Vec::from_iter(self.rejections().map(|text| format!("All guarantees held; {text}")))
+            }
             (0, 0) => vec!["No request failed and no guarantee was violated".to_owned()],
             (0, _) => vec![format!("{} got a partial response, within the SLO", of_all(harmed))],
             _ => vec![format!("{} failed, within the SLO", of_all(failed))],
         };
-        if harmed == 0 {
+        if harmed == 0 && unsuccessful(run) == 0 {
             effects.push("No guarantee was violated".to_owned());
         }
         let active: Vec<_> = self.faults.iter().filter(|fault| fault.is_activated()).collect();
-        let verb = if harmed == 0 { "Masked" } else { "Tolerated" };
+        let verb = if harmed + unsuccessful(run) == 0 { "Masked" } else { "Tolerated" };
         let causes = match (self.faults.len(), active.len()) {
             (0, _) => vec!["No fault was injected".to_owned()],
             (all, 0) => vec![format!("{} injected, but not activated", count(all as u64, "fault"))],

@@ -129,6 +129,16 @@ fn a_run_without_failures_says_what_became_of_its_faults() {
 }
 
 #[test]
+fn aborted_transactions_are_part_of_the_summary() {
+    let scenario = r#"Scenario(title: "t", protocol: TwoPhaseCommit(), nodes: 3, until: "3s",
+        faults: [(id: "f", at: "1s", fault: CrashStop(node: Node("n3")))])"#;
+    let (report, history) = with_history("aborts.ron", scenario);
+    let aborted = history.iter().filter(|line| line["type"] == "fail").count();
+    let summary = report.lines().next().expect("a summary");
+    assert!(summary.contains(&format!("{aborted} requests were rejected")), "{report}");
+}
+
+#[test]
 fn a_switch_can_be_set_from_the_command_line() {
     let arguments = ["run", "leader-crash", "--until", "6s", "--set", "retry=false"];
     let report = fitting(&arguments);
