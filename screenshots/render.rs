@@ -55,7 +55,9 @@ fn lab(name: &str) -> State {
 
 /// Presses keys, simulates some time, and lets background work such as reruns finish.
 fn play(state: &mut State, keys: &str, millis: u64) {
-    keys.chars().for_each(|key| app::input(state, Code::Char(key)));
+    for key in keys.chars() {
+        app::input(state, Code::Char(key));
+    }
     if let Some(lab) = &mut state.lab {
         lab.session.advance_to(lab.session.clock() + Span::millis(millis), u64::MAX);
         lab.refresh();

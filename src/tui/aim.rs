@@ -291,7 +291,7 @@ mod tests {
         let mut lab = opened("steady");
         crash(&mut lab);
         assert!(
-            lab.news.text.contains("crash the leader permanently. No leader yet"),
+            lab.news.text.contains("crash the leader permanently. There is no leader yet"),
             "{}",
             lab.news.text
         );
