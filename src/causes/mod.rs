@@ -54,7 +54,6 @@ pub use decided::Decided;
 pub use episodes::{Episode, contained, episodes};
 pub use harmless::{harmless, spared};
 pub use inquiry::{Inquiry, Progress};
-pub(crate) use link::link;
 pub use otherwise::Otherwise;
 pub use pin::pinned;
 pub use remedies::{Remedies, Remedy};

@@ -195,7 +195,7 @@ fn violated(account: &Account<'_>, diagnosis: &Diagnosis<'_>) -> Option<Verdict>
 /// Reports the most serious finding of these kinds that has not ended.
 fn current(account: &Account<'_>, kinds: &[Kind]) -> Option<Verdict> {
     let session = account.moment.session;
-    // Any fault that health checks miss is gray in effect. The headline keeps to the injected class.
+    // Any fault that health checks miss is gray in effect, but the injected class is shown.
     let is_gray = active(account).is_none_or(|f| faults::class(&f.fault.spec).digit == GRAY.digit);
     let is_shown = |finding: &&&Finding| {
         (is_gray || finding.property != "gray failure") && !outage::explains(session, finding)

@@ -90,7 +90,7 @@ fn while_a_run_is_on_its_way_it_answers_and_no_verdict_does() {
     };
     press(&mut state, &[KeyCode::PageDown; 2]);
     let text = on_its_way(&mut state, Stop::stands(1));
-    assert!(text.contains("Which of the other servers") && text.contains("n1 DOWN"), "{text}");
+    assert!(text.contains("Which of the other servers") && text.contains("n1 CRASHED"), "{text}");
     assert!(!text.contains("FAILURE") && !text.contains('✓'), "{text}");
     let talk = talk("silence");
     let text = on_its_way(&mut state, Stop::stands(2));

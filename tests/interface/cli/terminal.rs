@@ -26,11 +26,11 @@ fn home(at: (u16, u16)) -> Pty {
     pty
 }
 
-/// Opens the lab and waits until somebody leads.
+/// Opens the lab and waits for a leader.
 fn lab(at: (u16, u16)) -> Pty {
     let mut pty = home(at);
     pty.send("\r");
-    pty.wait_text("leads, and");
+    pty.wait_text("is the leader, with");
     pty
 }
 
@@ -38,11 +38,11 @@ fn lab(at: (u16, u16)) -> Pty {
 fn the_first_minute_goes_as_the_home_screen_says() {
     let mut pty = lab((80, 24));
     assert!(pty.is_on_alternate_screen());
-    pty.wait_text("Stop the leader.");
+    pty.wait_text("Crash the leader.");
     pty.send("1");
-    pty.wait_text("n1 stopped");
+    pty.wait_text("Crash-stop");
     // The others notice and choose another: virtual time runs on by itself.
-    pty.wait_text("noticed after");
+    pty.wait_text("is the new leader");
     pty.send(",");
     pty.wait_text("PAST");
     pty.settle();
@@ -73,11 +73,11 @@ fn a_class_with_variants_asks_which() {
     pty.send("8");
     pty.wait_text("Press a letter");
     pty.send("8");
-    pty.wait_text("is cut off");
+    pty.wait_text("Complete partition");
     pty.send("5");
     pty.wait_text("Press a letter");
     pty.send("5");
-    pty.wait_text("ignores half of");
+    pty.wait_text("Gray: flaky node");
     pty.send("00");
     pty.wait_text("faults are healed");
     pty.send("\x03");
@@ -136,7 +136,7 @@ fn the_mouse_opens_and_selects_and_is_given_back() {
         pty.send(&format!("\x1b[<0;{column};{row}M\x1b[<0;{column};{row}m"));
     };
     click(&mut pty, "► Lab");
-    pty.wait_text("leads, and");
+    pty.wait_text("is the leader, with");
     pty.send(" ");
     pty.wait_text("paused");
     click(&mut pty, "n3");
@@ -180,7 +180,7 @@ fn ctrl_z_gives_the_terminal_to_the_shell_and_fg_takes_it_back() {
     pty.send(&format!("{PROGRAM}\n"));
     pty.wait_text("LESSONS");
     pty.send("\r");
-    pty.wait_text("leads, and");
+    pty.wait_text("is the leader, with");
     for key in ["\x1a", ":\x1a"] {
         pty.send(key);
         pty.wait_text("Stopped");
@@ -221,7 +221,7 @@ fn a_keymap_that_is_wrong_costs_a_notice_and_not_the_lab() {
     pty.wait_text("keys.ron:2:3: `rum` is not an action");
     pty.wait_text("did you mean `run`?");
     pty.send("\r");
-    pty.wait_text("leads, and");
+    pty.wait_text("is the leader, with");
     pty.send("\x12");
     pty.wait_text("paused");
     pty.send("q");
@@ -265,7 +265,7 @@ fn a_late_answer_of_the_terminal_strikes_nobody() {
     pty.send("\x1b");
     pty.wait_gone("Inject and heal");
     let screen = pty.text();
-    assert!(!screen.contains("at 0.") && !screen.contains("Press a letter"), "{screen}");
+    assert!(screen.contains("None injected") && !screen.contains("Press a letter"), "{screen}");
     pty.send("q");
     assert_eq!(pty.exit_code(), 0);
 }
@@ -313,7 +313,7 @@ fn a_closed_window_ends_the_program_with_and_without_a_signal() {
         let mut command = Pty::command(PROGRAM, &["lab", "raft"], &[]);
         command.set_controlling_tty(says_so);
         let mut pty = Pty::run(command, (80, 24));
-        pty.wait_text("leads, and");
+        pty.wait_text("is the leader, with");
         pty.close();
         assert_eq!(pty.exit_code(), 129, "with a signal: {says_so}");
     }
@@ -326,7 +326,7 @@ fn the_screen_is_whole_after_somebody_else_stopped_the_program() {
     pty.wait_text("PROMPT>");
     let file = file.to_str().unwrap();
     pty.send(&format!("sh -c 'echo $$ >{file}; exec {PROGRAM} lab raft'\n"));
-    pty.wait_text("leads, and");
+    pty.wait_text("is the leader, with");
     pty.send(" ");
     pty.wait_text("paused");
     let id = std::fs::read_to_string(file).unwrap();

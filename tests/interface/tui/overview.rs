@@ -153,7 +153,7 @@ fn every_variant_is_named_beside_its_class() {
         let frame = Frame::of(&mut state, SIZES[0]);
         let [name, detail] = &frame.chain()[0];
         frame.check(name.to_lowercase().contains(class.name), class.name);
-        let variant = detail.split(',').next().unwrap_or_default().to_owned();
+        let variant = detail.split("n1").next().unwrap_or_default().to_owned();
         frame.check(seen.insert((name.clone(), variant)), "two variants look the same");
     }
 }

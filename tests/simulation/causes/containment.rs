@@ -123,7 +123,7 @@ fn each_fault_is_told_with_what_stopped_it_and_not_another() {
     for (episode, node) in found.iter().zip(["n2", "n3"]) {
         let chain = Inquiry::of_episode(&session, &episode.finding, &episode.also).finish();
         let [held] = &chain.containment[..] else { panic!("{:?}", chain.containment) };
-        assert_eq!(held.text, format!("scrub stopped an error within {node}"));
+        assert_eq!(held.text, format!("disk scrubbing stopped an error within {node}"));
     }
 }
 
