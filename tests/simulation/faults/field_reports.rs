@@ -204,7 +204,7 @@ fn a_rule_that_only_some_nodes_follow_helps_where_they_are_the_ones_who_need_it(
 #[test]
 fn a_setting_that_no_node_has_is_refused() {
     let text = "Scenario(title: \"own\", protocol: Raft(), nodes: 3, faults: [(id: \"f\", at: \
-                \"1s\", fault: OwnSetting(nodes: Node(\"n1\"), switch: \"prevote\"))])";
+                \"1s\", fault: OwnSetting(nodes: Node(\"n1\"), switch: \"pre_vot\"))])";
     let report = read_scenario("own.ron", text).expect_err("it is called otherwise").to_string();
     assert!(report.contains("did you mean `pre_vote`?"), "{report}");
 }
