@@ -283,7 +283,7 @@ mod tests {
         assert!(lab.session.advance_to(Instant(2_000_000), u64::MAX));
         lab.seek(Seek::Time(Instant(1_000_000)));
         let said = lab.inject(&crash_stop::HALTING).expect("a future has begun");
-        assert!(said.contains("`switch branch` in the palette"), "{said}");
+        assert!(said.contains("search for `switch branch`"), "{said}");
     }
 
     #[test]

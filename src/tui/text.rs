@@ -140,10 +140,15 @@ fn whole_words(text: &str, width: usize) -> (&str, bool) {
         is_number(before) && after.starts_with(|next: char| next.is_alphabetic() || next == '%')
             || before.strip_suffix(" of").is_some_and(is_number)
     };
+    let kept = |end: usize| {
+        let words = text[..end].trim_end_matches([' ', ',', ':', ';', '.', '·']);
+        // An ellipsis right after a digit would look like more digits.
+        if words.ends_with(|last: char| last.is_ascii_digit()) { &text[..=end] } else { words }
+    };
     let ends = text.match_indices(' ').map(|(end, _)| end);
     let ends = ends.take_while(|end| text[..*end].width() < width);
-    let end = ends.filter(|end| !splits_quantity(*end)).last().unwrap_or(0);
-    (text[..end].trim_end_matches([' ', ',', ':', ';', '.', '·']), true)
+    let whole = ends.filter(|end| !splits_quantity(*end)).map(kept);
+    (whole.filter(|kept| kept.width() < width).last().unwrap_or_default(), true)
 }
 
 /// Returns the rows of an area, each as an area of its own.
@@ -197,6 +202,7 @@ mod tests {
         let kept = kept.into_iter().chain(["24 of 212 timed out, slowest"]);
         let cut: Vec<String> = kept.map(|kept| format!("{kept}…")).collect();
         assert_eq!(forms[1..forms.len() - 1], cut);
+        assert_eq!(clip("value 2000024, then more", 17), "value 2000024, …");
         assert_eq!(first_fit(["too long", "fits", "no"], 4), "fits");
     }
 

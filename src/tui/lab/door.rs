@@ -166,5 +166,5 @@ impl Lab {
 
 /// Says that a future has begun, and how to get back to the one that was left.
 pub(in crate::tui) fn new_future(branch: &str) -> String {
-    format!("new branch: {branch}; `switch branch` in the palette returns to the previous one")
+    format!("new branch: {branch}; search for `switch branch` to return to the previous one")
 }
