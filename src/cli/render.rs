@@ -31,7 +31,7 @@ pub struct Args {
     /// The simulated time to render, such as 5.3s
     #[arg(long, value_name = "TIME", value_parser = input::instant)]
     at: Instant,
-    /// The terminal size, as COLUMNSxROWS
+    /// The terminal size in columns and rows
     #[arg(long, default_value = "120x36", value_parser = size)]
     size: (u16, u16),
     /// The random seed [default: 1]; not allowed with a replay token
