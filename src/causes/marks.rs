@@ -112,7 +112,7 @@ pub(super) fn wrong_clock(pulled: &Record) -> Option<Wrong> {
     let text = match (*step_us, *drift_ppm) {
         (0, drift) => {
             let pace = if drift < 0 { "slow" } else { "fast" };
-            format!("runs {}% {pace}", drift.unsigned_abs() as f64 / 10_000.0)
+            format!("runs {}% {pace}", f64::from(drift.unsigned_abs()) / 10_000.0)
         }
         (1.., _) => format!("is {off} ahead"),
         (_, _) => format!("is {off} behind"),

@@ -3,6 +3,8 @@
 //! The oracles' history keeps only the newest requests, because it is copied into every snapshot.
 //! This log belongs to the timeline and keeps all of them.
 
+use std::cmp::Ordering;
+
 use imbl::Vector;
 
 use crate::oracles::Operation;
@@ -120,10 +122,8 @@ impl RequestLog {
 
     /// Returns how many requests at the start of the log satisfy a monotonic predicate.
     fn leading(&self, holds: impl Fn(&Finished) -> bool) -> usize {
-        let side = |request: &Finished| match holds(request) {
-            true => std::cmp::Ordering::Less,
-            false => std::cmp::Ordering::Greater,
-        };
+        let side =
+            |request: &Finished| if holds(request) { Ordering::Less } else { Ordering::Greater };
         self.finished.binary_search_by(side).unwrap_or_else(|index| index)
     }
 }

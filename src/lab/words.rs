@@ -5,7 +5,7 @@ use std::fmt::Display;
 use crate::faults::{self, Change, Cut, Effect, FaultSpec, Target};
 use crate::mechanisms;
 use crate::oracles::evidence::Evidence;
-use crate::oracles::finding::counted;
+use crate::oracles::finding::{counted, exact};
 use crate::oracles::{Finding, Subject};
 use crate::protocols::raft::NEXT_MEMBERS;
 use crate::sim::{Address, Content, Mood, Note, Rate, Span, Spot, Untruth};
@@ -99,19 +99,21 @@ fn effect(spec: &FaultSpec, (who, several): (&str, bool), struck: &[Address]) ->
             format!("{who} drop{s} {} incoming messages", share(*rate))
         }
         F::ChannelOmission { to, rate, .. } => format!("the link from {who} to {to} drops {rate}"),
-        F::Slow { by, .. } => format!("{who} take{s} {by} longer per message"),
+        F::Slow { by, .. } => format!("{who} take{s} {} longer per message", exact(*by)),
         F::Pause { .. } => format!("{who} paused"),
         F::ClockStep { by, .. } => format!("the clock on {who} jumped by {by}"),
         F::ClockDrift { ppm, .. } => {
             format!("the clock on {who} runs {}", if *ppm > 0 { "fast" } else { "slow" })
         }
         F::SlowLink { to, .. } => format!("the link from {who} to {to} is slow"),
-        F::SlowDisk { by, .. } => format!("disk writes on {who} take {by} longer"),
+        F::SlowDisk { by, .. } => format!("disk writes on {who} take {} longer", exact(*by)),
         F::FrozenDisk { .. } => format!("the disk on {who} stalled"),
         F::FullDisk { .. } => format!("the disk on {who} is full"),
         F::EarlyAnswer { .. } => format!("{who} acknowledge{s} before fsync"),
-        F::Gray { rate, delay: None, .. } => format!("{who} drop{s} {} requests", share(*rate)),
-        F::Gray { rate, .. } => format!("{who} delay{s} {} requests", share(*rate)),
+        F::Gray { rate, delay: None, .. } => {
+            format!("{who} drop{s} {} client requests", share(*rate))
+        }
+        F::Gray { rate, .. } => format!("{who} delay{s} {} client requests", share(*rate)),
         F::Leak { .. } => format!("{who} leak{s} memory"),
         F::GrayContent { content: Content::Stale, .. } => format!("{who} serve{s} stale data"),
         F::GrayContent { .. } => format!("{who} serve{s} corrupt data"),

@@ -47,7 +47,7 @@ impl Reader<'_> {
         match (compare.asked(), compare.options.is_empty()) {
             (Some(asked), _) => self.question(asked, path, false),
             (None, false) => {
-                self.wrong(path, "options", "there are options but no question", "a `question`")
+                self.wrong(path, "options", "there are options but no question", "a `question`");
             }
             (None, true) => {}
         }

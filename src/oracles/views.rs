@@ -51,14 +51,6 @@ impl Cell {
             Cell::Detected => "detected",
         }
     }
-
-    /// Returns the name for people; `word` is the value in JSON.
-    pub(crate) const fn title(self) -> &'static str {
-        match self {
-            Cell::Well => "healthy",
-            cell => cell.word(),
-        }
-    }
 }
 
 /// What users saw of a node lately.

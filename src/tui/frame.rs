@@ -413,7 +413,14 @@ pub fn wrapped(text: &str, width: usize) -> Vec<String> {
                 row.push(' ');
                 row.push_str(word);
             }
-            None => rows.push(word.to_owned()),
+            None => {
+                // A unit takes its number to the next row.
+                let is_unit = matches!(word.trim_end_matches(['.', ',', ')']), "us" | "ms" | "s");
+                let last = rows.last_mut().filter(|_| is_unit);
+                let number = last.and_then(|row| Some(row.split_off(row.rfind(' ')?)));
+                let number = number.map(|number| format!("{} ", number.trim_start()));
+                rows.push(number.unwrap_or_default() + word);
+            }
         }
     }
     rows
@@ -438,6 +445,11 @@ fn show(buf: &mut Buffer, area: Rect, row: u16, text: &str, style: Style) -> u16
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_number_stays_with_its_unit() {
+        assert_eq!(wrapped("It ends in 52 ms.", 13), ["It ends in", "52 ms."]);
+    }
 
     #[test]
     fn digits_that_follow_each_other_are_a_range() {

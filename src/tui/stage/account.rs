@@ -12,8 +12,8 @@ use crate::sim::{Address, Instant, Life, NodeScene, Role, Span};
 
 use super::super::moment::Moment;
 use super::super::words::{exact, instant};
+use super::headlines;
 use super::stories::Stories;
-use super::verdict;
 
 /// How many milestones are read at most for one frame.
 pub(super) const MILESTONES_MAX: usize = 20_000;
@@ -141,7 +141,7 @@ impl<'a> Account<'a> {
             match signal {
                 Signal::Raised(finding) if finding.grade == Grade::Failure => {
                     let is_recent = finding.at >= violations_since
-                        || verdict::LOST.contains(&finding.property)
+                        || headlines::LOST.contains(&finding.property)
                         || self.is_rate_violated(finding);
                     let is_graver = self.broken.is_none_or(|known| rank(finding) <= rank(known));
                     if finding.breaks_promise() && is_recent && is_graver {
@@ -180,7 +180,7 @@ impl<'a> Account<'a> {
 
     /// Returns whether a finding is about a success rate that is still too low.
     fn is_rate_violated(&self, finding: &Finding) -> bool {
-        verdict::RATES.contains(&finding.property)
+        headlines::RATES.contains(&finding.property)
             && self.moment.standing.iter().any(|standing| standing.same(finding))
     }
 
@@ -252,7 +252,7 @@ impl<'a> Account<'a> {
     /// Returns whether nodes hold different writes in one place, so that to have as many as the
     /// leader says nothing.
     pub fn is_forked(&self) -> bool {
-        self.moment.standing.iter().any(|finding| verdict::FORKS.contains(&finding.property))
+        self.moment.standing.iter().any(|finding| headlines::FORKS.contains(&finding.property))
     }
 
     /// Returns how many nodes are up.
@@ -285,7 +285,7 @@ impl<'a> Account<'a> {
 
 /// Ranks broken promises as the verdict does: the gravest has the lowest place.
 fn rank(finding: &Finding) -> usize {
-    let mut kinds = verdict::BROKEN.iter();
+    let mut kinds = headlines::BROKEN.iter();
     kinds.position(|kind| kind.property == finding.property).unwrap_or(usize::MAX)
 }
 

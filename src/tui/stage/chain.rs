@@ -8,12 +8,12 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use crate::causes::Confirmed;
-use crate::faults;
+use crate::faults::{self, FaultSpec};
 use crate::lab::Stage;
 use crate::lab::words::{self, names};
 use crate::oracles::finding::counted;
 use crate::oracles::{self, Finding, Grade, Subject};
-use crate::sim::{Address, Instant, Span};
+use crate::sim::{Address, Instant, Mood, Span};
 
 use super::super::moment::{Eyes, Hit, Pane, Selection};
 use super::super::theme::Ink;
@@ -21,7 +21,7 @@ use super::super::words::{exact, planned, span};
 use super::account::{Account, Broken};
 use super::diagnosis::{Diagnosis, Error, Failure, Symptom};
 use super::pen::Pen;
-use super::verdict::capitalised;
+use super::verdict::{Verdict, capitalised};
 
 pub(super) const HEIGHT: u16 = 3;
 
@@ -45,17 +45,18 @@ impl Column {
 pub(super) fn draw(
     account: &Account<'_>,
     diagnosis: &Diagnosis<'_>,
+    verdict: &Verdict,
     eyes: &Eyes<'_>,
     area: Rect,
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    let step = (area.width + 2) / 3;
+    let step = area.width.div_ceil(3);
     let id = account.fault.as_ref().map(|broken| format!(" {}", broken.fault.id));
     let columns = [
         (format!("FAULT{}", id.unwrap_or_default()), Ink::Active, fault(account, step - 2)),
         ("ERROR".to_owned(), Ink::Error, error(account, diagnosis)),
-        ("FAILURE".to_owned(), Ink::Failure, failure(account, diagnosis)),
+        ("FAILURE for clients".to_owned(), Ink::Failure, failure(account, diagnosis, verdict)),
     ];
     let mut pen = Pen { buf, theme: eyes.theme, area };
     for ((title, ink, column), place) in columns.iter().zip(0..) {
@@ -96,6 +97,9 @@ fn fault(account: &Account<'_>, width: u16) -> Column {
     let is_short = name.width() <= usize::from(width);
     let variant = if is_short { "" } else { faults::variant(spec).title() };
     let short = if is_short { "" } else { words::mark(spec) };
+    // The time of the restart says what the plain variant of crash-recovery is.
+    let is_plain = matches!(spec, FaultSpec::CrashRecovery { disk: Mood::Durable, .. });
+    let is_implied = is_plain && broken.stage == Stage::Active;
     let others = match account.others {
         0 => String::new(),
         others => format!("+{}", counted(others, "fault")),
@@ -110,6 +114,7 @@ fn fault(account: &Account<'_>, width: u16) -> Column {
         name: vec![name, capitalised(faults::class(spec).title())],
         detail: vec![
             join(&[variant, &who, &state, &others]),
+            join(&[if is_implied { "" } else { variant }, &who, &state, &others]),
             join(&[variant, &who, brief, &others]),
             join(&[variant, &who, brief]),
             join(&[short, &who, brief]),
@@ -122,6 +127,7 @@ fn fault(account: &Account<'_>, width: u16) -> Column {
 fn fault_state(account: &Account<'_>, broken: &Broken<'_>) -> String {
     let blamed = account.moment.chains.iter().flat_map(|chain| &chain.faults);
     let mut confirmed = blamed.filter(|named| named.confirmed == Confirmed::ButFor);
+    let restarts = Symptom::of(&broken.fault.spec) == Symptom::NodesDown;
     let lasts = words::lasts(&broken.fault.spec);
     let left = lasts.and_then(|lasts| lasts.0.checked_sub(account.ago(broken.at).0)).map(Span);
     match (broken.stage, broken.healed, left) {
@@ -129,6 +135,7 @@ fn fault_state(account: &Account<'_>, broken: &Broken<'_>) -> String {
         (Stage::Healed, None, _) => "healed".to_owned(),
         (Stage::Dormant, ..) => "still latent".to_owned(),
         _ if confirmed.any(|named| named.fault == broken.fault.id) => "confirmed cause".to_owned(),
+        (_, _, Some(left)) if restarts => format!("restarts in {}", span(left)),
         (_, _, Some(left)) => format!("ends in {}", span(left)),
         _ => format!("at {}", account.when(broken.at)),
     }
@@ -143,7 +150,7 @@ fn error(account: &Account<'_>, diagnosis: &Diagnosis<'_>) -> Column {
         None => Column::new(false, &["None"], &[]),
         Some(Error::Found { finding, until }) => found(account, finding, until),
         Some(Error::Backlog { node, queued }) => {
-            Column::new(true, &["Long queue"], &[&format!("{queued} waiting at {node}")])
+            Column::new(true, &["Long queue"], &[&format!("{queued} messages at {node}")])
         }
         Some(Error::Direct(symptom)) => {
             let (name, detail) = direct(account, symptom);
@@ -213,7 +220,7 @@ fn direct(account: &Account<'_>, symptom: Symptom) -> (&'static str, String) {
         Symptom::WrongClock => ("Clock skew", format!("on {who}")),
         Symptom::PendingWrites => ("Blocked disk writes", account.unwritten()),
         Symptom::UnsyncedWrites => ("Writes not durable", format!("on {who}")),
-        Symptom::DroppedRequests => ("Dropped requests", format!("at {who}")),
+        Symptom::DroppedRequests => ("Dropped client requests", format!("at {who}")),
         Symptom::DelayedRequests => ("Delayed requests", format!("at {who}")),
         Symptom::StaleData => ("Stale data", format!("served by {who}")),
         Symptom::CorruptData => ("Corrupt data", format!("on {who}")),
@@ -228,7 +235,7 @@ fn direct(account: &Account<'_>, symptom: Symptom) -> (&'static str, String) {
     }
 }
 
-fn failure(account: &Account<'_>, diagnosis: &Diagnosis<'_>) -> Column {
+fn failure(account: &Account<'_>, diagnosis: &Diagnosis<'_>, verdict: &Verdict) -> Column {
     let Diagnosis { counts, overdue, .. } = *diagnosis;
     let slo = diagnosis.slo.map(exact).unwrap_or_default();
     let Some(failure) = diagnosis.failure else { return no_failure(account, diagnosis, &slo) };
@@ -249,6 +256,10 @@ fn failure(account: &Account<'_>, diagnosis: &Diagnosis<'_>) -> Column {
             format!("{} waiting for over {slo}", counted(overdue, "request")),
             format!("{overdue} waiting over {slo}"),
         ],
+        Failure::Slow if overdue > 0 => vec![
+            format!("{} took over {slo}, {overdue} still waiting", counts.slow),
+            format!("{} slow, {overdue} overdue", counts.slow),
+        ],
         Failure::Slow => {
             let slow = counted(counts.slow, "request");
             vec![
@@ -258,7 +269,9 @@ fn failure(account: &Account<'_>, diagnosis: &Diagnosis<'_>) -> Column {
             ]
         }
     };
-    Column { reached: true, name: vec![capitalised(failure.class().title())], detail, target }
+    let class = capitalised(failure.class().title());
+    let ended = verdict.is_serving().then(|| format!("{class}, now over"));
+    Column { reached: true, name: ended.into_iter().chain([class]).collect(), detail, target }
 }
 
 fn no_failure(account: &Account<'_>, diagnosis: &Diagnosis<'_>, slo: &str) -> Column {

@@ -144,17 +144,22 @@ fn slo_line(slo: Span, plot: Rect, y: u16, pen: &mut Pen<'_>) {
     }
 }
 
+/// Counts the timeouts. If there are any, it also introduces their mark in the chart.
+pub(super) fn timed_out(counts: Counts) -> String {
+    format!("{} timed out{}", counts.failed, if counts.failed > 0 { " ✗" } else { "" })
+}
+
 fn title(account: &Account<'_>, counts: Counts, series: &Series, peak: &str, pen: &mut Pen<'_>) {
     let area = pen.area;
     let x = pen.put(area.x, area.y, "REQUEST LATENCY  ", Ink::Title);
     let rejected =
         if counts.rejected > 0 { format!("{} rejected, ", counts.rejected) } else { String::new() };
     let totals = format!(
-        "{}: {} ok, {} slow, {rejected}{} timed out ✗",
+        "{}: {} ok, {} slow, {rejected}{}",
         account.period(),
         counts.ok,
         counts.slow,
-        counts.failed
+        timed_out(counts)
     );
     let end = area.right().saturating_sub(totals.width() as u16).max(x);
     let ink = if counts.slow + counts.failed > 0 { Ink::Failure } else { Ink::Muted };

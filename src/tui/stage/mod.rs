@@ -16,6 +16,7 @@ pub mod count;
 mod diagnosis;
 mod events;
 pub(crate) mod former_headlines;
+mod headlines;
 mod known;
 pub mod lanes;
 pub mod letters;
@@ -116,6 +117,7 @@ pub fn draw(
     buf.set_style(area, eyes.ink(Ink::Text));
     let account = Account::read(moment);
     let diagnosis = Diagnosis::of(&account);
+    let verdict = Verdict::of(&account, &diagnosis);
     let size = size(area);
     // A margin on both sides keeps the letters off the edge.
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
@@ -124,7 +126,7 @@ pub fn draw(
     header(&account, eyes, hand, rows.top(1), buf);
     // While a lesson's question is open, nothing that could answer it is shown.
     if !eyes.asks {
-        headline(&Verdict::of(&account, &diagnosis), size, eyes, rows.top(size.rows()), buf);
+        headline(&verdict, size, eyes, rows.top(size.rows()), buf);
     }
     if let Some(incident) = Incident::of(moment.session.scenario()) {
         known::draw(incident, moment.session.clock(), eyes, &mut rows, buf);
@@ -136,7 +138,8 @@ pub fn draw(
     footer(&account, eyes, hand, &mut rows, buf);
     rows.bottom(gap);
     if !eyes.asks {
-        chain::draw(&account, &diagnosis, eyes, rows.bottom(chain::HEIGHT), buf, hits);
+        let at = rows.bottom(chain::HEIGHT);
+        chain::draw(&account, &diagnosis, &verdict, eyes, at, buf, hits);
         rows.bottom(gap);
     }
     if let Picture::SpaceTime(opened) = hand.picture {
@@ -212,9 +215,9 @@ fn body(
         116.. => Some(31),
         _ if is_system => None,
         96.. => Some(26),
-        _ if !has_boxes(18) => Some(24),
+        _ if !has_boxes(20) => Some(24),
         _ if is_chart_wide => None,
-        _ => Some(18),
+        _ => Some(20),
     };
     if let Some(width) = panel {
         let legend = !has_boxes(width);
@@ -286,15 +289,11 @@ impl Rows {
 /// Names the protocol and the size of the cluster.
 fn title(moment: &Moment<'_>) -> String {
     let (scenario, nodes) = (moment.session.scenario(), moment.scene.nodes.len());
-    match scenario.services() {
-        Some(services) => {
-            format!("{}, {}", counted(services, "service"), counted(nodes, "instance"))
-        }
-        None => {
-            let name = verdict::capitalised(scenario.protocol.entry().display_name());
-            format!("{name}, {}", counted(nodes, "node"))
-        }
+    if let Some(services) = scenario.services() {
+        return format!("{}, {}", counted(services, "service"), counted(nodes, "instance"));
     }
+    let name = verdict::capitalised(scenario.protocol.entry().display_name());
+    format!("{name}, {}", counted(nodes, "node"))
 }
 
 /// Describes the picture or the quorum, from the longest form to the shortest.
@@ -316,7 +315,10 @@ fn subtitle(moment: &Moment<'_>, picture: Picture) -> Vec<String> {
         (byzantine, _) => counted(usize::from(byzantine), "Byzantine node"),
     };
     let quorum = format!("quorum {}", all - spare);
-    vec![format!("{quorum}, tolerates {tolerates}"), quorum]
+    let full = format!("{quorum}, tolerates {tolerates}");
+    let has_logs = moment.words().length == "log" && all <= 9;
+    let legend = has_logs.then(|| format!("{full}   ■ committed □ not yet"));
+    legend.into_iter().chain([full, quorum]).collect()
 }
 
 fn header(account: &Account<'_>, eyes: &Eyes<'_>, hand: &Hand<'_>, area: Rect, buf: &mut Buffer) {

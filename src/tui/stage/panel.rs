@@ -4,14 +4,16 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::lab::Happening;
-use crate::oracles::Subject;
+use crate::oracles::finding::counted;
+use crate::oracles::names::{self, FailureClass};
+use crate::oracles::{Signal, Subject};
 
 use super::super::moment::{Eyes, Hit, Pane, Selection};
 use super::super::theme::Ink;
 use super::super::words::{are_equals, span};
 use super::account::{Account, MILESTONES_MAX};
 use super::cluster::crowd::Squares;
-use super::diagnosis::Diagnosis;
+use super::diagnosis::{Diagnosis, Failure};
 use super::pen::Pen;
 use super::{Rows, chart, clients, events};
 
@@ -128,8 +130,20 @@ fn requests(account: &Account<'_>, diagnosis: &Diagnosis<'_>) -> Vec<Row> {
                 diagnosis.slo.map(|_| format!("{} slow", counts.slow)).into_iter().collect(),
             )
         },
-        Row::new(ink(counts.failed), vec![format!("{} timed out ✗", counts.failed)]),
+        Row::new(ink(counts.failed), vec![chart::timed_out(counts)]),
     ];
+    if diagnosis.overdue > 0 || account.calls.waiters > 1 && counts.total() == 0 {
+        rows.push(Row::new(Ink::Text, vec![format!("{} still waiting", account.open())]));
+    }
+    if let Some(Failure::Violation(finding)) = diagnosis.failure
+        && Failure::Violation(finding).class() == FailureClass::Value
+    {
+        let raised = account.moment.session.signals().filter_map(Signal::raised);
+        let same = raised.filter(|other| other.property == finding.property);
+        let count = same.filter(|other| other.at >= account.since()).count();
+        let violations = counted(count, names::of(finding.property).violation);
+        rows.extend((count > 0).then(|| Row::new(Ink::Failure, vec![violations])));
+    }
     if counts.rejected > 0 {
         rows.push(Row::new(Ink::Text, vec![format!("{} rejected", counts.rejected)]));
     }
@@ -173,14 +187,14 @@ fn noticed(account: &Account<'_>) -> Vec<Row> {
             _ => {}
         }
     }
+    let is_monitor_first = by_peer.as_ref().zip(by_monitor).is_some_and(|(peer, at)| at < peer.2);
     let peer = by_peer.map(|(who, how, after)| {
         let after = span(after);
         vec![format!("{who} after {after}: {how}"), format!("{who} after {after}")]
     });
     let monitor = by_monitor.map(|after| {
         let after = span(after);
-        let forms = [format!("health check after {after}"), format!("health check {after}")];
-        forms.into_iter().chain(["health check".to_owned()]).collect()
+        vec![format!("the monitor after {after}"), format!("monitor after {after}")]
     });
     let row = |forms: Option<Vec<String>>, otherwise: &str| match forms {
         Some(forms) => Row::new(Ink::Text, forms),
@@ -188,7 +202,10 @@ fn noticed(account: &Account<'_>) -> Vec<Row> {
     };
     let mut rows = vec![Row::heading("NOTICED BY", String::new())];
     rows.extend(account.flow.is_none().then(|| row(peer, "no other node")));
-    rows.extend((account.moment.scene.monitors > 0).then(|| row(monitor, "no health check")));
+    rows.extend((account.moment.scene.monitors > 0).then(|| row(monitor, "no monitor alert")));
+    if is_monitor_first {
+        rows[1..].reverse();
+    }
     rows
 }
 

@@ -18,7 +18,9 @@ use super::super::words::{are_equals, awaits_leader, exact, over, span};
 use super::account::{Account, Broken};
 use super::cluster::crowd::Squares;
 use super::count;
-use super::diagnosis::{Diagnosis, Error, Failure, Symptom};
+use super::diagnosis::{BACKLOG, Diagnosis, Error, Failure, Symptom};
+pub use super::headlines::{BELIEFS, BROKEN, Kind, MILD, TOLD_OTHERWISE};
+use super::headlines::{FORKS, LOST};
 
 /// How long after the last bad request a run counts as recovered, if nothing else shows it.
 const SETTLED: Span = Span::secs(1);
@@ -38,104 +40,14 @@ pub struct Verdict {
     pub says: [String; 2],
 }
 
-/// The headline for the violation of one property.
-#[derive(Debug)]
-pub struct Kind {
-    /// The property's id.
-    pub property: &'static str,
-    /// The headline.
-    pub word: &'static str,
-    /// What the violation means for users of the system.
-    pub means: &'static str,
-}
-
-const fn kind(property: &'static str, word: &'static str, means: &'static str) -> Kind {
-    Kind { property, word, means }
-}
-
-/// Safety violations, most serious first.
-#[rustfmt::skip]
-pub static BROKEN: &[Kind] = &[
-    kind("durable", "LOST WRITE", "Durability is violated."),
-    kind("no lost update", "LOST WRITE", "Durability is violated."),
-    kind("no lost write", "LOST WRITE", "Durability is violated."),
-    kind("AC1 agreement", "NOT ATOMIC", "Only part of the transaction took effect."),
-    kind("agreement", "DIVERGED", "Agreement is violated."),
-    kind("state machine safety", "DIVERGED", "Agreement is violated."),
-    kind("one certificate a number", "DIVERGED", "Two quorums certified different requests."),
-    kind("IC1", "DIVERGED", "Loyal lieutenants obey different orders."),
-    kind("election safety", "SPLIT BRAIN", "Both leaders can accept writes."),
-    kind("linearizable", "STALE READ", "Linearizability is violated."),
-    kind("regular", "STALE READ", "A read missed a completed write."),
-    kind("leader completeness", "LOST ENTRY", "The new leader lacks a committed entry."),
-    kind("stale write", "STALE WRITE", "A stale leader's write was accepted."),
-    kind("log matching", "DIVERGED", "Log matching is violated."),
-    kind("leader append-only", "OVERWRITTEN", "A leader may only append to its log."),
-    kind("one vote a term", "DOUBLE VOTE", "Two leaders can win the same term."),
-    kind("validity", "INVALID", "No client requested that value."),
-    kind("integrity", "CORRUPT", "No client wrote that value."),
-    kind("resurrection", "RESURRECTED", "Deleted data has reappeared."),
-    kind("IC2", "INVALID", "A loyal commander's order was not obeyed."),
-    kind("AC2 no reversal", "REVERSED", "A decision must never change."),
-    kind("AC3 unanimity", "BAD COMMIT", "A commit needs every participant's YES."),
-    kind("AC4 no needless abort", "BAD ABORT", "All voted YES and nothing had failed."),
-    kind("accuracy", "FALSE DEATH", "A running node was declared dead."),
-    kind("accountability", "BAD EVIDENCE", "The evidence does not identify the culprits."),
-];
-
-/// Violations that no repair can undo.
-pub(super) const LOST: [&str; 4] = ["durable", "no lost update", "no lost write", "AC1 agreement"];
-/// Violations in which nodes hold different entries at the same log index.
-pub(super) const FORKS: [&str; 5] =
-    ["agreement", "state machine safety", "one certificate a number", "IC1", "log matching"];
-/// Properties of a service's recent responses, whose oracles report when they hold again.
-pub(super) const RATES: [&str; 3] = ["served", "whole", "fresh"];
-
-/// Liveness violations and lasting errors, most serious first.
-#[rustfmt::skip]
-pub static MILD: &[Kind] = &[
-    kind("AC5 termination", "IN DOUBT", "It can neither commit nor abort."),
-    kind("non-blocking", "BLOCKED", "It waits for a node that it cannot reach."),
-    kind("in doubt", "IN DOUBT", "It voted YES and may not decide alone."),
-    kind("served", "OUTAGE", "More than 1 in 10 recent requests failed."),
-    kind("whole", "DEGRADED", "Responses lack data from a failed dependency."),
-    kind("fresh", "STALE DATA", "Clients receive expired data."),
-    kind("metastable", "METASTABLE", "The trigger has ended, but retries sustain the overload."),
-    kind("overloaded", "OVERLOAD", "Requests arrive faster than they can be served."),
-    kind("locked out", "LOCKED OUT", "The repair tools depend on the failed system."),
-    kind("impaired", "IMPAIRED", "It is running but not doing its job."),
-    kind("progress", "STALLED", "Clients are waiting and nothing is committed."),
-    kind("gray failure", "GRAY", "Health checks still pass."),
-    kind("eventual delivery", "UNDELIVERED", "Some nodes have not received the update."),
-    kind("converges", "DIVERGED", "The replicas are not converging."),
-    kind("completeness", "UNDETECTED", "A crash has not been detected."),
-    kind("strong completeness", "UNDETECTED", "A crash has not been detected."),
-    kind("service completeness", "UNDETECTED", "The failure detector has missed an outage."),
-    kind("eventual accuracy", "SUSPECTED", "A running node is still suspected."),
-    kind("proven culprit", "EXPOSED", "Its own signatures are the evidence."),
-];
-
-/// Mistakes of failure detectors, which are the headline only in protocols without a leader.
-#[rustfmt::skip]
-pub static BELIEFS: &[Kind] = &[
-    kind("false suspicion", "SUSPECTED", "It is running, but silence looks like a crash."),
-    kind("false alarm", "FALSE ALARM", "Its clients are being served."),
-];
-
-/// Properties whose headline is derived from the state of the run, or that have none.
-pub static TOLD_OTHERWISE: &[&str] = &[
-    "available",
-    "on time",
-    "no leader",
-    "two leaders",
-    "stale leader",
-    "lacks acknowledged data",
-    "diverged log",
-];
-
 impl Verdict {
     fn new(word: &str, ink: Ink, first: String, second: String) -> Verdict {
         Verdict { word: word.to_owned(), ink, says: [first, second] }
+    }
+
+    /// Returns whether this is one of the headlines that say that clients are being served.
+    pub(super) fn is_serving(&self) -> bool {
+        self.ink == Ink::Leader
     }
 
     /// Computes the headline of a run.
@@ -207,13 +119,13 @@ fn current(account: &Account<'_>, kinds: &[Kind]) -> Option<Verdict> {
     let evidence = session.evidence(finding);
     let found = || sentence(&words::headline(&evidence));
     let (first, second) = match kind.property {
-        "served" => match account.unserved() {
-            Some(now) => (now, format!("{} waiting.", counted(account.open(), "request"))),
-            None => {
+        "served" => {
+            let Some(now) = account.unserved() else {
                 let first = "Requests succeed again.".to_owned();
                 return Some(Verdict::new("RECOVERING", ink, first, kind.means.to_owned()));
-            }
-        },
+            };
+            (now, format!("{} waiting.", counted(account.open(), "request")))
+        }
         "progress" | "metastable" | "gray failure" => {
             (cause(account).unwrap_or_else(found), kind.means.to_owned())
         }
@@ -269,11 +181,10 @@ fn leadership(account: &Account<'_>) -> Option<Verdict> {
             let role = account.moment.words().role(new.glance.role);
             let is_replaced = new.glance.epoch > old.glance.epoch;
             let (new, old) = (new.address, old.address);
-            let (word, first) = match is_replaced {
-                true => {
-                    ("STALE LEADER", format!("{new} replaced {old}, which has not stepped down."))
-                }
-                false => ("SPLIT BRAIN", format!("{new} and {old} both act as {role}.")),
+            let (word, first) = if is_replaced {
+                ("STALE LEADER", format!("{new} replaced {old}, which has not stepped down."))
+            } else {
+                ("SPLIT BRAIN", format!("{new} and {old} both act as {role}."))
             };
             Some(Verdict::new(word, Ink::Error, first, cause(account).unwrap_or_default()))
         }
@@ -304,7 +215,12 @@ fn overloaded(account: &Account<'_>, diagnosis: &Diagnosis<'_>) -> Option<Verdic
     active(account).filter(|broken| Symptom::of(&broken.fault.spec) == Symptom::ExtraLoad)?;
     let Some(Error::Backlog { node, .. }) = diagnosis.error else { return None };
     let ink = if diagnosis.failure.is_some() { Ink::Failure } else { Ink::Error };
-    Some(Verdict::new("OVERLOAD", ink, cause(account)?, format!("{node} cannot keep up.")))
+    let nodes = account.moment.scene.nodes.iter();
+    let who = match nodes.filter(|node| node.inbox >= BACKLOG).count() {
+        1 => node.to_string(),
+        several => counted(several, "node"),
+    };
+    Some(Verdict::new("OVERLOAD", ink, cause(account)?, format!("{who} cannot keep up.")))
 }
 
 /// Reports that more nodes have crashed than the protocol tolerates.

@@ -23,7 +23,8 @@ fn shown(lab: &Lab) -> String {
         let mut buf = Buffer::empty(Rect::new(0, 0, 120, 24));
         draw(buf.area, &mut buf);
         for row in buf.content.chunks(120) {
-            text += &format!("\n{}", row.iter().map(Cell::symbol).collect::<String>().trim_end());
+            text.push('\n');
+            text += row.iter().map(Cell::symbol).collect::<String>().trim_end();
         }
     };
     // The log is shared between all tests of the process.

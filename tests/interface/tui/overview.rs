@@ -108,7 +108,7 @@ fn each_key_shows_its_class_on_the_node_and_in_the_chain_and_then_its_effect() {
         ("No leader", "Timing failure"),
         ("Lost messages", "Timing failure"),
         ("Long queue", "Timing failure"),
-        ("Dropped requests", "Timing failure"),
+        ("Dropped client requests", "Timing failure"),
         ("Divergent logs", "Wrong value"),
         ("No leader", "Timing failure"),
         ("Stale leader", "Timing failure"),
@@ -133,7 +133,7 @@ fn each_key_shows_its_class_on_the_node_and_in_the_chain_and_then_its_effect() {
         let frame = Frame::of(&mut state, SIZES[0]);
         let [_, [shown_error, _], [shown_failure, _]] = frame.chain();
         frame.check(shown_error.starts_with(error), error);
-        frame.check(shown_failure == failure, failure);
+        frame.check(shown_failure.starts_with(failure), failure);
     }
 }
 
@@ -184,7 +184,10 @@ fn check_overview(frame: &Frame, state: &State) {
     frame.check([&fault, &error, &failure].iter().all(|name| !name.is_empty()), "empty column");
     frame.check(is_none(&failure) || !is_none(&error), "a failure needs an error");
     let classes = ["Timing failure", "Omission failure", "Wrong value"];
-    frame.check(is_none(&failure) || classes.contains(&failure.as_str()), "a failure has a class");
+    frame.check(
+        is_none(&failure) || classes.iter().any(|class| failure.starts_with(class)),
+        "a failure has a class",
+    );
     frame.check(is_none(&failure) || !detail.is_empty(), "a failure is described");
     match frame.headline.as_str() {
         "HEALTHY" | "TOLERATED" | "LATENT" | "FAILOVER" => {
@@ -195,6 +198,8 @@ fn check_overview(frame: &Frame, state: &State) {
         }
         _ => {}
     }
+    let is_over = failure.ends_with("now over");
+    frame.check(frame.headline != "RECOVERED" || is_over, "recovered above a lasting failure");
     let lab = state.lab.as_ref().expect("an open run");
     if lab.session.scenario().services().is_none() {
         frame.check(!frame.text.contains('…'), "clipped text");

@@ -192,13 +192,14 @@ fn place_label(
     let wanted = ((path.len() as u64 - 1) * message.progress / WAY) as usize;
     let mut steps: Vec<usize> = (0..path.len()).collect();
     steps.sort_by_key(|step| step.abs_diff(wanted));
-    let width = label.width() as u16 + 1;
+    let width = label.width() as u16 + 1 + u16::from(message.lost);
     steps.into_iter().find_map(|step| {
         let (at, runs) = path[step];
         let direction = arrow(at, neighbours(path, step, message, plan)[1]);
-        let head = if message.lost { '╳' } else { direction };
-        let head_first = Some((at.x, format!("{head}{label}")));
-        let head_last = (at.x + 1).checked_sub(width).map(|x| (x, format!("{label}{head}")));
+        let cross = if message.lost { "╳" } else { "" };
+        let head_first = Some((at.x, format!("{cross}{direction}{label}")));
+        let head_last =
+            (at.x + 1).checked_sub(width).map(|x| (x, format!("{label}{direction}{cross}")));
         let forms = match (runs, direction) {
             (ACROSS, '►') => [head_last, None],
             (ACROSS, _) => [head_first, None],
