@@ -132,7 +132,15 @@ fn requests(account: &Account<'_>, diagnosis: &Diagnosis<'_>) -> Vec<Row> {
         },
         Row::new(ink(counts.failed), vec![chart::timed_out(counts)]),
     ];
-    if diagnosis.overdue > 0 || account.calls.waiters > 1 && counts.total() == 0 {
+    if diagnosis.overdue > 0 {
+        rows.push(Row::new(
+            Ink::Failure,
+            vec![
+                format!("{} waiting too long", diagnosis.overdue),
+                format!("{} overdue", diagnosis.overdue),
+            ],
+        ));
+    } else if account.calls.waiters > 1 && counts.total() == 0 {
         rows.push(Row::new(Ink::Text, vec![format!("{} still waiting", account.open())]));
     }
     if let Some(Failure::Violation(finding)) = diagnosis.failure

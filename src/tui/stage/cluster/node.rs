@@ -153,10 +153,11 @@ impl<'a> Painter<'a> {
         let behind = self.longest_log - glance.length;
         if words.length == "log" && behind >= cells as u64 && behind > 0 {
             // None of its entries would be in view.
-            let forms = [format!("{behind} behind"), format!("-{behind}")];
+            let forms = [format!("log {behind} entries behind"), format!("log {behind} behind")];
             let ink = if node.life == Life::Up { Ink::Error } else { Ink::Muted };
-            line.extend(fitting(&[&forms[0], &forms[1]], cells, ink).unwrap_or_default());
-        } else if words.length == "log" {
+            return fitting(&[&forms[0], &forms[1], &format!("log {length}")], room, ink);
+        }
+        if words.length == "log" {
             let first = self.longest_log.saturating_sub(cells as u64) + 1;
             let committed = if node.life == Life::Up { Ink::Leader } else { Ink::Muted };
             line.extend((first..=self.longest_log).map(|index| match index {
