@@ -20,6 +20,10 @@ pub fn broke(session: &Session, fault: &Fault) -> String {
     if let (FaultSpec::After { event, .. }, None) = (&fault.spec, struck) {
         return format!("a fault waits until {}", event.words());
     }
+    if struck.is_none() && matches!(fault.spec.target(), Some(Target::Leader | Target::NextLeader))
+    {
+        return format!("the {} fault waits for a leader", faults::class(&fault.spec).title());
+    }
     let (who, count) = match (struck, fault.spec.target()) {
         (Some(struck), Some(Target::Leader | Target::NextLeader | Target::Chosen(_))) => {
             (names(struck, 3), struck.len())

@@ -71,7 +71,7 @@ pub(super) fn choose(state: &mut State, index: usize) {
         Target::Page(_) if next.is_none() => state.say("This list is empty."),
         Target::Page(_) => {}
         Target::Choice(Choice::Return(_)) => state.place = Place::Lab,
-        Target::Choice(Choice::FirstRun) => state.open_first_run(),
+        Target::Choice(Choice::FirstRun) => state.open_running_cluster(),
         Target::Choice(Choice::Listed(listed)) => {
             let listed = listed.clone();
             open(state, &listed);

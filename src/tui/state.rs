@@ -225,6 +225,15 @@ impl State {
         self.open(Start::lab(first_run(), 1, FIRST_RUN));
     }
 
+    /// Opens the default cluster after its first election, so that a fault injected at once finds a
+    /// leader and clients.
+    pub(super) fn open_running_cluster(&mut self) {
+        self.open_first_run();
+        if let Some(lab) = &mut self.lab {
+            lab.skip_start_up();
+        }
+    }
+
     fn enter_where_left(&mut self, session: Session, name: String) {
         let mut lab = Lab::new(session, name);
         lab.running = false;

@@ -5,7 +5,7 @@
 
 use crate::faults::Target;
 use crate::lab::{Act, Fault, Kind, Seek, Session, Stage};
-use crate::sim::{Address, EventId, FaultId};
+use crate::sim::{Address, EventId, FaultId, Instant};
 
 use super::super::moment::Selection;
 use super::super::words;
@@ -16,7 +16,16 @@ const SEARCH_MAX: u64 = 5_000;
 /// How many it may take where the scenario is sure to break something: less than a second.
 const PLANNED_MAX: u64 = 200_000;
 
+/// The time by which the default cluster has a leader and serves clients.
+const STARTED: Instant = Instant(1_000_000);
+
 impl Lab {
+    /// Runs the cluster until it has started up.
+    pub(in crate::tui) fn skip_start_up(&mut self) {
+        self.session.advance_to(STARTED, u64::MAX);
+        self.refresh();
+    }
+
     /// Does something to the run; returns the name of the future that began with it, if one did.
     pub(in crate::tui) fn make(&mut self, act: Act) -> Option<String> {
         self.give_to_the_audience(&act);

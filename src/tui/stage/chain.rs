@@ -24,6 +24,8 @@ use super::pen::Pen;
 use super::verdict::{Verdict, capitalised};
 
 pub(super) const HEIGHT: u16 = 3;
+/// The switch that makes clients retry.
+const RETRY: &str = "retry";
 
 /// The content of one column. Both texts list their forms from longest to shortest.
 #[derive(Debug, Default)]
@@ -220,6 +222,9 @@ fn direct(account: &Account<'_>, symptom: Symptom) -> (&'static str, String) {
         Symptom::WrongClock => ("Clock skew", format!("on {who}")),
         Symptom::PendingWrites => ("Blocked disk writes", account.unwritten()),
         Symptom::UnsyncedWrites => ("Writes not durable", format!("on {who}")),
+        Symptom::DroppedRequests if account.moment.scene.switches.contains(&(RETRY, true)) => {
+            ("Dropped client requests", format!("at {who}; clients retry"))
+        }
         Symptom::DroppedRequests => ("Dropped client requests", format!("at {who}")),
         Symptom::DelayedRequests => ("Delayed requests", format!("at {who}")),
         Symptom::StaleData => ("Stale data", format!("served by {who}")),
@@ -244,6 +249,9 @@ fn failure(account: &Account<'_>, diagnosis: &Diagnosis<'_>, verdict: &Verdict) 
         Failure::Violation(finding) => {
             target = Selection::Record(finding.event);
             let mut forms = violation(finding.property, finding.subject);
+            if finding.property == "durable" {
+                forms[0] = "acknowledged write lost".to_owned();
+            }
             forms.insert(0, format!("{} at {}", forms[0], account.when(finding.at)));
             forms
         }
@@ -258,7 +266,8 @@ fn failure(account: &Account<'_>, diagnosis: &Diagnosis<'_>, verdict: &Verdict) 
         ],
         Failure::Slow if overdue > 0 => vec![
             format!("{} took over {slo}, {overdue} still waiting", counts.slow),
-            format!("{} slow, {overdue} overdue", counts.slow),
+            format!("{} slow, {overdue} still waiting", counts.slow),
+            format!("{} slow, {overdue} waiting", counts.slow),
         ],
         Failure::Slow => {
             let slow = counted(counts.slow, "request");
@@ -270,7 +279,7 @@ fn failure(account: &Account<'_>, diagnosis: &Diagnosis<'_>, verdict: &Verdict) 
         }
     };
     let class = capitalised(failure.class().title());
-    let ended = verdict.is_serving().then(|| format!("{class}, now over"));
+    let ended = verdict.has_recovered(account, diagnosis).then(|| format!("{class}, now over"));
     Column { reached: true, name: ended.into_iter().chain([class]).collect(), detail, target }
 }
 
@@ -282,8 +291,10 @@ fn no_failure(account: &Account<'_>, diagnosis: &Diagnosis<'_>, slo: &str) -> Co
         _ if account.moment.scene.clients == 0 => vec!["this run has no clients".to_owned()],
         Some(_) => {
             let waiting = format!("{} waiting", counted(account.open(), "request"));
-            let bound = diagnosis.slo.map(|_| format!("{waiting}; the SLO is {slo}"));
-            bound.into_iter().chain([waiting]).collect()
+            let bound =
+                diagnosis.slo.map(|_| format!("{waiting}; after {slo} it is a timing failure"));
+            let short = diagnosis.slo.map(|_| format!("{waiting}; the SLO is {slo}"));
+            bound.into_iter().chain(short).chain([waiting]).collect()
         }
         None if diagnosis.counts.total() == 0 => vec!["no responses yet".to_owned()],
         None if diagnosis.slo.is_none() => vec!["no request timed out".to_owned()],

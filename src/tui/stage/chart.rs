@@ -146,7 +146,10 @@ fn slo_line(slo: Span, plot: Rect, y: u16, pen: &mut Pen<'_>) {
 
 /// Counts the timeouts. If there are any, it also introduces their mark in the chart.
 pub(super) fn timed_out(counts: Counts) -> String {
-    format!("{} timed out{}", counts.failed, if counts.failed > 0 { " ✗" } else { "" })
+    match counts.failed {
+        0 => "no timeouts".to_owned(),
+        failed => format!("{failed} timed out ✗"),
+    }
 }
 
 fn title(account: &Account<'_>, counts: Counts, series: &Series, peak: &str, pen: &mut Pen<'_>) {

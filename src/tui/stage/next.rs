@@ -76,7 +76,7 @@ pub fn read(account: &Account<'_>, aim: &Target, key: &dyn Fn(Action) -> String)
     let is_broken = account.moment.standing.iter().any(|finding| finding.breaks_promise());
     if (failed || is_broken) && !chained {
         let what = if failed { "What caused this failure?" } else { "What caused this violation?" };
-        let hint = "The lab reruns without the fault.".to_owned();
+        let hint = "A rerun without the fault checks it.".to_owned();
         return next(Action::Why, what.to_owned(), hint);
     }
     if let Some(broken) = stands {

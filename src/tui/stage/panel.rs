@@ -10,7 +10,7 @@ use crate::oracles::{Signal, Subject};
 
 use super::super::moment::{Eyes, Hit, Pane, Selection};
 use super::super::theme::Ink;
-use super::super::words::{are_equals, span};
+use super::super::words::{are_equals, exact, span};
 use super::account::{Account, MILESTONES_MAX};
 use super::cluster::crowd::Squares;
 use super::diagnosis::{Diagnosis, Failure};
@@ -136,8 +136,12 @@ fn requests(account: &Account<'_>, diagnosis: &Diagnosis<'_>) -> Vec<Row> {
         rows.push(Row::new(
             Ink::Failure,
             vec![
-                format!("{} waiting too long", diagnosis.overdue),
-                format!("{} overdue", diagnosis.overdue),
+                format!(
+                    "{} waiting >{}",
+                    diagnosis.overdue,
+                    exact(diagnosis.slo.unwrap_or_default())
+                ),
+                format!("{} waiting", diagnosis.overdue),
             ],
         ));
     } else if account.calls.waiters > 1 && counts.total() == 0 {

@@ -45,9 +45,12 @@ impl Verdict {
         Verdict { word: word.to_owned(), ink, says: [first, second] }
     }
 
-    /// Returns whether this is one of the headlines that say that clients are being served.
-    pub(super) fn is_serving(&self) -> bool {
-        self.ink == Ink::Leader
+    /// Returns whether the failure that clients saw has ended, whatever errors remain.
+    pub(super) fn has_recovered(&self, account: &Account<'_>, diagnosis: &Diagnosis<'_>) -> bool {
+        match diagnosis.failure {
+            Some(Failure::Violation(_)) => self.ink == Ink::Leader,
+            _ => failing(account, diagnosis).is_none(),
+        }
     }
 
     /// Computes the headline of a run.
@@ -158,8 +161,11 @@ fn cause(account: &Account<'_>) -> Option<String> {
         }
         (Stage::Healed, Some(at)) => format!("the {class} fault ended {}", ago(account, at)),
         (Stage::Healed, None) => format!("the {class} fault has ended"),
-        _ if words::is_sudden(&broken.fault.spec) => {
-            format!("{} {}", broken.did, ago(account, broken.at))
+        (Stage::Active, _) if words::is_sudden(&broken.fault.spec) => {
+            // A fault that waited for its target acted later than it was injected.
+            let session = account.moment.session;
+            let acted = session.touched(broken.fault.id).and_then(|id| session.record(id));
+            format!("{} {}", broken.did, ago(account, acted.map_or(broken.at, |record| record.at)))
         }
         _ => broken.did.clone(),
     }))
@@ -265,7 +271,7 @@ fn failing(account: &Account<'_>, diagnosis: &Diagnosis<'_>) -> Option<Verdict> 
             ("DEGRADED", format!("{} of {all} timed out.", counts.failed))
         }
         _ if last.is_some() => {
-            let all = counted(counts.total(), "request");
+            let all = counted(counts.total(), "response");
             ("DEGRADED", format!("{} of {all} took over {}.", counts.slow, exact(slo)))
         }
         Some(_) => {

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use crate::causes::{Chain, Step, open_call};
 use crate::faults::{self, FaultSpec};
 use crate::lab::{Fault, words};
-use crate::oracles::finding::{against_slo, exact};
+use crate::oracles::finding::{against_slo, exact, over};
 use crate::oracles::names::{self, FailureClass};
 use crate::oracles::{Finding, Grade, Signal};
-use crate::sim::Instant;
+use crate::sim::{Instant, Span};
 
 use super::super::lab::Lab;
 use super::super::theme::Ink;
@@ -120,6 +120,16 @@ fn failure(lab: &Lab, chain: Option<&Chain>) -> Content {
         }
         None => lab.faults.iter().any(|(fault, _)| lab.session.touched(fault.id).is_some()),
     };
+    // Shorter waits are ordinary latency.
+    let waited = oldest.map(|request| now.since(request.called_at));
+    if let Some(waited) = waited.filter(|waited| *waited > Span(slo.0 / 4)) {
+        let text = format!(
+            "A request has been waiting for {}. A response after more than {} is a timing failure.",
+            over(waited, slo),
+            exact(slo)
+        );
+        return ("none so far".to_owned(), vec![(None, text)]);
+    }
     let name = if is_masked { "none so far: the fault is masked" } else { "none so far" };
     let text =
         format!("No request has failed, returned a wrong value or missed the {} SLO.", exact(slo));
