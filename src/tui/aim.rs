@@ -235,7 +235,7 @@ mod tests {
         lab.refresh();
         let called = lab.called();
         let mut nodes = lab.scene.nodes.iter().map(|node| node.address);
-        let idle = nodes.rfind(|node| !called.contains(node)).expect("somebody is idle");
+        let idle = nodes.rfind(|node| !called.contains(node)).expect("an idle node");
         assert!(matches!(lab.target(), Target::Node(node) if called.contains(&node)));
         lab.aim = Selection::Member(idle);
         assert_eq!(lab.inject(&gray::NODE), None);

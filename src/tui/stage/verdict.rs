@@ -2,7 +2,7 @@
 //! sentences that explain it.
 //!
 //! It is computed from the oracles' findings and the same [`Diagnosis`] as the chain below it. In
-//! particular, it never says that all is well while the chain shows a failure.
+//! particular, it never reports a healthy cluster while the chain shows a failure.
 
 use crate::faults::gray::GRAY;
 use crate::faults::{self, FaultSpec};
