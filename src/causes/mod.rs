@@ -2,6 +2,7 @@
 //!
 //! A backward slice of the trace proposes faults, and reruns of the same seed without them confirm
 //! or refute each one. An [`Inquiry`] does this work incrementally on the caller's thread.
+//! Absent on purpose: threads, so that the analysis also runs in the web build.
 //!
 //! The slice and the reruns are largely general. The rules that identify the error between a fault
 //! and a failure are heuristics, with special cases for properties, protocols and fault classes.

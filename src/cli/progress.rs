@@ -138,7 +138,7 @@ mod tests {
         let newer = "{\"version\": 99, \"shape\": \"other\"}";
         fs::write(&file, newer).expect("written");
         let said = kept(folder, "l").expect_err("the reader is told");
-        assert!(said.contains("version 99") && said.contains("beside it"), "{said}");
+        assert!(said.contains("version 99") && said.contains("a separate file"), "{said}");
         keep(folder, "l", &reached(3)).expect("kept beside it");
         assert_eq!(known(folder, "l"), 3);
         assert_eq!(fs::read_to_string(&file).expect("read"), newer);

@@ -363,12 +363,12 @@ mod tests {
             ("spread=0.5..0.1", "a range `a..b` within 0 to 1"),
             ("spread=0..2", "a range `a..b`"),
             ("spread=0...1", "a range `a..b`"),
-            ("out=1..2;", "with `;` between them"),
-            (many.as_str(), "with `;` between them"),
+            ("out=1..2;", "separated by `;`"),
+            (many.as_str(), "separated by `;`"),
             ("ks=1.5", "whole numbers from 1 to 99"),
             ("ks=3..1", "or as `a..b`"),
-            ("ks=1..33", "32 at most"),
-            ("cuts=1..2", "numbers from 0.1 to 9, with `;` between them"),
+            ("ks=1..33", "up to 32"),
+            ("cuts=1..2", "numbers from 0.1 to 9, separated by `;`"),
         ] {
             let error = read(&[setting]).expect_err(setting);
             assert!(error.contains(expected), "{setting}: {error}");

@@ -94,11 +94,7 @@ impl Sweep {
             let expected = "a range or a list for one of them, such as `api.db.pool=5..40`";
             return Err(wrong(
                 &settings.join(", "),
-                Wording::new(
-                    "no setting has more than one \
-                value",
-                    expected,
-                ),
+                Wording::new("no setting has more than one value", expected),
             ));
         };
         let fits = |value: &str| setting::set(&fixed, &format!("{way} = {value}")).is_ok();
@@ -268,11 +264,11 @@ mod tests {
     #[test]
     fn what_cannot_be_swept_is_said() {
         for (settings, says) in [
-            ("api.db.pool = 20", "nothing varies"),
-            ("api.db.pool = 5..10, api.copies = 2, 3", "a second setting"),
+            ("api.db.pool = 20", "no setting has more than one value"),
+            ("api.db.pool = 5..10, api.copies = 2, 3", "only one setting"),
             ("api.db.pol = 5..10", "did you mean `pool`?"),
             ("api.db.pool = 0..10", "out of range"),
-            ("api.db.pool = 5..x", "is one value"),
+            ("api.db.pool = 5..x", "is a single value"),
         ] {
             let said = swept(settings).expect_err("it is wrong").to_string();
             assert!(said.contains(says), "{settings}: {said}");

@@ -274,7 +274,7 @@ mod tests {
         for number in 1..=COPIES_MAX {
             fs::write(&path, b"\xff\xfe").expect("written");
             let Kept::Damaged(line) = read_kept(&path, parse) else { panic!("it is damaged") };
-            assert!(line.contains("byte 0 is not UTF-8"), "{line}");
+            assert!(line.contains("byte 0 is not valid UTF-8"), "{line}");
             assert!(line.contains(&format!("progress.ron.damaged-{number}")), "{line}");
             assert!(!path.exists());
         }

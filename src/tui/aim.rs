@@ -298,7 +298,7 @@ mod tests {
         assert!(lab.session.advance_to(Instant(1_000_000), u64::MAX));
         lab.heal_all();
         lab.refresh();
-        let healed = lab.news.text.split("F1 healed: stop n").nth(1);
+        let healed = lab.news.text.split("F1 healed: crash n").nth(1);
         assert!(healed.is_some(), "{}", lab.news.text);
     }
 

@@ -264,8 +264,9 @@ fn a_late_answer_of_the_terminal_strikes_nobody() {
     pty.wait_text("Inject and heal");
     pty.send("\x1b");
     pty.wait_gone("Inject and heal");
+    pty.wait_text("None injected");
     let screen = pty.text();
-    assert!(screen.contains("None injected") && !screen.contains("Press a letter"), "{screen}");
+    assert!(!screen.contains("Press a letter"), "{screen}");
     pty.send("q");
     assert_eq!(pty.exit_code(), 0);
 }
@@ -298,7 +299,7 @@ fn a_digit_row_without_digits_has_the_classes_too() {
 fn ctrl_z_stops_nothing_where_no_shell_could_continue_it() {
     let mut pty = lab((100, 30));
     pty.send("\x1a");
-    pty.wait_text("no shell waits behind this terminal");
+    pty.wait_text("there is no shell with job control");
     pty.signal("TSTP");
     pty.send("?");
     pty.wait_text("Inject and heal");
