@@ -373,6 +373,6 @@ mod tests {
             let error = read(&[setting]).expect_err(setting);
             assert!(error.contains(expected), "{setting}: {error}");
         }
-        assert!(read(&["count=1", "count=2"]).expect_err("twice").contains("set twice"));
+        assert!(read(&["count=1", "count=2"]).expect_err("twice").contains("more than once"));
     }
 }

@@ -55,11 +55,12 @@ pub fn read(lab: &Lab) -> Tempo {
     }
     let up = || scene.nodes.iter().filter(|node| node.life == Life::Up);
     let asks = |role| matches!(role, Role::Candidate | Role::PreCandidate);
-    if up().any(|node| asks(node.glance.role)) {
+    let silent = || !scene.flights.iter().any(|f| f.from.is_node() && f.to.is_node());
+    // After a split vote, the candidates only wait for their timers.
+    if up().any(|node| asks(node.glance.role)) && !(silent() && up().all(|n| n.unsynced == 0)) {
         return Tempo::Slow("an election");
     }
     let leaderless = lab.leader().is_none() && !words::are_equals(&scene.nodes);
-    let silent = || !scene.flights.iter().any(|f| f.from.is_node() && f.to.is_node());
     if leaderless && silent() { Tempo::Hurry } else { Tempo::Steady }
 }
 
@@ -89,10 +90,11 @@ mod tests {
         lab.inject(&crash_stop::HALTING);
         lab.refresh();
         assert_eq!(read(&lab), Tempo::Slow("a fault"));
-        let mut seen = Vec::new();
+        let (mut seen, mut slow) = (Vec::new(), 0);
         for _ in 0..1_000 {
             go(&mut lab, 1);
             let tempo = read(&lab);
+            slow += u32::from(matches!(tempo, Tempo::Slow(_)));
             if seen.last() != Some(&tempo) {
                 seen.push(tempo);
             }
@@ -100,5 +102,6 @@ mod tests {
         let election = seen.iter().position(|tempo| *tempo == Tempo::Slow("an election"));
         assert!(seen[..election.expect("one is held")].contains(&Tempo::Hurry), "{seen:?}");
         assert_eq!(seen.last(), Some(&Tempo::Steady), "{seen:?}");
+        assert!(slow < 150, "this run has a split vote, whose wait must not be slowed: {slow} ms");
     }
 }

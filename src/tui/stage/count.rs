@@ -9,6 +9,9 @@ use super::account::Account;
 /// Up to how many nodes their timers are asked for.
 const ASKED_MAX: usize = 16;
 
+/// The most candidates whose votes are counted in one frame; each count scans recent records.
+const RIVALS_MAX: usize = 3;
+
 /// Votes that have come in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Votes {
@@ -39,9 +42,20 @@ pub(super) fn has_quorum(moment: &Moment<'_>) -> bool {
     words.length == "log" || words.epoch == "ballot"
 }
 
-/// Counts the votes of who asks for them now.
+/// Counts the votes of the candidate that is closest to winning the highest term.
 pub fn votes(account: &Account<'_>) -> Option<Votes> {
-    let candidate = account.candidate()?;
+    let epoch = account.candidate()?.glance.epoch;
+    let rivals = account.moment.scene.nodes.iter().filter(|node| node.glance.epoch == epoch);
+    let counted = rivals.filter_map(|node| votes_for(account, node)).take(RIVALS_MAX);
+    counted.max_by_key(|votes| votes.have)
+}
+
+/// Counts the votes that a node has received, if it is a candidate.
+pub(super) fn votes_for(account: &Account<'_>, candidate: &NodeScene) -> Option<Votes> {
+    let is_candidate = matches!(candidate.glance.role, Role::Candidate | Role::PreCandidate);
+    if candidate.life != Life::Up || !is_candidate {
+        return None;
+    }
     let moment = account.moment;
     let mut have = 1;
     for record in moment.session.newest_records().take(RECORDS_READ_MAX) {

@@ -41,8 +41,8 @@ fn the_first_minute_goes_as_the_home_screen_says() {
     pty.wait_text("Crash the leader.");
     pty.send("1");
     pty.wait_text("Crash-stop");
-    // The others notice and choose another: virtual time runs on by itself.
-    pty.wait_text("is the new leader");
+    // Virtual time runs on by itself, until another node notices.
+    pty.wait_text(" after ");
     pty.send(",");
     pty.wait_text("PAST");
     pty.settle();
@@ -265,8 +265,7 @@ fn a_late_answer_of_the_terminal_strikes_nobody() {
     pty.send("\x1b");
     pty.wait_gone("Inject and heal");
     pty.wait_text("None injected");
-    let screen = pty.text();
-    assert!(!screen.contains("Press a letter"), "{screen}");
+    assert!(!pty.text().contains("Press a letter"), "{}", pty.text());
     pty.send("q");
     assert_eq!(pty.exit_code(), 0);
 }

@@ -73,7 +73,6 @@ pub(super) struct Painter<'a> {
     aim: Option<Address>,
     /// The leader of the highest term.
     leader: Option<&'a NodeScene>,
-    votes: Option<Votes>,
     longest_log: u64,
     /// Whether a lesson's question is open, which a paused node's role might answer.
     asks: bool,
@@ -84,7 +83,6 @@ impl<'a> Painter<'a> {
         let lengths = account.moment.scene.nodes.iter().map(|node| node.glance.length);
         Painter {
             leader: account.rightful(),
-            votes: count::votes(account),
             longest_log: lengths.max().unwrap_or(0),
             account,
             aim,
@@ -192,7 +190,7 @@ impl<'a> Painter<'a> {
     }
 
     fn votes(&self, node: &NodeScene, room: usize) -> Option<Line> {
-        let Votes { have, need, all, .. } = self.votes.filter(|v| v.candidate == node.address)?;
+        let Votes { have, need, all, .. } = count::votes_for(self.account, node)?;
         let mut line = vec![
             (Ink::Muted, "votes ".to_owned()),
             (Ink::Leader, "■".repeat(have)),
