@@ -408,20 +408,17 @@ pub(super) fn boxed(
 pub fn wrapped(text: &str, width: usize) -> Vec<String> {
     let mut rows: Vec<String> = Vec::new();
     for word in text.split(' ') {
-        match rows.last_mut().filter(|row| row.width() + 1 + word.width() <= width) {
-            Some(row) => {
-                row.push(' ');
-                row.push_str(word);
-            }
-            None => {
-                // A unit takes its number to the next row.
-                let is_unit = matches!(word.trim_end_matches(['.', ',', ')']), "us" | "ms" | "s");
-                let last = rows.last_mut().filter(|_| is_unit);
-                let number = last.and_then(|row| Some(row.split_off(row.rfind(' ')?)));
-                let number = number.map(|number| format!("{} ", number.trim_start()));
-                rows.push(number.unwrap_or_default() + word);
-            }
+        if let Some(row) = rows.last_mut().filter(|row| row.width() + 1 + word.width() <= width) {
+            row.push(' ');
+            row.push_str(word);
+            continue;
         }
+        // A unit takes its number to the next row.
+        let is_unit = matches!(word.trim_end_matches(['.', ',', ')']), "us" | "ms" | "s");
+        let last = rows.last_mut().filter(|_| is_unit);
+        let number = last.and_then(|row| Some(row.split_off(row.rfind(' ')?)));
+        let number = number.map(|number| format!("{} ", number.trim_start()));
+        rows.push(number.unwrap_or_default() + word);
     }
     rows
 }

@@ -250,7 +250,7 @@ fn failure(account: &Account<'_>, diagnosis: &Diagnosis<'_>, verdict: &Verdict) 
             target = Selection::Record(finding.event);
             let mut forms = violation(finding.property, finding.subject);
             if finding.property == "durable" {
-                forms[0] = "acknowledged write lost".to_owned();
+                "acknowledged write lost".clone_into(&mut forms[0]);
             }
             forms.insert(0, format!("{} at {}", forms[0], account.when(finding.at)));
             forms
