@@ -1,7 +1,7 @@
 //! The headline: the most important fact about the run in at most twelve characters, with two
 //! sentences that explain it.
 //!
-//! It is computed from the oracles' findings and the same [`Diagnosis`] as the chain below it. In
+//! It is computed from the oracles' findings and the same diagnosis as the chain below it. In
 //! particular, it never reports a healthy cluster while the chain shows a failure.
 
 use crate::faults::gray::GRAY;
