@@ -1,4 +1,4 @@
-//! Finds the display names that the protocols give their messages.
+//! Looks up the labels that the UI shows for protocol messages.
 
 use super::PROTOCOLS;
 use crate::sim::MessageSummary;
@@ -6,7 +6,8 @@ use crate::sim::MessageSummary;
 /// The full and the abbreviated name of a message.
 pub(crate) type Label = (&'static str, &'static str);
 
-/// Labels a message, given the message that it responds to.
+/// A function that returns the label of a message. The second argument is the message that it
+/// responds to, if any.
 type Labeller = fn(&MessageSummary, Option<&MessageSummary>) -> Option<Label>;
 
 /// The function that labels messages, for each protocol. The array length is the number of
@@ -29,8 +30,9 @@ const LABELLERS: [Labeller; PROTOCOLS.len()] = [
     super::mesh::message::label,
 ];
 
-/// Returns the label from the first protocol that has one for this message. Protocols that use the
-/// same kind name for different messages must compare the whole kind, as they do for `Ask`.
+/// Returns the label from the first protocol that has one for this message. If two protocols share
+/// a message name, such as `Ask`, their label functions must compare the whole `MessageKind` and
+/// not only the name.
 pub(crate) fn find(summary: &MessageSummary, cause: Option<&MessageSummary>) -> Option<Label> {
     LABELLERS.iter().find_map(|label| label(summary, cause))
 }

@@ -36,13 +36,10 @@ use crate::sim::{MessageKind, Span, SpanRange, Terminology};
 /// A protocol and its settings: the value of `protocol:` in a scenario file.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum ProtocolSpec {
-    /// Raft.
     Raft(raft::RaftSpec),
-    /// Byzantine generals.
     Generals(generals::GeneralsSpec),
-    /// The phi accrual failure detector.
     PhiAccrual(phi_accrual::PhiSpec),
-    /// A quorum store.
+    /// A leaderless replicated store with read and write quorums.
     QuorumStore(quorum_store::QuorumSpec),
     /// Gossip: rumour mongering and anti-entropy.
     Gossip(gossip::GossipSpec),
@@ -52,13 +49,11 @@ pub enum ProtocolSpec {
     Paxos(paxos::single::PaxosSpec),
     /// Multi-Paxos, which replicates a log.
     MultiPaxos(paxos::multi::MultiPaxosSpec),
-    /// Tendermint.
+    /// Tendermint, a Byzantine fault-tolerant consensus protocol with a rotating proposer.
     Tendermint(tendermint::TendermintSpec),
-    /// `HotStuff`.
+    /// `HotStuff`, a Byzantine fault-tolerant consensus protocol with linear message complexity.
     HotStuff(hotstuff::HotStuffSpec),
-    /// Two-phase commit.
     TwoPhaseCommit(two_phase_commit::TwoPhaseCommitSpec),
-    /// Three-phase commit.
     ThreePhaseCommit(three_phase_commit::ThreePhaseCommitSpec),
     /// Primary-backup replication with a lease.
     PrimaryBackup(primary_backup::PrimaryBackupSpec),
@@ -69,7 +64,7 @@ pub enum ProtocolSpec {
 }
 
 impl ProtocolSpec {
-    /// Returns the protocol's catalogue entry.
+    /// Returns the protocol's name, description and limits, as listed in `PROTOCOLS`.
     pub const fn entry(&self) -> &'static Entry {
         match self {
             ProtocolSpec::Raft(_) => &raft::ENTRY,
@@ -102,7 +97,8 @@ impl ProtocolSpec {
         )
     }
 
-    /// Returns the optional settings, each as its default in file syntax and a description.
+    /// Returns the protocol's optional settings, as pairs of the default in scenario file syntax
+    /// and a description.
     pub const fn further(&self) -> &'static [(&'static str, &'static str)] {
         match self {
             ProtocolSpec::Raft(_) => raft::FURTHER,
@@ -137,7 +133,7 @@ impl ProtocolSpec {
     }
 }
 
-/// A protocol's catalogue entry.
+/// Static information about a protocol: its names, descriptions, limits and default configuration.
 #[derive(Debug)]
 pub struct Entry {
     /// The name used on the command line.
@@ -150,19 +146,21 @@ pub struct Entry {
     pub bears: &'static str,
     /// The faults that break the protocol, and their effects.
     pub breaks: &'static str,
-    /// A one- or two-sentence introduction to its fault-free operation.
+    /// A one- or two-sentence introduction to how the protocol works when there are no faults.
     pub ordinary: &'static str,
-    /// The protocol's terms for the fields of a node's status.
+    /// The protocol's own names for the generic `NodeStatus` fields, such as "term" or "view" for
+    /// the epoch.
     pub words: Terminology,
     /// A citation of the original publication.
     pub source: &'static str,
     /// The supported cluster sizes.
     pub nodes: RangeInclusive<u64>,
-    /// What a Byzantine node sends for each `LieKind`: `Contrary`, `Value`, `Denial`.
+    /// Descriptions of what a Byzantine node sends, one for each `LieKind` in the order `Contrary`,
+    /// `Value`, `Denial`.
     pub lies: [&'static str; 3],
     /// The names of the properties that the oracles check for this protocol.
     pub judged: &'static [&'static str],
-    /// The kinds of message that its nodes exchange.
+    /// The message types that the protocol's nodes exchange.
     pub messages: &'static [&'static MessageKind],
     /// Creates the protocol's default configuration.
     pub make: fn() -> ProtocolSpec,

@@ -9,15 +9,16 @@ use std::collections::VecDeque;
 
 use crate::sim::{Instant, Sample, Span};
 
-/// Length of the window of recent samples.
+/// Length of the window of recent request samples that is compared with the baseline.
 pub const LATELY: Span = Span::secs(2);
 /// Maximum age of a baseline sample.
 pub const BEFORE: Span = Span::secs(12);
 /// Minimum number of samples needed to compute a baseline, or to compare a node with it.
 pub const FEWEST: usize = 10;
-/// Percentage points by which a node's share of bad attempts must exceed the baseline.
+/// A node is anomalous if its share of failed or slow attempts exceeds the baseline by more than
+/// this many percentage points.
 pub const WORSE_PERCENT: usize = 5;
-/// A response is bad if its latency exceeds the baseline percentile by this factor.
+/// A response counts as slow if its latency exceeds the baseline's 99th percentile by this factor.
 pub const SLOWER: u64 = 3;
 /// The latency percentile used as the baseline.
 const LATENCY_PERCENTILE: usize = 99;
@@ -30,7 +31,7 @@ pub const PROBATION: Span = Span::secs(5);
 /// Detector state for one node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct NodeHealth {
-    /// Number of consecutive anomalous evaluations. `calm` counts consecutive normal ones.
+    /// Number of consecutive evaluations that found the node anomalous.
     odd: u16,
     calm: u16,
     ill: bool,
@@ -38,11 +39,11 @@ struct NodeHealth {
     evaluated_at: Instant,
 }
 
-/// An anomaly detector fed by client samples.
+/// Detects unhealthy nodes from the outcomes and latencies that clients report for their requests.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Anomaly {
-    /// Arrival time, sample, and whether the node was considered healthy at that time. Oldest
-    /// first.
+    /// The request samples that clients reported, oldest first, as (arrival time, sample, whether
+    /// the node was considered healthy then).
     samples: VecDeque<(Instant, Sample, bool)>,
     nodes: Vec<NodeHealth>,
     /// Consecutive evaluations needed to change a node's status.
@@ -52,7 +53,7 @@ pub struct Anomaly {
 /// Baseline error rate and latency.
 struct Baseline {
     bad_percent: usize,
-    /// Latency above which a response is bad, or `None` if there are too few samples.
+    /// Latency above which a response counts as slow, or `None` if there are too few samples.
     slow: Option<Span>,
 }
 
@@ -67,7 +68,7 @@ impl Anomaly {
         }
     }
 
-    /// Records a client's sample.
+    /// Records the outcome and latency of one request attempt, as reported by a client.
     pub fn record_sample(&mut self, now: Instant, sample: Sample) {
         let Some(active) = node_index(sample).and_then(|index| self.nodes.get(index)) else {
             return;

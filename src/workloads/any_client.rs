@@ -10,7 +10,7 @@ use crate::sim::{Client, ClientEvent, ClientOutbox};
 pub enum Actor {
     /// A client that reads and writes registers.
     Register(RegisterClient),
-    /// The users of a service mesh, modelled as one client.
+    /// The users of a service graph, modelled as one client.
     Users(Users),
     /// A health monitor.
     Monitor(Monitor),

@@ -26,8 +26,8 @@ pub struct Rotation {
     pick: Pick,
     /// The preferred node, or the next one in round-robin order.
     next: Address,
-    /// Position of the search for a responsive node: the last node selected other than by a
-    /// redirect.
+    /// The last node selected other than by a redirect. If the preferred node fails, the search for
+    /// a responsive one continues after this node.
     round: Address,
     ejects: bool,
     /// Nodes reported as unhealthy, with the time at which each report expires.
@@ -41,12 +41,14 @@ impl Rotation {
         Rotation { nodes, pick, next: first, round: first, ejects, ill: BTreeMap::new() }
     }
 
-    /// Restarts the selection at `first`.
+    /// Makes `first` the node for the next attempt, and the starting point of any later search for
+    /// a responsive node.
     pub fn begin(&mut self, first: Address) {
         (self.next, self.round) = (first, first);
     }
 
-    /// Returns the selected node, and the unhealthy node that was skipped, if any.
+    /// Selects the node for the next attempt. Also returns the preferred node if it was skipped for
+    /// being unhealthy.
     ///
     /// If more than half of the nodes are reported as unhealthy, none is skipped: the monitor is
     /// probably wrong, and the remaining nodes could not handle the load.
@@ -81,9 +83,9 @@ impl Rotation {
         }
     }
 
-    /// With sticky routing, moves on from a node that did not respond, and from the node that
-    /// redirected to it. Partitioned nodes keep redirecting to their old leader, so the search must
-    /// get past them. If several requests fail at one node, only the first advances the selection.
+    /// With sticky routing, moves on from a node that did not respond, and also from the node that
+    /// redirected the client there, since partitioned nodes keep redirecting to their old leader.
+    /// If several requests fail at one node, only the first advances the selection.
     pub fn leave(&mut self, node: Address) {
         if self.pick == Pick::Favourite && self.next == node {
             self.begin(after(self.round, self.nodes));
@@ -103,12 +105,12 @@ impl Rotation {
         }
     }
 
-    /// Turns ejection on or off.
+    /// Sets whether nodes that a monitor reports as unhealthy are skipped.
     pub fn set_ejects(&mut self, on: bool) {
         self.ejects = on;
     }
 
-    /// Returns whether ejection is on.
+    /// Returns whether nodes that a monitor reports as unhealthy are skipped.
     pub const fn ejects(&self) -> bool {
         self.ejects
     }

@@ -43,8 +43,9 @@ impl Default for WorkloadSpec {
 }
 
 impl WorkloadSpec {
-    /// Creates the clients, in order, for a cluster of `nodes` nodes. `calls` is the protocol's
-    /// request policy and `with` enables client-side mechanisms.
+    /// Creates the workload's clients for a cluster of `nodes` nodes. `calls` says which nodes a
+    /// request goes to and how many matching responses it needs. `with` enables retries, the retry
+    /// budget and the circuit breaker.
     pub fn clients(&self, nodes: u16, calls: Calls, with: With) -> Vec<RegisterClient> {
         match self {
             WorkloadSpec::Register(spec) => (1..=spec.clients)

@@ -19,7 +19,7 @@ use crate::sim::{
 
 /// Maximum number of monitors in a scenario.
 pub const MONITORS_MAX: usize = 16;
-/// Monitors use keys above this value, which no client workload reaches.
+/// Monitors' probes read and write keys above this value, which no client workload uses.
 pub const RESERVED_KEYS: u64 = crate::sim::kernel::faults::gray_reads::CHECKED_KEYS;
 /// Keys reserved for each monitor: one per possible node.
 const KEYS_EACH: u64 = 10_000;
@@ -44,7 +44,7 @@ pub enum Probe {
 }
 
 impl Probe {
-    /// Returns the probe's name.
+    /// Returns the probe's display name, such as `ping` or `deep`.
     pub const fn word(self) -> &'static str {
         match self {
             Probe::Ping => "ping",
@@ -79,7 +79,7 @@ impl Probe {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MonitorSpec {
-    /// Kind of probe.
+    /// How the monitor checks a node's health.
     pub probe: Probe,
     /// Interval between probes of each node.
     #[serde(default = "every")]
@@ -115,13 +115,13 @@ impl MonitorSpec {
 /// The response that a probe is waiting for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Stage {
-    /// A pong.
+    /// The reply to a ping.
     Pong,
-    /// Any response.
+    /// Any response to the request that a deep health check sent.
     Any,
     /// An acknowledgement that this value was written.
     Wrote(u64),
-    /// A read that returns this value.
+    /// The response to reading back the probe's write, which must return this value.
     Reads(u64),
 }
 
@@ -130,7 +130,7 @@ enum Stage {
 struct ProbedNode {
     /// Serial number and expected response of the probe in flight.
     probing: Option<(u32, Stage)>,
-    /// Number of consecutive failed probes. `good` counts consecutive successful ones.
+    /// Number of consecutive failed probes of this node.
     bad: u16,
     good: u16,
     /// Whether the node is unhealthy according to the probes alone.
@@ -139,7 +139,8 @@ struct ProbedNode {
     reported_unhealthy: bool,
 }
 
-/// A health monitor, implemented as a step function.
+/// A health monitor, which periodically probes every node and reports unhealthy ones to the
+/// clients.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Monitor {
     me: Address,

@@ -1,4 +1,4 @@
-//! The users of a service mesh, modelled as one client.
+//! The users of a service graph, modelled as one client.
 //!
 //! As in `register`, the load is open-loop: requests arrive regardless of how earlier ones ended.
 //! Inter-arrival times are exponentially distributed, as with many independent users (a Poisson
@@ -24,10 +24,11 @@ use crate::sim::{
 pub const OPEN_MAX: usize = 100_000;
 /// Time after which a call attempt fails if the dependency has no instance to send it to.
 const NO_INSTANCE_DELAY: Span = Span::millis(1);
-/// Name of the health check in reports.
+/// The name under which the load balancer's health check appears in the trace.
 const CHECK: &str = "health check";
 
-/// The default operation. Requests have no payload.
+/// The operation that represents a request of the default type. Its key is arbitrary, since
+/// requests carry no data.
 const DEFAULT_OP: Op = Op::Read { key: 1 };
 
 /// Configuration and state for calling one service that users depend on.
@@ -52,19 +53,21 @@ pub struct Asked {
 /// A user request that has neither completed nor been abandoned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct OpenRequest {
-    /// Index of the next dependency. `left` counts the remaining calls to the current one.
+    /// Index of the next service that the request will call.
     next: usize,
     left: u32,
-    /// Number of attempts across all calls. `tried` counts the attempts of the current call.
+    /// Number of attempts so far, across all calls that the request has made.
     attempt: u16,
     tried: u16,
     asked: Option<Address>,
     sent_at: Instant,
-    /// The failure that the attempt's timer stands for. `None` once the attempt has ended.
+    /// The failure to report if the current attempt's timer expires. `None` once the attempt has
+    /// ended.
     expiry: Option<CallFailure>,
     /// The deadline of the current call.
     deadline: Option<Instant>,
-    /// The latest degraded outcome, or `Written` if there was none.
+    /// The request's outcome so far: the latest degraded or stale response, or `Written` if all
+    /// responses were complete.
     got: Outcome,
     op: Op,
 }
@@ -74,10 +77,11 @@ struct OpenRequest {
 pub struct Users {
     me: Address,
     gap: Span,
-    /// Mean time between the extra requests of an active surge.
+    /// Mean time between the extra requests of a traffic surge, or `None` if no surge is active.
     extra: Option<Span>,
     needs: Vec<Asked>,
-    /// Operations other than the default, each with its share in parts per million.
+    /// The request mix: each non-default request type, encoded as an operation, with its share in
+    /// parts per million.
     asks: Vec<(Op, u32)>,
     serial: u32,
     extras: u32,
@@ -213,8 +217,8 @@ impl Users {
         self.advance(call.serial, out);
     }
 
-    /// Ends a failed attempt. Retries if allowed; otherwise continues without an optional
-    /// dependency, or abandons the request.
+    /// Handles a failed call attempt. Retries if allowed; otherwise skips the dependency if it is
+    /// optional, or abandons the request.
     fn failed(&mut self, serial: u32, why: CallFailure, out: &mut ClientOutbox) {
         let Some(visit) = self.open.get_mut(&serial) else { return };
         let need = &mut self.needs[visit.next - 1];
@@ -276,7 +280,7 @@ impl Client for Users {
         let within = self.needs.iter().map(|need| need.within).max().unwrap_or_default();
         out.note(ClientReport::Watches { probe: CHECK, within });
         for need in &self.needs {
-            // Double the first deadline, because an instance's first health check may arrive a
+            // Double the first timeout, because an instance's first health report may arrive a
             // whole interval late.
             let first = Span(need.within.0 * 2);
             for serial in need.copies.all().filter_map(Address::node).map(u32::from) {

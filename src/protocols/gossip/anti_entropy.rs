@@ -59,8 +59,8 @@ impl Step<'_> {
             }
             let line = theirs.next_if(|line| line.key == *key);
             let mine = item.line(*key);
-            // In synchronous mode, an update must not be forwarded in the cycle in which it
-            // arrived, so the peer does not count as lacking it yet.
+            // In synchronous mode, do not send the peer an update that arrived in the current
+            // round.
             let mut lacked = !self.is_fresh(item.learnt);
             if let Some(line) = line {
                 if *line == mine {

@@ -42,8 +42,8 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
     }
 }
 
-/// Forges an update with a winning version and a fabricated value. `Contrary` turns a live value
-/// into a tombstone, and a tombstone into a fabricated value.
+/// Forges an update with a fabricated value and a version high enough to override the real one.
+/// `LieKind::Contrary` instead turns a live value into a tombstone.
 fn forge_update(signer: &ByzantineSigner, update: &Update) -> Update {
     let Claim { version, value } = update.claim;
     let contrary = signer.tells() == LieKind::Contrary && value != DELETED;

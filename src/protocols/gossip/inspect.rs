@@ -1,19 +1,19 @@
-//! A gossip node's status summary for the grid and full report for the inspector.
+//! Builds a gossip node's status summary and its detailed report, for display in the UI.
 
 use super::Gossip;
 use super::message::Version;
 use super::state::State;
 use crate::sim::{Address, NodeStatus, Report, Role};
 
-/// Number of actively spreading rumours that the inspector lists by key. The rest are only counted.
+/// Maximum number of rumours that a node's report lists by key. The rest are only counted.
 const HOT_NAMED: usize = 4;
 
 impl Gossip {
     pub(super) fn in_brief(s: &State) -> NodeStatus {
         NodeStatus {
             role: if s.hot.is_empty() { Role::Listener } else { Role::Spreader },
-            // Gossip has no epochs. Report the newest timestamp instead, so that the node grid can
-            // show which nodes have the newest update.
+            // Gossip has no epochs. Report the newest timestamp instead, so that the UI can show
+            // which nodes have the newest update.
             epoch: s.newest.stamp,
             leader: None,
             length: s.items.len() as u64,

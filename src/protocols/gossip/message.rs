@@ -11,8 +11,8 @@ use crate::sim::{Address, CallId, Held, MessageClass, MessageKind, MessageSummar
 /// The version of a value. For each key, the highest version wins.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Version {
-    /// The writing node's clock in microseconds, raised if needed to exceed the version that it
-    /// already stores.
+    /// The write's timestamp: the accepting node's clock in microseconds, raised if needed to
+    /// exceed the key's previous timestamp.
     pub stamp: u64,
     /// The node that accepted the write.
     pub by: u16,
@@ -80,12 +80,12 @@ pub struct Line {
     pub print: u32,
 }
 
-/// Feedback on one received rumour.
+/// A receiver's feedback on one rumour: whether it already knew the update.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Heard {
-    /// The rumour's key.
+    /// The key that the rumour updates.
     pub key: u64,
-    /// The rumour's version.
+    /// The version of the update that the rumour carried.
     pub version: Version,
     /// Whether the receiver already knew the rumour.
     pub knew: bool,
@@ -106,16 +106,16 @@ pub enum Message {
     Ask,
     /// Reports which rumours the sender already knew.
     Feedback {
-        /// One entry per rumour.
+        /// For each rumour received, whether the sender of this feedback already knew it.
         heard: SmallVec<[Heard; 1]>,
     },
     /// An anti-entropy digest of the sender's keys in `first..=last` (§1.3).
     Compare {
-        /// The first key in the range.
+        /// The first key of the range that the digest covers.
         first: u64,
-        /// The last key in the range, inclusive.
+        /// The last key of the range that the digest covers, inclusive.
         last: u64,
-        /// One entry for each key in the range that the sender stores.
+        /// The version and checksum of each key that the sender stores in the digest's range.
         lines: Vec<Line>,
         /// Whether the sender requests the updates that it lacks.
         pulls: bool,
@@ -131,27 +131,27 @@ pub enum Message {
     },
 }
 
-/// The kind of `Message::Rumours`.
+/// Trace and display metadata for `Message::Rumours`.
 pub static RUMOURS: MessageKind = MessageKind {
     name: "Rumours",
     glyph: '◆',
     nature: MessageClass::Request,
     fields: &["updates", "key", "stamp"],
 };
-/// The kind of `Message::Ask`.
+/// Trace and display metadata for `Message::Ask`.
 pub static ASK: MessageKind =
     MessageKind { name: "Ask", glyph: '?', nature: MessageClass::Probe, fields: &[] };
-/// The kind of `Message::Feedback`.
+/// Trace and display metadata for `Message::Feedback`.
 pub static FEEDBACK: MessageKind = MessageKind {
     name: "Feedback",
     glyph: '◇',
     nature: MessageClass::Reply,
     fields: &["rumours", "knew"],
 };
-/// The kind of `Message::Compare`.
+/// Trace and display metadata for `Message::Compare`.
 pub static COMPARE: MessageKind =
     MessageKind { name: "Compare", glyph: '≡', nature: MessageClass::Probe, fields: &["keys"] };
-/// The kind of `Message::Updates`.
+/// Trace and display metadata for `Message::Updates`.
 pub static UPDATES: MessageKind = MessageKind {
     name: "Updates",
     glyph: '▪',

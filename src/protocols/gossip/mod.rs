@@ -138,8 +138,8 @@ pub struct GossipSpec {
     pub rumours: bool,
     /// The direction in which rumours spread.
     pub rumour: Way,
-    /// Whether a send counts as redundant only if the recipient already knew the rumour. Otherwise
-    /// every send does. Redundant sends make a node stop spreading the rumour.
+    /// Whether sending a rumour counts as redundant only if the recipient already knew it. If
+    /// false, every send counts. A node stops spreading a rumour after about `k` redundant sends.
     pub feedback: bool,
     /// Whether a node stops spreading a rumour after `k` redundant sends. Otherwise it stops after
     /// each with probability 1/k.
@@ -157,9 +157,9 @@ pub struct GossipSpec {
     pub exchange: Way,
     /// Interval at which a node starts an anti-entropy exchange.
     pub exchange_period: Span,
-    /// Whether nodes act in synchronous cycles, in which an update counts as unknown until the end
-    /// of the cycle in which it arrived. The paper's tables assume this. Otherwise each node's
-    /// timers have a random phase.
+    /// Whether nodes gossip in synchronous rounds, as the tables in Demers et al. assume. An update
+    /// then counts as unknown to a node until the end of the round in which it arrived. If false,
+    /// each node's timers have a random phase.
     pub synchronous: bool,
     /// Whether a delete leaves a death certificate, or tombstone (§2).
     #[serde(alias = "tombstones")]
@@ -210,7 +210,7 @@ impl GossipSpec {
     }
 }
 
-/// The protocol's catalogue entry.
+/// The gossip protocol's name, description and defaults, as listed in `PROTOCOLS`.
 pub static ENTRY: Listed = Listed {
     name: "gossip",
     also: &["epidemic", "anti-entropy"],

@@ -1,4 +1,5 @@
-//! Rumour mongering: spreading hot rumours and losing interest in them (§1.4).
+//! Rumour mongering: a node sends a new update to random peers until too many of them already have
+//! it (Demers et al., §1.4).
 
 use smallvec::SmallVec;
 
@@ -9,7 +10,8 @@ use super::step::{Merged, Step};
 use crate::sim::Address;
 
 impl Step<'_> {
-    /// Arms the rumour timer if the node has hot rumours or pulls them.
+    /// Arms the rumour timer if the node has rumours to spread or is configured to pull them from
+    /// peers.
     pub fn arm_rumour(&mut self) {
         let spec = &self.gossip.spec;
         let wanted = spec.rumours && (spec.rumour.pulls() || !self.s.hot.is_empty());
@@ -19,7 +21,8 @@ impl Step<'_> {
         }
     }
 
-    /// Handles the rumour timer: applies the feedback from the last period, then pushes or pulls.
+    /// Handles the rumour timer: drops rumours that peers already know, then sends rumours to a
+    /// random peer or requests them from it.
     pub fn rumour_due(&mut self) {
         self.s.armed = false;
         self.lose_interest();
@@ -78,8 +81,8 @@ impl Step<'_> {
         self.cooled(were);
     }
 
-    /// Handles received rumours: merges them, sends feedback, and replies with this node's hot
-    /// rumours if `asks` is set.
+    /// Handles received rumours: merges them and sends feedback. If `asks` is set, also replies
+    /// with the rumours that this node is spreading.
     pub fn told(&mut self, from: Address, updates: &[Update], asks: bool) {
         let mut heard: SmallVec<[Heard; 1]> = SmallVec::new();
         let own = if asks { self.own_rumours() } else { None };
@@ -98,14 +101,15 @@ impl Step<'_> {
         }
     }
 
-    /// Handles a request for hot rumours.
+    /// Handles a peer's pull by replying with the rumours that this node is spreading.
     pub fn asked(&mut self, from: Address) {
         if let Some(own) = self.own_rumours() {
             self.out.send(from, own);
         }
     }
 
-    /// Builds the reply to a pull from this node's hot rumours, if there are any.
+    /// Builds the reply to a peer's pull from the rumours that this node is spreading, if there are
+    /// any.
     fn own_rumours(&mut self) -> Option<Message> {
         let known = |key: &u64| self.s.items.get(key).is_some_and(|i| !self.is_fresh(i.learnt));
         let updates = self.updates_of(self.s.hot.iter().map(|hot| hot.key).filter(known));

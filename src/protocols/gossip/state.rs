@@ -1,4 +1,5 @@
-//! A gossip node's state: durable items and volatile hot rumours.
+//! A gossip node's state: the durable key-value store, and the volatile list of rumours that it is
+//! spreading.
 
 use imbl::OrdMap;
 
@@ -23,7 +24,8 @@ impl Item {
         Update { key, claim: self.claim, seal: self.seal }
     }
 
-    /// Returns the item's digest entry.
+    /// Returns the key, version and value checksum that represent this item in an anti-entropy
+    /// digest.
     pub const fn line(&self, key: u64) -> Line {
         Line { key, version: self.claim.version, print: mix(self.claim.value) as u32 }
     }
@@ -37,7 +39,7 @@ impl Item {
 /// A hot rumour: an update that the node is still spreading.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Hot {
-    /// The key. The rumour's content is the node's current item for this key.
+    /// The updated key. The rumour carries whatever the node currently stores for this key.
     pub key: u64,
     /// Number of times that the rumour was sent redundantly. The node stops spreading it when this
     /// reaches the configured `k`.
@@ -97,13 +99,13 @@ pub struct State {
     // Volatile state.
     /// The highest version that this node has seen.
     pub newest: Version,
-    /// Hot rumours, oldest first.
+    /// The updates that the node is still spreading, oldest first.
     pub hot: Vec<Hot>,
     /// Whether the rumour timer is armed.
     pub armed: bool,
     /// The first key of the next anti-entropy digest.
     pub cursor: u64,
-    /// Total number of rumours sent: this node's contribution to the traffic.
+    /// Total number of rumours that this node has sent.
     pub told: u64,
 }
 

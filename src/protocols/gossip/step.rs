@@ -11,9 +11,9 @@ pub(super) struct Step<'a> {
     pub gossip: &'a Gossip,
     pub s: &'a mut State,
     pub out: &'a mut Outbox<Gossip>,
-    /// A peer that offered an old value of a key that has since been deleted. This is reported at
-    /// the end of the step, because emitting the event earlier would change the random latency of
-    /// later messages.
+    /// A peer that offered a stale value for a deleted key, which a tombstone blocked. It is
+    /// reported after the event's other effects, because an earlier report would change the random
+    /// latencies of the messages.
     pub barred: Option<Address>,
 }
 
@@ -79,7 +79,8 @@ impl<'a> Step<'a> {
     fn write(&mut self, key: u64, value: u64) {
         let version = self.next_version(key);
         if value == DELETED && !self.gossip.spec.death_certificates {
-            // The item is removed locally, and there is no tombstone to propagate.
+            // Tombstones are disabled, so delete the key locally. No other node learns of the
+            // delete.
             if self.s.items.contains_key(&key) {
                 self.remove(key);
                 let by = Address::Node(version.by);
@@ -204,16 +205,16 @@ impl<'a> Step<'a> {
         self.cooled(were);
     }
 
-    /// Reports the role `Listener` if the node has just stopped spreading its last rumour. `were`
-    /// is the number of rumours that it was spreading before.
+    /// Reports the role `Listener` if the node has just stopped spreading its last rumour.
+    /// `count_before` is the number of rumours that it was spreading before.
     pub fn cooled(&mut self, were: usize) {
         if were > 0 && self.s.hot.is_empty() {
             self.out.note(ProtocolEvent::Role { role: Role::Listener, epoch: 0 });
         }
     }
 
-    /// Returns whether an update received at `learnt` is still treated as not yet known to this
-    /// node. In synchronous mode, it is until the end of the cycle in which it arrived.
+    /// Returns whether synchronous mode is on and `learnt` is in the current gossip round. An
+    /// update received in the current round still counts as unknown to this node.
     pub fn is_fresh(&self, learnt: Instant) -> bool {
         let spec = &self.gossip.spec;
         let cycle = if spec.rumours { spec.period.0 } else { spec.exchange_period.0 };

@@ -180,7 +180,8 @@ fn a_large_store_is_compared_piece_by_piece() {
     for key in 1..=keys {
         bench.write(1, 50, key, key + 1_000);
     }
-    // Each digest covers one key range, and each reply requests at most one message of updates.
+    // Several rounds are needed, because a digest covers one key range and a reply requests at most
+    // `UPDATES_MAX` keys.
     for round in 0..8 {
         let now = 100 + round;
         let mut queue = bench.step(1, now, Event::Timeout(Timer::Exchange));

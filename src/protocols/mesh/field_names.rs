@@ -1,9 +1,10 @@
-//! The current and the former names of the fields of a service graph.
+//! The current and the former field names in a service graph file.
 //!
-//! Files may use either name. Scenarios are serialised with the former ones, which replays hash,
-//! and everything that a user reads has the current ones.
+//! Files may use either name. Scenarios are serialised with the former names, because replays store
+//! a hash of that text. Everything shown to the user has the current names.
 
-/// Each renamed field, as its struct, its current name and its former name.
+/// The renamed fields of service graph files, as (struct name in serde, current field name, former
+/// field name).
 const RENAMED: [(&str, &str, &str); 25] = [
     ("Part", "replicas", "copies"),
     ("Part", "service_time", "takes"),
@@ -42,7 +43,8 @@ pub(crate) fn current(former: &str) -> impl Iterator<Item = &'static str> {
     RENAMED.iter().filter(move |renamed| renamed.2 == former).map(|renamed| renamed.1)
 }
 
-/// Returns the name of a struct in messages, given the name that serde uses.
+/// Maps a struct's name in serde, such as `Part`, to the name used in error messages, such as
+/// `Service`.
 pub(crate) fn title(owner: &str) -> &str {
     match owner {
         "Part" => "Service",
@@ -53,7 +55,8 @@ pub(crate) fn title(owner: &str) -> &str {
     }
 }
 
-/// Returns advice for a field name that other products use.
+/// Returns a hint for an unknown field that is a setting's name in another product, such as
+/// `maxRetries`. The hint names the equivalent field here.
 pub(crate) fn hint(owner: &str, field: &str) -> Option<&'static str> {
     let plain: String = field.chars().filter(char::is_ascii_alphanumeric).collect();
     Some(match (owner, plain.to_ascii_lowercase().as_str()) {

@@ -12,18 +12,20 @@ pub enum Message {
     Ask {
         /// The caller's ID for this call.
         call: u32,
-        /// The kind of the user request that caused this call.
+        /// The type of the user request (such as `checkout`) that caused this call.
         kind: Kind,
     },
-    /// A request to a dependency that has a deadline or has followed a cycle.
+    /// A request to a dependency that also carries a deadline, or a hop count that limits recursion
+    /// around a dependency cycle.
     BoundedAsk {
         /// The caller's ID for this call.
         call: u32,
-        /// The kind of the user request that caused this call.
+        /// The type of the user request (such as `checkout`) that caused this call.
         kind: Kind,
         /// The time at which the caller stops waiting.
         deadline: Option<Instant>,
-        /// Number of times that the request has followed a dependency with a `max_depth`.
+        /// Recursion depth: how many times the request has followed a dependency that has a
+        /// `max_depth` limit.
         depth: u8,
     },
     /// A health probe, which the instance responds to without calling its dependencies.
@@ -31,9 +33,9 @@ pub enum Message {
         /// The caller's ID for this call.
         call: u32,
     },
-    /// A response.
+    /// The response to a request, a health probe or an approval request.
     Answer {
-        /// The ID from the request.
+        /// The call ID of the request that this responds to.
         call: u32,
         /// The response status.
         with: Answer,
@@ -46,7 +48,7 @@ pub enum Message {
     Load {
         /// Mean number of busy workers in the last interval, in thousandths.
         busy: u64,
-        /// Whether the sender is running or starting, and not on standby.
+        /// Whether the sender is running or starting, as opposed to scaled down by the autoscaler.
         is_active: bool,
     },
     /// Requests approval to stop instances of a service.
@@ -60,12 +62,13 @@ pub enum Message {
     },
     /// Commands an instance to stop.
     Stop {
-        /// Time after which the instance restarts automatically. Zero means never.
+        /// Time after which the stop is rolled back automatically, because it was not confirmed.
+        /// Zero means never.
         confirm: Span,
     },
     /// Commands a stopped instance to resume.
     Start,
-    /// A message about replication, an update or an operator's action.
+    /// A message for replication, an update rollout or an operator's action.
     Control(Control),
 }
 
@@ -116,7 +119,7 @@ impl Answer {
 /// Display metadata for a request.
 pub static REQUEST: MessageKind =
     MessageKind { name: "Call", glyph: '→', nature: MessageClass::Request, fields: &["number"] };
-/// Display metadata for a request of a named kind.
+/// Display metadata for a request that has a named type, such as `checkout`.
 pub static OF_KIND: MessageKind = MessageKind {
     name: "Call",
     glyph: '→',
@@ -148,14 +151,14 @@ pub(super) static REFUSED: MessageKind = MessageKind {
     nature: MessageClass::Reply,
     fields: &["number", "limit"],
 };
-/// Display metadata for the notice that an instance is going away.
+/// Display metadata for `Message::Leaving`, which an instance sends when it shuts down.
 pub(super) static LEAVING: MessageKind =
     MessageKind { name: "Leaving", glyph: '∙', nature: MessageClass::Probe, fields: &[] };
 /// Display metadata for an instance's metrics.
 pub(super) static LOAD: MessageKind =
     MessageKind { name: "Load", glyph: '∙', nature: MessageClass::Probe, fields: &["busy"] };
 
-/// Display metadata for an approval request.
+/// Display metadata for `Message::May`, which requests approval for an admin command.
 pub static MAY: MessageKind = MessageKind {
     name: "Command?",
     glyph: '!',

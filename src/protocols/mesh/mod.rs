@@ -65,7 +65,7 @@ use crate::sim::{
     Outbox, ProbeKind, Protocol, Rejection, Report, Span, Terminology, TimerKind, Utilisation,
 };
 
-/// The protocol's catalogue entry.
+/// The service graph's name, description and defaults, as listed in `PROTOCOLS`.
 pub static ENTRY: Listed = Listed {
     name: "mesh",
     also: &["services", "your own system"],
@@ -166,26 +166,26 @@ pub enum Timer {
     Beat,
     /// An instance of a dependency has missed too many health reports.
     Silence {
-        /// Index of the dependency.
+        /// Index of the dependency in the calling service's `needs` list.
         need: usize,
-        /// The instance's address.
+        /// The address of the instance whose health reports are overdue.
         copy: Address,
     },
     /// Revalidate the cache.
     Renew,
     /// Time to issue the admin command that this service is configured with.
     Order,
-    /// The command that stopped this instance was not confirmed, so roll it back.
+    /// The admin command that stopped this instance was not confirmed in time, so roll it back.
     Undo,
     /// The operators try to repair the system with their tools.
     Tools,
     /// The operators have finished a manual repair.
     Hands,
-    /// The attempt with this ID is slow, so send it a second time.
+    /// The call attempt with this ID is slow, so send a hedged (duplicate) request.
     Hedge(u32),
     /// Run the periodic liveness probe.
     Liveness,
-    /// The probe has not finished in time.
+    /// A readiness or liveness probe has timed out.
     ProbeTimeout(ProbeKind),
     /// Start the process, after a restart backoff or the autoscaler's delay.
     Launch,
@@ -199,7 +199,7 @@ pub enum Timer {
     Measure,
     /// Decide how many instances the service needs.
     Scale,
-    /// A timer of a lease, a replica, an update or an operator's action.
+    /// A timer for leases, replication, update rollouts or an operator's action.
     Recovery(RecoveryTimer),
 }
 
@@ -327,7 +327,8 @@ impl Protocol for Mesh {
     fn aside(msg: &Message) -> Option<HealthMessage> {
         match msg {
             Message::Well => Some(HealthMessage::Pong(0)),
-            // The client takes the instance's address from the sender of the message.
+            // The address is a placeholder. The client uses the address of the message's sender
+            // instead.
             Message::Leaving => Some(HealthMessage::Ill(Address::Node(1), Span::ZERO)),
             _ => None,
         }

@@ -38,7 +38,8 @@ impl Step<'_> {
         self.out.arm(Timer::Hands, after + *by_hand.start()..=after + *by_hand.end());
     }
 
-    /// Tries the operators' tools once the diagnosis is complete.
+    /// Makes the operators try their repair tools, by calling the services that those tools depend
+    /// on.
     pub fn use_tools(&mut self) {
         self.run(WorkOrigin::Repair);
     }
@@ -48,8 +49,8 @@ impl Step<'_> {
         self.part.spec.repairs.as_ref()?.out_of_band.as_ref()
     }
 
-    /// Handles the result of trying the tools: repairs the system, or reports a lockout and retries
-    /// later.
+    /// Handles the result of the operators' attempt to use their repair tools. If the tools work,
+    /// repairs the system. Otherwise reports that the operators are locked out, and retries later.
     pub fn tried(&mut self, works: bool) {
         if !self.s.people.at_work {
             return;
@@ -89,7 +90,7 @@ impl Step<'_> {
         }
     }
 
-    /// Returns whether the dependency at index `place` is the one that the operators monitor.
+    /// Returns whether the dependency at `index` is the one that the operators monitor.
     pub fn watches(&self, place: usize) -> bool {
         let repairs = self.part.spec.repairs.as_ref();
         let named = repairs.and_then(|repairs| repairs.watches.as_ref());

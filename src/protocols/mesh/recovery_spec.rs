@@ -1,5 +1,5 @@
-//! The file format of the rules that model long outages: leases, replication, updates, and the
-//! actions of operators.
+//! Scenario file settings for the features that model long outages: leases, replication, update
+//! rollouts and operator actions.
 
 use serde::{Deserialize, Serialize};
 
@@ -26,9 +26,9 @@ pub struct ReplicaSpec {
     pub primary: String,
     /// Time between two fetches of the primary's log.
     pub interval: Span,
-    /// How many seconds of a backlog are applied in one second.
+    /// Catch-up speed: seconds of the primary's log that a lagging replica applies per second.
     pub catch_up: Times,
-    /// The lag beyond which responses are stale.
+    /// The replication lag beyond which the replica's responses are marked as stale.
     pub max_lag: Span,
     /// Time without a response from the primary after which the replica is promoted. Never if
     /// `None`.
@@ -47,14 +47,15 @@ impl Default for ReplicaSpec {
     }
 }
 
-/// An update that a service publishes once.
+/// A software or configuration update that a service publishes once, for other services to
+/// download.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename = "Release")]
 pub struct ReleaseSpec {
-    /// The time of publication.
+    /// The time at which the update is published.
     pub at: Span,
-    /// The fraction of subscribers in each stage before the full rollout. A stage begins once all
-    /// subscribers of the previous one have loaded the update.
+    /// The stages of a staged rollout, each as the fraction of subscribers that it covers. A stage
+    /// begins once all subscribers in the previous one have loaded the update.
     #[serde(default)]
     pub stages: Vec<Rate>,
 }
@@ -63,9 +64,9 @@ pub struct ReleaseSpec {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename = "Updates")]
 pub struct UpdatesSpec {
-    /// The service that publishes them.
+    /// The name of the service that publishes the updates.
     pub from: String,
-    /// Time between two polls of an instance.
+    /// Interval at which each subscribing instance polls for an update.
     pub interval: Span,
 }
 
@@ -75,11 +76,12 @@ pub struct UpdatesSpec {
 pub struct ActionSpec {
     /// The name by which settings and incident files refer to the action.
     pub id: String,
-    /// The earliest time. The action also waits until the operators have noticed an outage.
+    /// The earliest time at which the operators perform the action. They must also have noticed an
+    /// outage.
     pub at: Span,
-    /// The service whose instances it applies to.
+    /// The name of the service whose instances the action applies to.
     pub on: String,
-    /// Its effect.
+    /// What the action does to each instance of the target service.
     pub does: Action,
 }
 
@@ -93,10 +95,11 @@ pub enum Action {
     Resume,
     /// Sets the number of workers.
     Workers(u32),
-    /// Repairs divergent data or a crash loop. Each instance draws its own duration.
+    /// Repairs divergent data or a crash loop. Each instance samples the repair's duration from
+    /// this distribution.
     Restore(ServiceTime),
     /// Makes a demoted primary the primary again, once it has caught up.
     Promote,
-    /// Stops serving the service's release.
+    /// Stops distributing the update that the service has published.
     Withdraw,
 }

@@ -23,13 +23,15 @@ pub struct Part {
     pub callers: Vec<Address>,
     /// For each service index, whether this service depends on it, directly or transitively.
     pub reaches: Vec<bool>,
-    /// This service's overrides for each named request kind.
+    /// This service's overrides of service time and call counts for each named request type, in the
+    /// order of `Layout::kinds`.
     pub kinds: Vec<Option<KindSpec>>,
-    /// Number of instances that run at the start. The others are on standby.
+    /// Number of instances running at the start. The rest are on standby until the autoscaler adds
+    /// them.
     pub(crate) min_instances: u16,
     /// The positions in `needs` of the dependencies that a request calls, in order.
     pub(crate) call_order: Vec<usize>,
-    /// The instances that download this service's release, in the order of a staged rollout.
+    /// The instances that download the update that this service publishes, in staged rollout order.
     pub(crate) subscribers: Vec<Address>,
 }
 
@@ -39,7 +41,8 @@ impl Part {
         self.spec.calls.is_some()
     }
 
-    /// Returns the age beyond which the service refuses to serve its cached entries, if it does.
+    /// Returns the cache's TTL if the service never serves expired entries. Returns `None` if it
+    /// serves them or has no cache.
     pub(crate) fn refuses_after(&self) -> Option<Span> {
         let cache = self.spec.keeps.as_ref().filter(|cache| cache.stale == super::Stale::Refuse);
         cache.map(|cache| cache.fresh)
@@ -53,7 +56,7 @@ impl Part {
         (self.first..self.first + count).map(name)
     }
 
-    /// Returns the mean service time for a request kind.
+    /// Returns the mean time that the service itself spends on a request of type `kind`.
     pub fn takes(&self, kind: Kind) -> Span {
         self.service_time(kind).mean()
     }
@@ -69,7 +72,8 @@ impl Part {
         self.service_time(Kind::default()).share_above(limit) >= 0.01
     }
 
-    /// Creates a caller's load balancer for this service.
+    /// Creates the client-side load balancer that a caller uses to choose among this service's
+    /// instances.
     pub(crate) fn load_balancer(&self) -> LoadBalancer {
         let balancer = LoadBalancer::new(self.first, self.spec.copies, self.spec.check.keep);
         balancer.configured(self.spec.balancer, self.min_instances)
@@ -97,25 +101,26 @@ impl Part {
 pub struct Layout {
     /// The services, in file order.
     pub parts: Vec<Part>,
-    /// The named request kinds.
+    /// Names of the request types (such as `checkout`) that the service graph declares.
     pub kinds: Vec<String>,
-    /// The service index of each node.
+    /// For each node, the index in `parts` of the service that it is an instance of.
     of_node: Vec<usize>,
-    /// The service index of each client.
+    /// For each client, the index in `parts` of its traffic source.
     of_client: Vec<usize>,
 }
 
-/// A request kind. Named kinds are numbered from 1; 0 is the default kind.
+/// A request type, such as `checkout`. The types named in the scenario file are numbered from 1,
+/// and 0 is the default type.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Kind(pub u8);
 
 impl Kind {
-    /// Encodes the kind as a client operation: a read of a key that is unique to the kind.
+    /// Encodes the request type as a client operation: a read of a key that is unique to the type.
     pub const fn op(self) -> Op {
         Op::Read { key: 1 + self.0 as u64 }
     }
 
-    /// Decodes the kind from a client operation.
+    /// Decodes the request type from a client operation that `Kind::op` created.
     pub fn of(op: Op) -> Kind {
         Kind(op.key().saturating_sub(1) as u8)
     }
@@ -181,7 +186,7 @@ impl Layout {
         self.parts.iter().find(|part| part.name == name).map(Part::copies).into_iter().flatten()
     }
 
-    /// Returns the index of the service that an instance belongs to, or of a traffic source.
+    /// Returns the index in `parts` of the service or traffic source that an address belongs to.
     pub(crate) fn index_of(&self, who: Address) -> Option<usize> {
         match who {
             Address::Node(_) => self.of_node.get(who.index()).copied(),
@@ -190,8 +195,8 @@ impl Layout {
         }
     }
 
-    /// Returns the service or traffic source of `caller`, and the position of the service of
-    /// `callee` among its dependencies.
+    /// Returns the service that `caller` belongs to, and the index of `callee`'s service in its
+    /// dependency list.
     pub(crate) fn dependency(&self, caller: Address, callee: Address) -> Option<(&Part, usize)> {
         let (from, to) = (&self.parts[self.index_of(caller)?], self.index_of(callee)?);
         Some((from, from.needs.iter().position(|need| *need == to)?))

@@ -25,8 +25,8 @@ pub struct MeshSpec {
     pub parts: Named<PartSpec>,
 }
 
-/// Reads the services. A `service_time` that is a mean moves to `takes`, so that a file has the
-/// same hash with either name.
+/// Deserialises the services. A `service_time` given as a plain mean is moved to the older field
+/// `takes`, so that the scenario's hash is the same whichever name the file uses.
 fn services<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Named<PartSpec>, D::Error> {
     let mut services = Named::<PartSpec>::deserialize(deserializer)?;
     for (_, service) in &mut services.0 {
@@ -68,12 +68,12 @@ pub struct PartSpec {
     /// the target of a fault.
     #[serde(rename(deserialize = "rate"), alias = "calls")]
     pub calls: Option<PerTime>,
-    /// The request mix: the fraction of generated requests of each named kind, such as `{"report":
-    /// 0.02}`. The rest are of the default kind.
+    /// The request mix: the fraction of generated requests of each named type, such as `{"report":
+    /// 0.02}`. The rest have the default type.
     #[serde(skip_serializing_if = "Named::is_empty")]
     #[serde(rename(deserialize = "mix"), alias = "asks")]
     pub asks: Named<Rate>,
-    /// Overrides of service time and call counts for named request kinds.
+    /// Overrides of service time and call counts for named request types, such as `report`.
     #[serde(skip_serializing_if = "Named::is_empty")]
     pub kinds: Named<KindSpec>,
     /// The services that this one depends on, in call order.
@@ -99,8 +99,8 @@ pub struct PartSpec {
     /// Services that this one protects: it rejects any admin command that would stop all instances
     /// of one of them.
     pub guards: Vec<String>,
-    /// If set, this entry models a team of human operators, and the value gives how long their
-    /// repairs take.
+    /// If set, this "service" models a team of human operators, and the value describes how they
+    /// repair an outage.
     pub repairs: Option<RepairsSpec>,
     /// Fraction of requests that fail with an error even without a fault.
     #[serde(skip_serializing_if = "is_default")]
@@ -112,7 +112,7 @@ pub struct PartSpec {
     /// dependency may appear more than once.
     #[serde(skip_serializing_if = "is_default")]
     pub call_order: Vec<String>,
-    /// The probe that restarts an instance.
+    /// The liveness probe. An instance that fails it is restarted.
     #[serde(skip_serializing_if = "is_default")]
     pub liveness: Option<LivenessSpec>,
     /// Time for which an instance refuses connections after it is started or restarted.
@@ -134,10 +134,11 @@ pub struct PartSpec {
     /// If set, the instances replicate the data of another service.
     #[serde(skip_serializing_if = "is_default")]
     pub replica_of: Option<ReplicaSpec>,
-    /// An update that this service publishes.
+    /// A software or configuration update that this service publishes for other services to
+    /// download.
     #[serde(skip_serializing_if = "is_default")]
     pub release: Option<ReleaseSpec>,
-    /// If set, the instances download another service's release.
+    /// If set, the instances poll another service for the update that it publishes.
     #[serde(skip_serializing_if = "is_default")]
     pub updates: Option<UpdatesSpec>,
 }
@@ -183,13 +184,14 @@ impl PartSpec {
     }
 }
 
-/// A service's overrides for one request kind.
+/// A service's overrides of service time and call counts for one request type, such as `report`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default, rename = "Kind")]
 pub struct KindSpec {
     /// Mean service time. Defaults to the service's `takes`.
     pub takes: Option<Span>,
-    /// The service time. It takes precedence over `takes`.
+    /// The distribution of the service time for this request type. It takes precedence over
+    /// `takes`.
     #[serde(skip_serializing_if = "is_default")]
     pub service_time: Option<ServiceTime>,
     /// Number of calls to each listed dependency, overriding the dependency's `times`.
@@ -229,7 +231,8 @@ pub struct NeedSpec {
     /// The circuit breaker for instances that fail repeatedly. Disabled if `None`.
     #[serde(alias = "circuit_breaker")]
     pub breaker: Option<BreakerSpec>,
-    /// Timeout of the wait for a connection. `timeout` then starts when the wait ends.
+    /// Timeout for acquiring a connection from the pool. If set, `timeout` starts only once a
+    /// connection is acquired.
     #[serde(skip_serializing_if = "is_default")]
     pub pool_timeout: Option<Span>,
     /// Time allowed for all attempts together. It is passed on to the dependency, which drops the
@@ -242,8 +245,8 @@ pub struct NeedSpec {
     /// Upper bound on the delay before a retry.
     #[serde(skip_serializing_if = "is_default")]
     pub max_retry_delay: Option<Span>,
-    /// Whether a request makes its calls to this dependency at the same time, together with those
-    /// to the neighbouring dependencies that are also parallel.
+    /// Whether a request makes its calls to this dependency concurrently. Parallel dependencies
+    /// that are adjacent in the call order are all called at once.
     #[serde(skip_serializing_if = "is_default")]
     pub parallel: bool,
     /// Time after which an unanswered attempt is also sent to a second instance.
@@ -258,7 +261,8 @@ pub struct NeedSpec {
     /// Time after which the pool closes an idle connection. Ten minutes if `None`.
     #[serde(skip_serializing_if = "is_default")]
     pub idle_timeout: Option<Span>,
-    /// Number of times that one request may follow this dependency around a cycle.
+    /// Recursion limit: how many times one request may follow this dependency around a dependency
+    /// cycle.
     #[serde(skip_serializing_if = "is_default")]
     pub max_depth: Option<u8>,
 }
@@ -447,8 +451,8 @@ pub struct QueueSpec {
     pub visibility_timeout: Span,
     /// Number of deliveries after which a message is dead-lettered. Unlimited if `None`.
     pub max_deliveries: Option<u16>,
-    /// Number of messages that are delivered and not yet acknowledged. If `None`, each worker of
-    /// the first consumer takes one message at a time.
+    /// Maximum number of messages that are delivered but not yet acknowledged. If `None`, the limit
+    /// is one message for each worker of the first consumer.
     pub max_in_flight: Option<u32>,
     /// Number of messages that one instance stores. Further messages are rejected.
     pub capacity: u32,
@@ -472,7 +476,8 @@ impl Default for QueueSpec {
     }
 }
 
-/// The configuration of an autoscaler, which follows the utilisation of the workers.
+/// The configuration of an autoscaler, which adjusts the number of instances to keep worker
+/// utilisation near a target.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct AutoscaleSpec {
@@ -480,11 +485,11 @@ pub struct AutoscaleSpec {
     pub max_replicas: u16,
     /// The fraction of workers that should be busy.
     pub target: Rate,
-    /// Interval between decisions. Utilisation is averaged over it.
+    /// Interval between scaling decisions. Utilisation is averaged over it.
     pub interval: Span,
-    /// Time from a decision until the new instances start.
+    /// Time from a scale-up decision until the new instances start.
     pub delay: Span,
-    /// How long fewer instances must have sufficed before any is removed.
+    /// How long the load must stay low before the autoscaler removes instances.
     pub scale_down_delay: Span,
 }
 
@@ -533,10 +538,12 @@ pub struct RepairsSpec {
     pub after: Span,
     /// Additional time for a manual repair if the tools do not work.
     pub by_hand: SpanRange,
-    /// A dependency that is enough for a remote repair if the usual tools fail.
+    /// A dependency that gives the operators out-of-band access, so that they can repair remotely
+    /// even if their usual tools fail.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub out_of_band: Option<String>,
-    /// What the operators do, in order. If there are any, they replace the repair of all faults.
+    /// A scripted incident response, in order. If it is empty, the operators instead repair all
+    /// faults at once.
     #[serde(skip_serializing_if = "is_default")]
     pub actions: Vec<ActionSpec>,
 }

@@ -85,7 +85,8 @@ impl<'de, T: Deserialize<'de>> Visitor<'de> for Entries<T> {
     }
 }
 
-/// Reads a map, or a list of names whose values are all the default.
+/// Deserialises either a map from names to values, or a list of names, each of which gets the
+/// default value.
 pub(super) fn names_or_map<'de, D, T>(deserializer: D) -> Result<Named<T>, D::Error>
 where
     D: Deserializer<'de>,
@@ -130,14 +131,13 @@ pub enum ServiceTime {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Percentiles {
-    /// The median.
     pub p50: Span,
-    /// The 99th percentile.
     pub p99: Span,
 }
 
 impl Percentiles {
-    /// Returns the standard deviation of the logarithm.
+    /// Returns the log-normal distribution's σ: the standard deviation of the logarithm of the
+    /// service time.
     fn sigma(self) -> f64 {
         /// The 99th percentile of the standard normal distribution.
         const Z_99: f64 = 2.326_347_874;

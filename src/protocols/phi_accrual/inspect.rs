@@ -1,9 +1,10 @@
-//! The inspector report: detector settings, suspected peers and per-peer statistics.
+//! Builds a node's detailed report for the UI: detector settings, suspected peers and per-peer
+//! statistics.
 
 use super::{PhiAccrual, State};
 use crate::sim::{Address, Protocol, Report};
 
-/// Maximum number of peers listed in the inspector.
+/// Maximum number of peers listed in a node's detailed report.
 const PEERS_LISTED: usize = 9;
 
 impl PhiAccrual {

@@ -43,17 +43,15 @@ impl Window {
         }
     }
 
-    /// Returns the number of intervals.
     pub fn len(&self) -> usize {
         self.intervals.len()
     }
 
-    /// Returns whether the window has no intervals.
     pub fn is_empty(&self) -> bool {
         self.intervals.is_empty()
     }
 
-    /// Returns the mean in microseconds, or zero if the window is empty.
+    /// Returns the mean heartbeat interval in microseconds, or zero if the window is empty.
     pub fn mean_us(&self) -> f64 {
         if self.is_empty() { 0.0 } else { self.sum as f64 / self.len() as f64 }
     }

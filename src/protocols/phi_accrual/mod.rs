@@ -7,9 +7,9 @@
 //!
 //! | file | concern |
 //! |---|---|
-//! | `window.rs` | observed heartbeat intervals |
+//! | `interval_window.rs` | observed heartbeat intervals |
 //! | `suspicion_level.rs` | the suspicion level, computed from those intervals |
-//! | `service.rs` | the service that a node runs alongside the detector |
+//! | `kv_service.rs` | the service that a node runs alongside the detector |
 //! | `inspect.rs` | the state that a node reports for inspection |
 //!
 //! # The problem
@@ -113,7 +113,7 @@ pub struct PhiSpec {
 }
 
 impl Default for PhiSpec {
-    /// Akka's defaults.
+    /// Returns the default settings of Akka's phi accrual failure detector.
     fn default() -> PhiSpec {
         PhiSpec {
             heartbeat: SpanRange::millis(1_000, 1_000),
@@ -129,7 +129,7 @@ impl Default for PhiSpec {
     }
 }
 
-/// Protocol catalog entry for the phi accrual failure detector.
+/// The phi accrual detector's name, description and defaults, as listed in `PROTOCOLS`.
 pub static ENTRY: Entry = Entry {
     name: "phi-accrual",
     also: &["phi"],
@@ -221,13 +221,10 @@ impl PhiSpec {
 /// A cluster whose nodes monitor each other with a phi accrual failure detector.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct PhiAccrual {
-    /// Number of nodes.
     pub nodes: u16,
-    /// Detector settings.
     pub spec: PhiSpec,
 }
 
-/// A heartbeat message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Heartbeat {
     /// Sequence number within the sender's incarnation, from 1. Used to detect duplicated and
@@ -325,8 +322,8 @@ impl PhiAccrual {
         out.arm(Timer::Beat, self.spec.heartbeat.0.clone());
     }
 
-    /// Evaluates φ for all peers. Applications poll a detector periodically instead of waiting for
-    /// the expected timeout, so a clock jump takes effect at once.
+    /// Evaluates φ for all peers. This runs periodically, as an application would poll its
+    /// detector, so a clock jump takes effect at once and not only at the expected timeout.
     fn poll_peers(&self, state: &mut State, out: &mut Outbox<PhiAccrual>) {
         out.arm(Timer::Look, self.spec.look..=self.spec.look);
         for node in 1..=self.nodes {

@@ -71,12 +71,14 @@ impl<'de> Deserialize<'de> for Level {
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 pub enum Detector {
-    /// The paper's formula: the tail of a normal distribution with the window's mean and variance.
+    /// The formula of Hayashibara et al.: the tail of a normal distribution with the mean and
+    /// variance of recent heartbeat intervals.
     Normal,
     /// Akka's formula: a logistic approximation of the normal distribution.
     #[default]
     Akka,
-    /// Cassandra's formula: the tail of an exponential distribution with the window's mean.
+    /// Cassandra's formula: the tail of an exponential distribution with the mean of recent
+    /// heartbeat intervals.
     Cassandra,
     /// A fixed timeout that ignores the heartbeat history.
     Fixed(Span),

@@ -1,10 +1,10 @@
-//! Tests of a single monitor, without the simulator.
+//! Tests of the phi accrual detector on a single observing node, without the simulator.
 
 use super::*;
 use crate::sim::rng::{Identity, KeyedRng};
 use crate::sim::{CallId, Effect, Op, Outcome, WriteId};
 
-/// Test harness for one monitor, with manually advanced clocks.
+/// Test harness for one node that monitors its peers, with manually advanced clocks.
 struct Watcher {
     phi: PhiAccrual,
     state: State,

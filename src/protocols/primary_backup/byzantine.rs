@@ -8,7 +8,8 @@ use crate::sim::{ByzantineSigner, Flip, LieKind};
 /// The bit that a Byzantine replica flips in its key-value data to produce a forged copy.
 const FALSE_BIT: u64 = 7;
 
-/// Returns the forged replacement for `msg`, or `None` if the lie kind does not apply to it.
+/// Returns the message that a Byzantine replica sends instead of `msg`, or `None` if its `LieKind`
+/// does not affect this message.
 pub(super) fn forge(msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
     Some(match (signer.tells(), msg) {
         // Replace the key-value data in the message with a corrupted copy.

@@ -1,4 +1,4 @@
-//! Node status: a summary for the node grid and a full report for the inspector.
+//! Builds a node's status summary and its detailed report, for display in the UI.
 
 use super::primary::Lead;
 use super::{PrimaryBackup, State};

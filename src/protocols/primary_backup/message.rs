@@ -14,7 +14,6 @@ pub struct Version {
     pub number: u64,
 }
 
-/// A primary-backup protocol message.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Message {
     /// Requests the lease from the lock server.
@@ -38,7 +37,7 @@ pub enum Message {
     },
     /// Rejects an `Acquire` or `Renew`.
     Denied {
-        /// The latest epoch granted.
+        /// The latest epoch (lease number) that the lock server has granted.
         epoch: u64,
         /// The current holder, or `None` if the lease has expired.
         holder: Option<Address>,
@@ -73,7 +72,7 @@ pub enum Message {
     Confirm {
         /// The primary's epoch.
         epoch: u64,
-        /// Number of the confirmation round.
+        /// Sequence number of this request, which the `Confirmed` reply echoes.
         round: u64,
     },
     /// Response to `Confirm`: the epoch is still accepted.

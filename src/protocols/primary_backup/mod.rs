@@ -127,13 +127,15 @@ pub struct PrimaryBackupSpec {
     pub semi_sync: bool,
 }
 
-/// Settings that are omitted from serialized scenarios by default, with their descriptions.
+/// The optional primary-backup settings, as pairs of the default in scenario file syntax and a
+/// description. They are not serialized while they have their defaults.
 pub(super) const FURTHER: &[(&str, &str)] = &[
     ("copy_first: true", "replicate each write before acknowledging it (synchronous replication)"),
     ("semi_sync: false", "with asynchronous replication, still wait for one backup"),
 ];
 
-// Default values are not serialized, so that existing scenario files stay unchanged.
+// Serde predicates that skip a setting while it has its default value, so that existing scenarios
+// serialize unchanged.
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "this is how serde asks")]
 const fn is_on(switch: &bool) -> bool {
@@ -165,7 +167,7 @@ impl Default for PrimaryBackupSpec {
     }
 }
 
-/// Protocol catalog entry for primary-backup replication.
+/// Primary-backup's name, description and defaults, as listed in `PROTOCOLS`.
 pub static ENTRY: Entry = Entry {
     name: "primary-backup",
     also: &["primary-copy"],
@@ -233,12 +235,11 @@ impl PrimaryBackupSpec {
     }
 }
 
-/// A lock server and its replicas.
+/// The primary-backup protocol, for a cluster of one lock server and its replicas.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct PrimaryBackup {
     /// Number of nodes, including the lock server.
     pub nodes: u16,
-    /// Protocol settings.
     pub spec: PrimaryBackupSpec,
 }
 
@@ -247,9 +248,9 @@ pub struct PrimaryBackup {
 pub enum Timer {
     /// Time to ask the lock server for the lease, or for a renewal if this node holds it.
     Ask,
-    /// On the holder: the lease has expired.
+    /// The primary's lease has expired by its own clock, so it must step down.
     LeaseEnds,
-    /// On the lock server: the lease has expired without renewal.
+    /// The lease has expired by the lock server's clock, so it can be granted to another node.
     LeaseOver,
     /// Resend unacknowledged messages.
     Resend,
@@ -258,13 +259,13 @@ pub enum Timer {
 /// Persistent state of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Stable {
-    /// Lock server: the latest epoch granted.
+    /// The latest epoch (lease number) granted. Used only by the lock server.
     pub granted: u64,
-    /// Replica: the highest epoch seen.
+    /// The highest epoch that this replica has seen. It rejects messages from lower ones.
     pub fence: u64,
-    /// Replica: the version of `store`.
+    /// The version of this replica's data in `store`.
     pub version: Version,
-    /// Replica: the data.
+    /// This replica's key-value data.
     pub store: Store,
 }
 
@@ -275,7 +276,7 @@ pub enum Delta {
     Grant(u64),
     /// The replica has seen this epoch, and so fences off (rejects messages from) all lower ones.
     Fence(u64),
-    /// A new version of the data.
+    /// The replica's key-value data is replaced by this version.
     State(Version, Store),
 }
 
@@ -285,16 +286,17 @@ pub struct State {
     /// This node's ID.
     pub me: u16,
 
-    // Lock server state.
-    /// The latest epoch granted.
+    // State used only by the lock server.
+    /// The latest epoch (lease number) that the lock server has granted.
     pub granted: u64,
     /// The current lease holder.
     pub holder: Option<Address>,
     /// Whether the lock server has just restarted and is waiting for any earlier lease to expire.
     pub waits: bool,
 
-    // Replica state.
-    /// The highest epoch seen.
+    // State used only by replicas.
+    /// The highest epoch that this replica has seen. With fencing, it rejects messages from lower
+    /// ones.
     pub fence: u64,
     /// Version of `store`.
     pub version: Version,

@@ -22,9 +22,8 @@ pub struct Pending {
 /// A read that is waiting for a majority to confirm the primary's epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct WaitingRead {
-    /// Request ID.
+    /// The ID of the client's read request.
     pub call: CallId,
-    /// The key to read.
     pub key: u64,
     /// The read may be served once a majority has answered a `Confirm` request with this round
     /// number or a later one.
@@ -38,7 +37,8 @@ pub struct Lead {
     pub epoch: u64,
     /// Lease expiry, on the local clock.
     pub until: Instant,
-    /// States received from other replicas during catch-up; `None` once catch-up is done.
+    /// The data and version received from each other replica while this new primary catches up.
+    /// `None` once catch-up is done.
     pub copies: Option<BTreeMap<u16, (Version, Store)>>,
     /// Whether the primary accepts client requests. With catch-up, it does so only once the data
     /// that it recovered is committed; without catch-up, at once.
@@ -111,7 +111,8 @@ impl Step<'_> {
         self.out.arm(Timer::LeaseEnds, left..=left);
     }
 
-    /// Handles the lease timer by stepping down. With `check_lease`, first rechecks the clock.
+    /// Handles the expiry of the lease timer by stepping down. With `check_lease`, rearms the timer
+    /// instead if the local clock shows that the lease is still valid.
     pub(super) fn lease_ends(&mut self) {
         let Some(lead) = &self.s.lead else { return };
         if self.p.spec.check_lease && self.out.now() < lead.until {
@@ -175,7 +176,7 @@ impl Step<'_> {
         self.out.note(ProtocolEvent::Found(found));
     }
 
-    /// Stores a new state locally and sends it to all backups.
+    /// Stores a new snapshot of the data locally and sends it to all backups.
     fn replicate(&mut self, call: Option<CallId>, store: Store) {
         let Some(lead) = &mut self.s.lead else { return };
         lead.last += 1;
@@ -281,7 +282,8 @@ impl Step<'_> {
         }
     }
 
-    /// Commits the states that have enough acks, and acknowledges their writes.
+    /// Commits the pending snapshots of the data that have enough acks, and responds to the clients
+    /// whose writes produced them.
     fn advance(&mut self) {
         let (me, spec, majority) = (self.s.me, &self.p.spec, self.p.majority());
         let Some(lead) = &mut self.s.lead else { return };
@@ -331,8 +333,8 @@ impl Step<'_> {
     }
 }
 
-/// Returns the highest value that at least `needed` of the numbers reach, or `none` if `needed` is
-/// 0.
+/// Returns the `needed`-th highest of `numbers`, or 0 if there are too few. If `needed` is 0,
+/// returns `default`.
 fn nth_highest(numbers: impl Iterator<Item = u64>, needed: usize, none: u64) -> u64 {
     let mut numbers: smallvec::SmallVec<[u64; 16]> = numbers.collect();
     numbers.sort_unstable_by(|a, b| b.cmp(a));

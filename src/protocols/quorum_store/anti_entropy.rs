@@ -9,7 +9,8 @@ use super::{DIGEST_MAX, Timer};
 use crate::sim::{Address, ProtocolEvent};
 
 impl Step<'_> {
-    /// Sends the next peer a digest of the local versions in the current key range.
+    /// Starts an anti-entropy exchange: sends the next peer this replica's versions for one range
+    /// of keys.
     pub(super) fn reconcile(&mut self) {
         self.out.arm(Timer::Reconcile, self.store.spec.anti_entropy.0.clone());
         if !self.store.spec.reconciliation || self.store.nodes < 2 {

@@ -12,9 +12,9 @@ pub(super) struct Step<'a> {
     pub store: &'a QuorumStore,
     pub s: &'a mut State,
     pub out: &'a mut Outbox<QuorumStore>,
-    /// Faults that a mechanism contained while handling this event, as (mechanism name, node that
-    /// caused the fault). They are written to the trace only at the end, because an earlier trace
-    /// event would change the random latency of the messages sent after it.
+    /// Faults that a mechanism (such as the sloppy quorum) masked while handling this event, as
+    /// (mechanism name, node at fault). They are written to the trace only at the end, because an
+    /// earlier trace event would change the random latency of the messages sent after it.
     pub stopped: Vec<(&'static str, Address)>,
 }
 
@@ -114,7 +114,7 @@ impl Step<'_> {
         is_news
     }
 
-    /// Handles a replica's response to `Ask`.
+    /// Handles a replica's report of its value and version for a key (`Message::Tell`).
     fn on_tell(
         &mut self,
         from: u16,

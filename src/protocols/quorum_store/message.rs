@@ -55,7 +55,6 @@ pub enum Message {
     Ask {
         /// ID of the client request.
         call: CallId,
-        /// The key to read.
         key: u64,
     },
     /// Response to `Ask`.
@@ -73,7 +72,6 @@ pub enum Message {
     Put {
         /// ID of the client request.
         call: CallId,
-        /// The key to write.
         key: u64,
         /// The value and its version.
         copy: Copy,
@@ -89,9 +87,9 @@ pub enum Message {
     },
     /// Anti-entropy: lists the sender's versions for a range of keys.
     Digest {
-        /// First key of the range.
+        /// The first key of the range that the digest covers.
         from: u64,
-        /// Last key of the range, inclusive.
+        /// The last key of the range that the digest covers, inclusive.
         to: u64,
         /// The sender's keys in the range with their versions, in ascending key order.
         versions: Vec<(u64, Version)>,

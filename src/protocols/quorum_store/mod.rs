@@ -16,7 +16,7 @@
 //! | `message.rs` | messages, in protocol order |
 //! | `replica_store.rs` | a replica's local storage |
 //! | `coordinator.rs` | quorum reads and writes, and read repair |
-//! | `reconcile.rs` | anti-entropy |
+//! | `anti_entropy.rs` | anti-entropy |
 //!
 //! # Quorums
 //!
@@ -146,7 +146,7 @@ impl Default for QuorumSpec {
     }
 }
 
-/// Protocol catalog entry for the quorum store.
+/// The quorum store's name, description and defaults, as listed in `PROTOCOLS`.
 pub static ENTRY: Entry = Entry {
     name: "quorum-store",
     also: &["quorum", "dynamo"],
@@ -203,9 +203,7 @@ impl QuorumSpec {
 /// A quorum store, with replicas numbered from `n1`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct QuorumStore {
-    /// Number of replicas.
     pub nodes: u16,
-    /// Protocol settings.
     pub spec: QuorumSpec,
 }
 
@@ -231,9 +229,9 @@ pub struct Delta {
 /// The phase of a request on its coordinator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Phase {
-    /// Waiting for R responses to `Ask`.
+    /// Waiting for a read quorum of replicas to report their value and version.
     Asks,
-    /// Waiting for W acks of this value.
+    /// Waiting for a write quorum of replicas to acknowledge this value.
     Puts(Copy),
     /// The read is complete; late responses with stale values still trigger read repair.
     Repairs,
@@ -244,7 +242,7 @@ enum Phase {
 pub struct Pending {
     op: Op,
     phase: Phase,
-    /// Responses to `Ask`, by replica.
+    /// The value and version that each replica has reported for the key, or `None` if it has none.
     told: BTreeMap<u16, Option<Copy>>,
     /// The version assigned to an earlier attempt of this write.
     made: Option<Version>,

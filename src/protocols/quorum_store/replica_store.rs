@@ -17,7 +17,7 @@ pub const CALLS_KEPT: usize = 2 * CallId::OPEN_MAX;
 pub struct Version {
     /// Timestamp: the coordinator's clock in microseconds, or its logical counter.
     pub stamp: u64,
-    /// ID of the coordinator.
+    /// ID of the node that coordinated the write, which breaks ties between equal timestamps.
     pub by: u16,
 }
 
@@ -26,11 +26,12 @@ pub struct Version {
 pub struct Copy {
     pub version: Version,
     pub value: u64,
-    /// The request that wrote the value, as a `CallId::key`.
+    /// The ID of the client request that wrote the value, packed by `CallId::key`.
     pub call: u64,
 }
 
-/// One client's recent writes as (request key, version), oldest first.
+/// One client's recent writes as (packed request ID, assigned version), oldest first. Used to
+/// deduplicate retries.
 type Calls = VecDeque<(u64, Version)>;
 
 /// A replica's local storage. Clones share unchanged data.
@@ -56,7 +57,6 @@ impl Shelf {
         self.copies.len()
     }
 
-    /// Returns whether the store has no keys.
     pub fn is_empty(&self) -> bool {
         self.copies.is_empty()
     }

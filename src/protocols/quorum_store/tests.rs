@@ -1,4 +1,5 @@
-//! Tests without the simulator, which deliver messages and set clocks manually.
+//! Quorum store tests that run without the simulator, delivering messages and setting clocks by
+//! hand.
 
 use std::collections::VecDeque;
 

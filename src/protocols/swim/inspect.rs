@@ -1,10 +1,10 @@
-//! Member status: a summary for the node grid and a full report for the inspector.
+//! Builds a member's status summary and its detailed report, for display in the UI.
 
 use super::Swim;
 use super::state::State;
 use crate::sim::{Address, NodeStatus, Report, Role};
 
-/// Maximum number of member names listed in one row of the inspector. Longer lists are shown as a
+/// Maximum number of member names in one row of a member's report. Longer lists are shown as a
 /// count.
 const NAMED_MAX: usize = 6;
 

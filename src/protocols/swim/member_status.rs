@@ -110,7 +110,8 @@ impl Step<'_> {
             if over > self.s.period {
                 return;
             }
-            // Remove the expired entry regardless of the member's current status.
+            // Remove the expired suspicion here, so that the loop advances whatever the member's
+            // status is.
             self.s.suspects.remove(&(over, of));
             let Member { claim, seal, .. } = self.s.member(of);
             self.update_member(of, Claim { health: Health::Dead, ..claim }, seal);

@@ -39,7 +39,7 @@ pub struct News {
     pub seal: Option<Signed<u64>>,
 }
 
-/// The probe part of a message.
+/// The failure detection part of a SWIM message: a ping, a request for an indirect ping, or an ack.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Body {
     /// Requests an ack.
@@ -62,7 +62,7 @@ pub enum Body {
         target: u16,
         /// The member that started the probe.
         by: u16,
-        /// Probe number.
+        /// The probe number from the ping that this acknowledges.
         number: u64,
     },
 }

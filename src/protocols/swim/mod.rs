@@ -154,7 +154,7 @@ impl SwimSpec {
     }
 }
 
-/// Protocol catalog entry for SWIM.
+/// SWIM's name, description and defaults, as listed in `PROTOCOLS`.
 pub static ENTRY: Listed = Listed {
     name: "swim",
     also: &["membership"],
@@ -183,7 +183,6 @@ pub static ENTRY: Listed = Listed {
 pub struct Swim {
     /// Number of members, at least 1.
     pub nodes: u16,
-    /// Protocol settings.
     pub spec: SwimSpec,
 }
 

@@ -7,14 +7,14 @@ use imbl::{OrdMap, OrdSet};
 use super::message::{Claim, Health, News};
 use crate::sim::Signed;
 
-/// An entry in the membership view. The default is alive at incarnation 0.
+/// What this node believes about one member of the group. The default is alive at incarnation 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Member {
     /// The incarnation and status currently believed for this member.
     pub claim: Claim,
     /// The member's signature on its incarnation number. `None` while the incarnation is still 0.
     pub seal: Option<Signed<u64>>,
-    /// For a suspect, the period at whose start the suspicion expires.
+    /// If the member is suspected, the protocol period at whose start it is declared dead.
     pub over: u64,
     /// Number of times this member's status has been gossiped, or `None` if it is not in the gossip
     /// queue.
@@ -53,7 +53,7 @@ pub struct State {
     /// This member's incarnation.
     pub incarnation: u64,
 
-    // Membership view.
+    // This member's view of the group's membership.
     /// Members whose status is not the default (alive at incarnation 0), including this one.
     pub members: OrdMap<u16, Member>,
     /// Suspects as (expiry period, member), soonest first.
@@ -61,11 +61,11 @@ pub struct State {
     /// Members declared dead.
     pub dead: OrdSet<u16>,
 
-    // Dissemination.
+    // State for gossiping membership updates.
     /// Gossip queue as (times sent, member), least sent first.
     pub news: OrdSet<(u16, u16)>,
 
-    // Probing.
+    // State for probing other members.
     /// Number of periods started, also used as the probe number.
     pub period: u64,
     /// The current period's probe.
@@ -102,7 +102,7 @@ impl State {
         }
     }
 
-    /// Returns the view's entry for a member.
+    /// Returns what this node believes about member `of`.
     pub fn member(&self, of: u16) -> Member {
         self.members.get(&of).copied().unwrap_or_default()
     }
@@ -118,7 +118,7 @@ impl State {
         News { of, claim, seal }
     }
 
-    /// Returns a member's status in this view.
+    /// Returns whether this node believes member `of` to be alive, suspect or dead.
     pub fn health(&self, of: u16) -> Health {
         self.member(of).claim.health
     }

@@ -45,7 +45,7 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// Handles the event.
+    /// Dispatches one event to its handler, then reports any suspicions that were refuted.
     pub fn take(mut self, event: Event<Swim>) {
         match event {
             Event::Deliver { from, msg } => self.deliver(from, &msg),

@@ -57,7 +57,7 @@ fn sends(effects: &[Effect<Swim>]) -> Vec<(u16, &Message)> {
     sends.collect()
 }
 
-/// The paper's precedence rules for membership updates.
+/// Checks the precedence rules for membership updates from the SWIM paper.
 #[test]
 fn claims_are_ordered_by_incarnation_then_status() {
     use Health::{Alive, Dead, Suspect};
@@ -73,7 +73,7 @@ fn claims_are_ordered_by_incarnation_then_status() {
         ((2, Alive), (1, Dead), false),
         ((1, Dead), (1, Suspect), false),
         ((1, Dead), (1, Alive), false),
-        // Unlike in the paper, death is not final: a higher incarnation overrides it.
+        // Unlike in the SWIM paper, death is not final: a higher incarnation overrides it.
         ((1, Dead), (2, Alive), true),
     ];
     for ((old, was), (new, said), overrides) in rows {

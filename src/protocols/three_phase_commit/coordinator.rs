@@ -36,9 +36,9 @@ impl Step<'_> {
         self.begin(call, Write { key, value });
     }
 
-    /// Phase one. Logs the start of the transaction first: unlike in two-phase commit, participants
-    /// can decide without the coordinator, so after a restart it must know which outcomes to ask
-    /// for.
+    /// Starts phase one by sending `Prepare`. Logs the start of the transaction first: unlike in
+    /// two-phase commit, participants can decide without the coordinator, so after a restart it
+    /// must know which outcomes to ask for.
     fn begin(&mut self, t: CallId, write: Write) {
         self.s.drives.insert(t, Drive::Voting(BTreeSet::new()));
         self.out

@@ -33,9 +33,9 @@ pub enum Message {
     Outcome(CallId, bool),
     /// Confirms that the outcome is on disk.
     Ack(CallId),
-    /// Termination: a backup coordinator requests each node's state.
+    /// A backup coordinator, having taken over, requests each node's state for the transaction.
     StateRequest(CallId, Ballot),
-    /// Termination: the response to `StateRequest`.
+    /// A participant's response to `StateRequest`.
     StateReply(CallId, Ballot, Condition),
     /// Recovery: a restarted node asks for the outcome.
     DecisionRequest(CallId),

@@ -91,7 +91,8 @@ pub struct ThreePhaseCommitSpec {
     /// How long the first participant waits for the coordinator before it takes over as backup
     /// coordinator. Must exceed both `vote_timeout` and `reply_timeout`.
     pub decision_timeout: SpanRange,
-    /// How much longer each participant waits than the previous one before it starts termination.
+    /// How much longer each participant waits than the previous one before it takes over as backup
+    /// coordinator, so that they do not all take over at once.
     pub turn: Span,
     /// Whether participants acknowledge the outcome. A transaction takes 6n messages with acks and
     /// 5n without.
@@ -114,7 +115,7 @@ impl Default for ThreePhaseCommitSpec {
     }
 }
 
-/// Three-phase commit's entry in the protocol catalog.
+/// Three-phase commit's name, description and defaults, as listed in `PROTOCOLS`.
 pub static ENTRY: Entry = Entry {
     name: "three-phase-commit",
     also: &["3pc"],
@@ -180,19 +181,18 @@ impl ThreePhaseCommitSpec {
     }
 }
 
-/// A coordinator and its participants.
+/// The three-phase commit protocol, for a cluster of one coordinator and its participants.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ThreePhaseCommit {
     /// Number of nodes, including the coordinator.
     pub nodes: u16,
-    /// Cluster settings.
     pub spec: ThreePhaseCommitSpec,
 }
 
 /// A node's timers, each for one transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Timer {
-    /// Timeout for the votes.
+    /// The coordinator's timeout for the participants' votes.
     Votes(CallId),
     /// Timeout for the acknowledgements of `PreCommit`.
     PreAcks(CallId),
@@ -211,7 +211,8 @@ pub struct Stable {
     pub records: Records,
     /// Coordinator only: transactions that have started but are undecided.
     pub begun: OrdSet<CallId>,
-    /// Coordinator only: outcomes reported to clients, keyed by request ID with attempt 0.
+    /// The outcomes that the coordinator has reported to clients, for deduplicating retries. Keyed
+    /// by request ID, with the attempt number set to 0.
     pub told: Outcomes,
 }
 
@@ -235,10 +236,12 @@ pub enum Drive {
     PreCommitting(BTreeSet<u16>),
 }
 
-/// A backup coordinator's state for a transaction in termination.
+/// The state of a participant that has taken over a transaction as backup coordinator (the
+/// termination protocol).
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Lead {
-    /// The termination round.
+    /// The round of the termination protocol that this backup coordinator leads. Later rounds
+    /// override earlier ones.
     pub ballot: Ballot,
     /// The states reported by the other participants.
     pub states: BTreeMap<u16, Condition>,
@@ -258,8 +261,8 @@ pub struct State {
     // State used only by participants.
     /// Locked keys and the reads waiting for them.
     pub locks: Locks,
-    /// For each transaction in doubt, the latest round that this participant has joined. Messages
-    /// from coordinators of earlier rounds are ignored.
+    /// For each transaction in doubt, the latest coordinator round (ballot) that this participant
+    /// has joined. Messages from coordinators of earlier rounds are ignored.
     pub obeyed: OrdMap<CallId, Ballot>,
     /// Transactions for which this participant is the backup coordinator.
     pub leads: OrdMap<CallId, Lead>,
@@ -270,13 +273,15 @@ pub struct State {
     /// Decided transactions that still await acks, each with the participants that have
     /// acknowledged.
     pub telling: OrdMap<CallId, BTreeSet<u16>>,
-    /// Outcomes reported to clients, keyed by request ID with attempt 0.
+    /// The outcomes that the coordinator has reported to clients, for deduplicating retries. Keyed
+    /// by request ID, with the attempt number set to 0.
     pub told: Outcomes,
     /// Participants suspected of having crashed.
     pub suspected: BTreeSet<Address>,
 
     // State used by both the coordinator and participants.
-    /// Transactions under recovery, each with the phases reported by other recovering nodes.
+    /// Transactions whose outcome this node must learn from others, for example after a restart.
+    /// Each has the phases that other recovering nodes reported.
     pub recovering: OrdMap<CallId, BTreeMap<u16, Phase>>,
     /// Trace events for votes and outcomes, held back until the corresponding disk write is
     /// durable.

@@ -84,7 +84,8 @@ impl Step<'_> {
         self.wait_on(t);
     }
 
-    /// Joins round `ballot`, abandoning any earlier round that this participant leads.
+    /// Follows the coordinator of round `ballot` for transaction `t`. If this participant is backup
+    /// coordinator of an earlier round, it gives that up.
     pub(super) fn obey(&mut self, t: CallId, ballot: Ballot) {
         self.s.obeyed.insert(t, ballot);
         if self.s.leads.get(&t).is_some_and(|lead| lead.ballot < ballot) {

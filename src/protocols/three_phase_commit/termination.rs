@@ -19,7 +19,8 @@ impl Step<'_> {
         }
     }
 
-    /// Becomes the backup coordinator in the next round assigned to this participant.
+    /// Takes over transaction `t` as backup coordinator: picks this participant's next round number
+    /// and requests every node's state.
     fn start_termination(&mut self, t: CallId) {
         let (count, rank) = (Ballot::from(self.p.count()), Ballot::from(self.rank()));
         let obeyed = self.s.obeyed.get(&t).copied().unwrap_or(0);
@@ -73,7 +74,8 @@ impl Step<'_> {
         }
     }
 
-    /// Proceeds with termination once all other participants have replied.
+    /// Decides the transaction as backup coordinator, once all other participants have reported
+    /// their state.
     fn terminate_if_all_replied(&mut self, t: CallId) {
         let all = usize::from(self.p.count()) - 1;
         if self.s.leads.get(&t).is_some_and(|lead| lead.states.len() >= all) {

@@ -45,7 +45,8 @@ impl Step<'_> {
         self.s.active.range(attempts).next().is_some()
     }
 
-    /// Phase one. Nothing is logged, because a transaction lost in a crash is presumed aborted.
+    /// Starts phase one by sending `Prepare`. Nothing is logged, because a transaction lost in a
+    /// crash is presumed aborted.
     fn begin(&mut self, t: CallId, write: Write) {
         self.s.active.insert(t, Active { write, yes: BTreeSet::new() });
         self.out
@@ -91,8 +92,8 @@ impl Step<'_> {
         self.abort(t, None);
     }
 
-    /// Phase two, commit. The log write is the commit point, so no message is sent until it is
-    /// durable.
+    /// Decides to commit and starts phase two. The log write is the commit point, so no message is
+    /// sent until it is durable.
     fn commit(&mut self, t: CallId) {
         self.s.active.remove(&t);
         self.out.disarm(Timer::Votes(t));
@@ -117,10 +118,10 @@ impl Step<'_> {
         }
     }
 
-    /// Phase two, abort. The outcome is sent once, without waiting for the disk: a participant that
-    /// misses it will ask, and unknown transactions are presumed aborted. Only the client's
-    /// response waits for the disk, so that a late retry cannot commit after the request was
-    /// rejected.
+    /// Decides to abort and starts phase two. The outcome is sent once, without waiting for the
+    /// disk: a participant that misses it will ask, and unknown transactions are presumed aborted.
+    /// Only the client's response waits for the disk, so that a late retry cannot commit after the
+    /// request was rejected.
     fn abort(&mut self, t: CallId, refused_by: Option<u16>) {
         self.s.active.remove(&t);
         self.out.disarm(Timer::Votes(t));

@@ -1,9 +1,9 @@
-//! A node's status summary for the grid and its full report for the inspector.
+//! Builds a node's status summary and its detailed report, for display in the UI.
 
 use super::{State, TwoPhaseCommit, atomic};
 use crate::sim::{NodeStatus, Report, Role};
 
-/// Maximum number of transactions that the inspector lists individually.
+/// Maximum number of transactions that a node's report lists individually.
 const LISTED: usize = 8;
 
 impl TwoPhaseCommit {

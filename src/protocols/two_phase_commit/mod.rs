@@ -111,8 +111,8 @@ pub struct TwoPhaseCommitSpec {
     /// Number of decision requests that a participant sends before it decides heuristically (at
     /// least 1).
     pub heuristic_asks: u16,
-    /// Makes each participant vote NO on every n-th request, with node k starting at request k. 0
-    /// disables this.
+    /// If set to n, each participant votes NO on every n-th request, with node k starting at
+    /// request k. 0 disables this.
     pub refuses: u32,
     /// Whether retried writes are deduplicated.
     pub idempotency: bool,
@@ -136,7 +136,7 @@ impl Default for TwoPhaseCommitSpec {
     }
 }
 
-/// Two-phase commit's entry in the protocol catalog.
+/// Two-phase commit's name, description and defaults, as listed in `PROTOCOLS`.
 pub static ENTRY: Entry = Entry {
     name: "two-phase-commit",
     also: &["2pc"],
@@ -215,12 +215,11 @@ impl TwoPhaseCommitSpec {
     }
 }
 
-/// A coordinator and its participants.
+/// The two-phase commit protocol, for a cluster of one coordinator and its participants.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct TwoPhaseCommit {
     /// Number of nodes, including the coordinator.
     pub nodes: u16,
-    /// Cluster settings.
     pub spec: TwoPhaseCommitSpec,
 }
 
@@ -242,7 +241,8 @@ pub struct Stable {
     pub records: Records,
     /// Coordinator only: committed transactions that still await acknowledgements.
     pub committed: OrdSet<CallId>,
-    /// Coordinator only: outcomes reported to clients, keyed by request ID with attempt 0.
+    /// The outcomes that the coordinator has reported to clients, for deduplicating retries. Keyed
+    /// by request ID, with the attempt number set to 0.
     pub told: Outcomes,
 }
 
@@ -262,7 +262,7 @@ pub enum Delta {
 /// A transaction that the coordinator has not decided.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Active {
-    /// The transaction's write.
+    /// The key and value that the transaction writes.
     pub write: Write,
     /// Participants that have voted YES.
     pub yes: BTreeSet<u16>,
@@ -287,7 +287,8 @@ pub struct State {
     pub active: OrdMap<CallId, Active>,
     /// Committed transactions, each with the participants that have acknowledged it.
     pub committed: OrdMap<CallId, BTreeSet<u16>>,
-    /// Outcomes reported to clients, keyed by request ID with attempt 0.
+    /// The outcomes that the coordinator has reported to clients, for deduplicating retries. Keyed
+    /// by request ID, with the attempt number set to 0.
     pub told: Outcomes,
     /// Participants suspected because their votes timed out.
     pub suspected: BTreeSet<Address>,

@@ -9,8 +9,8 @@ use crate::sim::{
 const MISSED_MAX: usize = 64;
 
 impl RegisterClient {
-    /// Makes the client record the outcome of each attempt and send it to the monitors in `tells`.
-    /// If `ejects` is set, the client avoids nodes reported as unhealthy.
+    /// Makes the client record the outcome of each attempt and send it to `monitors`. If `ejects`
+    /// is set, the client avoids nodes reported as unhealthy.
     #[must_use]
     pub fn watched(mut self, tells: Vec<Address>, ejects: bool) -> RegisterClient {
         self.tells = Some(tells);
@@ -18,7 +18,8 @@ impl RegisterClient {
         self
     }
 
-    /// Selects a node for the request, and records any node that ejection skipped.
+    /// Selects a node for the request, and records in the trace any node that was skipped for being
+    /// unhealthy.
     pub(super) fn choose(&mut self, call: CallId, out: &mut ClientOutbox) -> Address {
         let (asked, avoided) = self.rotation.choose(out.now());
         if let Some(node) = avoided {
@@ -27,7 +28,8 @@ impl RegisterClient {
         asked
     }
 
-    /// Reports the outcome of an attempt at `node`, if monitoring is enabled.
+    /// Sends the outcome and latency of an attempt at `node` to the monitors, if monitoring is
+    /// enabled.
     pub(super) fn saw(
         &self,
         node: Address,
@@ -43,7 +45,8 @@ impl RegisterClient {
         }
     }
 
-    /// Reports a response, if it belongs to the request's latest transmission.
+    /// Reports a response to the monitors, unless it belongs to an earlier transmission of the
+    /// request.
     pub(super) fn report_response(
         &self,
         from: Address,
@@ -56,7 +59,7 @@ impl RegisterClient {
         }
     }
 
-    /// Reports the nodes that did not respond to an attempt within its timeout.
+    /// Reports to the monitors which nodes did not respond to an attempt within its timeout.
     pub(super) fn missed(&self, serial: u32, out: &mut ClientOutbox) {
         let Some(open) = self.open.get(&serial).filter(|_| self.tells.is_some()) else { return };
         if !open.waits || out.now().since(open.sent_at) < self.timeout {

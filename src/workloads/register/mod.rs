@@ -29,17 +29,16 @@ pub use spec::{RegisterSpec, With};
 /// Maximum number of open requests per client. At the limit the client skips new requests, like an
 /// exhausted connection pool.
 pub const OPEN_CALLS_MAX: usize = CallId::OPEN_MAX;
-/// Maximum number of redirects per attempt, which ends redirect loops.
+/// Maximum number of redirects that one attempt follows, to break redirect loops.
 pub const HOPS_MAX: u8 = 3;
 
 /// Start of the separate range of serial numbers for requests added by a surge or burst.
 pub const EXTRA_SERIALS: u32 = CallId::SERIES;
 
-/// Size of the blocks into which written values are divided. A value's position in its block is the
-/// request's serial number modulo this size, and a client that exhausts a block moves to its next
-/// one.
+/// Number of consecutive values reserved for one client's writes, which keeps written values
+/// unique. A client that uses up its block moves on to another.
 const BLOCK: u64 = 1_000_000;
-/// Number of clients for which blocks of values are reserved.
+/// Number of client IDs that have their own blocks of unique values to write.
 const CLIENTS: u64 = 1_000;
 
 /// Returns the value that a request writes. It is unique within the run and readable: `c2`'s 17th
@@ -67,7 +66,7 @@ struct Open {
     waits: bool,
 }
 
-/// A register client, implemented as a step function.
+/// A client that reads and writes registers (single-value keys) at a steady rate.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct RegisterClient {
     me: Address,
@@ -79,17 +78,17 @@ pub struct RegisterClient {
     deadline: Span,
     retry: Retry,
     breaker: Breaker,
-    /// Whether an attempt has a timeout of its own.
+    /// Whether each attempt has its own timeout, in addition to the request's deadline.
     times_out: bool,
     /// Mean time between requests, or `None` if the rate is zero.
     gap: Option<Span>,
-    /// Mean time between the extra requests of an active surge.
+    /// Mean time between the extra requests of a traffic surge, or `None` if no surge is active.
     extra: Option<Span>,
-    /// Number of requests added by surges and bursts.
+    /// Number of extra requests that injected traffic surges and bursts have added so far.
     extras: u32,
     /// Earliest time of the first request.
     start: Span,
-    /// Serial number of the last regular request.
+    /// Serial number of the last request, not counting those added by traffic surges and bursts.
     serial: u32,
     /// Selects the node for the next request. The initial node is random.
     rotation: Rotation,
@@ -98,7 +97,8 @@ pub struct RegisterClient {
     /// Which nodes a request is sent to, and how many matching responses it needs.
     calls: Calls,
     open: LiteMap<u32, Open>,
-    /// Responses by request and node, if several matching responses are needed.
+    /// The responses received so far, by request serial number and node. Used only if a request
+    /// needs several matching responses, as in BFT protocols.
     heard: LiteMap<u32, LiteMap<Address, Outcome>>,
 }
 
@@ -131,7 +131,8 @@ impl RegisterClient {
         }
     }
 
-    /// Sets the request policy that the protocol requires.
+    /// Sets which nodes a request is sent to and how many matching responses it needs, as the
+    /// protocol requires.
     #[must_use]
     pub fn calling(mut self, calls: Calls) -> RegisterClient {
         self.calls = calls;
@@ -143,7 +144,7 @@ impl RegisterClient {
         self.open.len()
     }
 
-    /// Starts the next regular request. The timer is armed first and the random draws are always
+    /// Starts the next scheduled request. The timer is armed first and the random draws are always
     /// made, so that neither the timing nor the content of requests depends on earlier responses.
     fn on_tick(&mut self, out: &mut ClientOutbox) {
         let Some(gap) = self.gap else { return };
@@ -154,8 +155,8 @@ impl RegisterClient {
         self.begin(self.serial, out);
     }
 
-    /// Starts an extra request for a surge or burst. Regular requests keep their serial numbers and
-    /// random draws.
+    /// Starts an extra request for a traffic surge or burst. It uses a separate range of serial
+    /// numbers, so that the scheduled requests stay the same.
     fn add(&mut self, out: &mut ClientOutbox) {
         self.extras = self.extras.saturating_add(1);
         self.begin(EXTRA_SERIALS.saturating_add(self.extras), out);
@@ -312,8 +313,8 @@ impl RegisterClient {
             if !self.has_matching_responses(from, serial, outcome) {
                 return;
             }
-            // If several matching responses are needed, the last responder is no better than the
-            // others. Only a redirect or a failed attempt then changes the preferred node.
+            // Prefer the responding node only if one response suffices. If several must match, the
+            // last to respond is no better than the others.
             if self.calls.matching <= 1 {
                 self.rotation.prefer(from);
             }

@@ -27,7 +27,6 @@ pub struct RegisterSpec {
     pub timeout: Span,
     /// Deadline of a whole request, including retries.
     pub deadline: Span,
-    /// Retry policy.
     pub retry: RetrySpec,
     /// Amount that each request adds to the retry budget, if enabled, in percent of one retry (0 to
     /// 100).

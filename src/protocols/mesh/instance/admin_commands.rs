@@ -31,7 +31,7 @@ impl Step<'_> {
         copies.into_iter().take(most).collect()
     }
 
-    /// Returns the message that asks a dependency to approve the command.
+    /// Returns the message that asks a dependency to approve this service's admin command.
     pub fn approval_request(&self, call: u32, order: &CommandSpec) -> Message {
         let place = self.mesh.layout.parts.iter().position(|part| part.name == order.stops);
         let copies = self.targets(order).len() as u16;

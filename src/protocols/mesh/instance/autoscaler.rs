@@ -12,25 +12,29 @@ use super::state::Phase;
 use crate::protocols::mesh::{AutoscaleSpec, Message, Timer};
 use crate::sim::{Address, InstanceEvent, Instant, Span};
 
-/// Time that the instances wait for each other's metrics, unless the interval is very short.
+/// How long an instance waits for the other instances' load metrics before it makes a scaling
+/// decision. Capped at half the scaling interval.
 const COLLECTION: Span = Span::millis(500);
-/// The deviation from the target utilisation that is ignored, in percent.
+/// The autoscaler does not scale while utilisation is within this percentage of its target.
 const TOLERANCE: u64 = 10;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Autoscaler {
-    /// The time that this instance's workers were busy in the current interval, up to `metered`.
+    /// Total busy time of this instance's workers in the current scaling interval, counted up to
+    /// the time `metered`.
     busy_time: Span,
     metered: Instant,
-    /// Each responsive instance's busy workers in thousandths, and whether it is active.
+    /// The load that each instance reported in this interval: mean busy workers in thousandths, and
+    /// whether it is active (not on standby).
     loads: BTreeMap<Address, (u64, bool)>,
-    /// The number of instances that each recent interval needed.
+    /// Recent recommended instance counts, with their times. The highest one applies, which delays
+    /// scaling down.
     recommendations: VecDeque<(Instant, u16)>,
 }
 
 /// Returns the number of instances that brings the utilisation to its target.
 fn recommend(spec: &AutoscaleSpec, workers: u32, busy: u64, active: u64) -> u64 {
-    // Both are in millionths of a worker.
+    // Convert the total load and the target load per instance to millionths of a worker.
     let (busy, each) = (busy * 1_000, u64::from(workers) * u64::from(spec.target.as_ppm()));
     let is_tolerated = busy.abs_diff(active * each) * 100 <= active * each * TOLERANCE;
     if is_tolerated && active > 0 { active } else { busy.div_ceil(each) }
@@ -42,14 +46,15 @@ impl Step<'_> {
         self.schedule_measurement();
     }
 
-    /// All instances measure at the multiples of the interval, even after a restart or a pause.
+    /// Schedules the next load measurement for a multiple of the scaling interval, so that all
+    /// instances measure at the same time, even after a restart or a pause.
     fn schedule_measurement(&mut self) {
         let Some(spec) = &self.part.spec.autoscale else { return };
         let elapsed = self.out.monotonic().0 % spec.interval.0;
         self.arm(Timer::Measure, Span(spec.interval.0 - elapsed));
     }
 
-    /// Accounts for the busy workers since the previous event.
+    /// Adds the workers' busy time since the previous event to the autoscaler's load measurement.
     pub(super) fn meter_load(&mut self) {
         if self.part.spec.autoscale.is_some() {
             let (state, now) = (&mut self.s.autoscaler, self.out.monotonic());
@@ -74,8 +79,9 @@ impl Step<'_> {
         self.s.autoscaler.loads.insert(from, (busy, is_active));
     }
 
-    /// Decides how many instances are needed, and whether this is one of them. Instances that
-    /// published nothing are passed over, so a lost one is replaced.
+    /// Computes how many instances the service needs, and starts this instance or puts it on
+    /// standby accordingly. Instances that reported no load are not counted, so a crashed one is
+    /// replaced.
     pub(super) fn scale(&mut self) {
         let Some(spec) = &self.part.spec.autoscale else { return };
         let (state, now) = (&mut self.s.autoscaler, self.out.monotonic());
@@ -95,7 +101,7 @@ impl Step<'_> {
                 self.empty_cache();
                 self.begin_starting(spec.delay);
             }
-            // The instance finishes the requests that it has, and those that are on their way.
+            // Scale down gracefully: the instance still serves its current and in-flight requests.
             (Phase::Running | Phase::Starting, false) => {
                 self.s.phase = Phase::Standby;
                 self.report(InstanceEvent::Standby);

@@ -1,5 +1,5 @@
-//! Which calls a job makes, and when: in sequence or in parallel, with fallbacks and optional
-//! dependencies.
+//! Decides which dependencies a request calls and when: in sequence or in parallel, with fallbacks
+//! and optional dependencies.
 
 use super::Step;
 use super::state::{Attempt, Job, WorkOrigin};
@@ -7,7 +7,8 @@ use crate::protocols::mesh::Answer;
 use crate::sim::{Address, CallEvent, CallFailure};
 
 impl Step<'_> {
-    /// Makes the job's next calls, or completes the job if none remain.
+    /// Makes the next dependency calls of job `id` (a request or internal task), or completes the
+    /// job if none remain.
     pub(super) fn go_on(&mut self, id: u32) {
         while let Some(job) = self.s.jobs.get_mut(&id).filter(|job| job.open == 0) {
             let (origin, next, answer) = (job.request.origin, job.next, job.answer);
@@ -24,7 +25,8 @@ impl Step<'_> {
         }
     }
 
-    /// Returns the dependency that a job calls at a step, or `None` after its last step.
+    /// Returns the index of the dependency at position `step` in a job's call order, or `None` past
+    /// the end.
     fn step(&self, origin: WorkOrigin, step: usize) -> Option<usize> {
         match origin {
             WorkOrigin::Probe(..) => None,
@@ -33,7 +35,8 @@ impl Step<'_> {
         }
     }
 
-    /// Begins a sequential step, or makes all calls of a run of parallel steps.
+    /// Advances job `id` to position `first` in its call order. Consecutive parallel dependencies
+    /// are all called at once; for a sequential one, this only sets the number of calls to make.
     fn begin_step(&mut self, id: u32, origin: WorkOrigin, first: usize) {
         let part = self.part;
         let is_parallel = |need: &usize| origin.is_request() && part.need(*need).parallel;
@@ -51,7 +54,8 @@ impl Step<'_> {
         (job.next, job.left) = (next, left);
     }
 
-    /// Returns the number of calls that a job makes to a dependency.
+    /// Returns how many calls job `id` (a request or internal task) makes to the dependency at
+    /// index `need`.
     fn count_calls(&mut self, id: u32, need: usize) -> u32 {
         let (request, (name, how)) = (self.s.jobs[&id].request, &self.part.spec.needs.0[need]);
         match request.origin {
@@ -97,13 +101,15 @@ impl Step<'_> {
         self.go_on(id);
     }
 
-    /// Removes a job, cancels the calls that it still waits for, and releases its connections.
+    /// Removes a request or internal task, cancels its outstanding calls, and releases its
+    /// connections.
     pub(super) fn end_job(&mut self, id: u32) -> Option<Job> {
         let job = self.s.jobs.remove(&id)?;
         if job.open > 0 {
-            // A job's attempts have higher IDs than the job itself.
+            // IDs come from one counter, so a job's call attempts all have higher IDs than the job.
             let own = self.s.attempts.range(id..).filter(|(_, attempt)| attempt.job == id);
-            // The newest go first, so that none is handed the connection of an older one.
+            // Cancel the newest attempt first, so that a freed connection is not passed to an
+            // attempt that is about to be cancelled.
             for attempt in own.map(|(id, _)| *id).rev().collect::<Vec<_>>() {
                 self.cancel(attempt);
             }

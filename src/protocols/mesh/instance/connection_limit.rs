@@ -15,13 +15,14 @@ use crate::sim::{Address, Instant, ProtocolEvent, Span};
 /// The default time after which a pool closes an idle connection, as in `HikariCP`.
 const IDLE_TIMEOUT: Span = Span::secs(600);
 
-/// The connections that are open at an instance.
+/// The inbound connections that are open at an instance, in use or idle.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Connections {
     pub in_use: u32,
     /// The times at which each caller will close its idle connections, earliest first.
     idle: BTreeMap<Address, VecDeque<Instant>>,
-    /// Whether the limit is reported as reached.
+    /// Whether the instance has reported reaching its connection limit, and has not yet reported
+    /// recovery.
     is_exhausted: bool,
 }
 
@@ -37,8 +38,8 @@ impl Connections {
 }
 
 impl<'a> Step<'a> {
-    /// Gives a request an idle connection of its caller, or a new one. Returns `false` at the
-    /// limit.
+    /// Assigns a connection to an incoming request, reusing an idle one from the same caller if
+    /// possible. Returns `false` if a new one would exceed `max_connections`.
     pub(super) fn accept_connection(&mut self, origin: WorkOrigin) -> bool {
         let Some(limit) = self.part.spec.max_connections else { return true };
         let (open, now) = (&mut self.s.connections, self.out.monotonic());
@@ -60,7 +61,8 @@ impl<'a> Step<'a> {
         accepts
     }
 
-    /// Returns a request's connection to its caller's pool. Users have no pool, and close theirs.
+    /// Returns a finished request's connection to its caller's pool. External clients have no pool,
+    /// so their connections are closed.
     pub(super) fn free_connection(&mut self, origin: WorkOrigin) {
         if self.part.spec.max_connections.is_none() {
             return;
@@ -82,7 +84,8 @@ impl<'a> Step<'a> {
         self.s.connections.idle.remove(&caller);
     }
 
-    /// Tells the dependencies that count connections that this instance's pools are closed.
+    /// Notifies each dependency that has a connection limit that this instance's connections are
+    /// closed.
     pub(super) fn disconnect_from_dependencies(&mut self) {
         for need in 0..self.part.needs.len() {
             let callee = self.callee(need);

@@ -1,4 +1,5 @@
-//! What an instance keeps on its disk.
+//! A service instance's durable state: its queued messages, and whether it has stored an update
+//! that crashes it.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +13,8 @@ pub enum DiskWrite {
     Add(Queued),
     /// Deletes the message with this ID.
     Remove(u64),
-    /// Stores or removes an update that crashes the instance.
+    /// Records whether the disk holds a faulty software update, which crashes the instance at every
+    /// start.
     BadUpdate(bool),
 }
 

@@ -1,4 +1,5 @@
-//! An instance's status summary for the grid, utilisation, and full report for the inspector.
+//! Builds a service instance's status summary, utilisation figures and detailed report, for display
+//! in the UI.
 
 use super::state::{Line, Phase, State};
 use crate::protocols::mesh::{Mesh, Part};

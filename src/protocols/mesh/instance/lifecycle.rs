@@ -1,4 +1,4 @@
-//! The life of an instance's process: start-up, restarts by the liveness probe, and exit.
+//! The lifecycle of an instance's process: start-up, restarts by the liveness probe, and exit.
 //!
 //! Restarts follow Kubernetes: the first is immediate, and further ones back off from 10 s to 5
 //! minutes (`CrashLoopBackOff`), until the process has run for 10 minutes.
@@ -89,7 +89,8 @@ impl Step<'_> {
         self.begin_starting(backoff.min(BACKOFF_MAX));
     }
 
-    /// Does what the host does when the simulator kills the process.
+    /// Cleans up after the simulator kills the process, as its host would: resets open connections
+    /// and notifies the affected services.
     pub(in crate::protocols::mesh) fn exit(&mut self, why: Exit) {
         if why == Exit::Hung {
             self.report(InstanceEvent::Restarted(ProbeFailure::Hung));
@@ -115,7 +116,7 @@ impl Step<'_> {
         self.disconnect_from_dependencies();
     }
 
-    /// Drops all work, and with it any overload.
+    /// Drops all active and queued work, and reports the end of any overload.
     pub(super) fn drop_work(&mut self) {
         if self.s.full {
             self.out.note(ProtocolEvent::Relieved);

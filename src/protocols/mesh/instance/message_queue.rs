@@ -14,7 +14,7 @@ use crate::protocols::mesh::{Answer, Kind, Part, Timer};
 use crate::sim::display_names::{BACKLOG, DEAD_LETTERS, EXPIRED_MESSAGES, REDELIVERING};
 use crate::sim::{CallEvent, CallFailure, Instant, ProtocolEvent, Span};
 
-/// Time until a message is offered again if no consumer could receive it.
+/// Delay before the queue retries a message that no consumer was available to receive.
 const POLL_INTERVAL: Span = Span::secs(1);
 
 /// A message in a queue.
@@ -22,7 +22,8 @@ const POLL_INTERVAL: Span = Span::secs(1);
 pub struct Queued {
     pub(super) id: u64,
     kind: Kind,
-    /// The depth of the request that produced it, so that a cycle through the queue ends too.
+    /// The recursion depth of the producing request. It is passed on to the consumer, so that
+    /// `max_depth` also limits dependency cycles through the queue.
     depth: u8,
     enqueued: Instant,
     deliveries: u16,
@@ -46,7 +47,8 @@ pub(crate) struct Backlog {
     in_flight: BTreeMap<u64, Delivery>,
     /// Number of messages in flight whose delivery has failed.
     failed: u32,
-    /// The impairments that have been reported since the queue last caught up.
+    /// The problems (such as a backlog or dead letters) that have been reported since the queue
+    /// last caught up.
     reported: Vec<&'static str>,
 }
 
@@ -56,7 +58,7 @@ impl Backlog {
     }
 }
 
-/// Returns whether delivering a message takes at most one call.
+/// Returns whether delivering `message` takes at most one call to a consumer, on average.
 fn is_one_call(queue: &Part, message: Queued) -> bool {
     queue.call_order.iter().map(|need| queue.times(*need, message.kind).mean()).sum::<f64>() <= 1.0
 }
@@ -87,7 +89,7 @@ impl Step<'_> {
         Answer::Whole
     }
 
-    /// Delivers waiting messages while the consumers have room.
+    /// Delivers waiting messages to the consumers, up to the limit on messages in flight.
     pub(super) fn deliver_messages(&mut self) {
         let Some(spec) = &self.part.spec.message_queue else { return };
         let workers = self.s.lines[0].copies.ready() as u32 * self.callee(0).spec.workers;
@@ -112,20 +114,22 @@ impl Step<'_> {
             let job = self.open(Request { origin, deadline: None, depth: message.depth });
             let delivery = Delivery { message, job, is_received: true, has_failed: false };
             self.s.backlog.in_flight.insert(message.id, delivery);
-            // The job starts in a step of its own, because it may end at once and deliver the next.
+            // Start the delivery from a zero-delay timer, because it may finish at once and
+            // re-enter this function.
             self.arm(Timer::Deliver(job), Span::ZERO);
             self.arm(Timer::Visible(message.id), spec.visibility_timeout + Span::micros(1));
         }
     }
 
-    /// Handles the end of a delivery, given why it failed.
+    /// Handles the result of delivering message `id` to the consumers. `failure` is `None` on
+    /// success.
     pub(super) fn delivered(&mut self, id: u64, failure: Option<CallFailure>) {
         let backlog = &mut self.s.backlog;
         let Some(delivery) = backlog.in_flight.get_mut(&id) else { return };
         match failure {
             Some(CallFailure::Timeout | CallFailure::Deadline) => {}
-            // A real consumer fetches messages, so one that is down or full receives none. If a
-            // delivery makes several calls, the others may have been received.
+            // Treat the message as not received: real consumers pull messages, so one that is down
+            // or full gets none. This is certain only if the delivery made a single call.
             Some(why) if why != CallFailure::Error && is_one_call(self.part, delivery.message) => {
                 delivery.is_received = false;
                 self.arm(Timer::Visible(id), POLL_INTERVAL);

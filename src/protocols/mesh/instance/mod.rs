@@ -1,4 +1,5 @@
-//! The behaviour of one service instance. `Step` handles one event, and each file adds one rule.
+//! The behaviour of one service instance. `Step` handles one event, and each submodule implements
+//! one feature, such as caching or autoscaling.
 
 mod admin_commands;
 mod autoscaler;
@@ -33,7 +34,8 @@ pub(super) struct Step<'a> {
 }
 
 impl<'a> Step<'a> {
-    /// Arms the initial timers. At the start of the run, instances are already warm.
+    /// Arms an instance's initial timers. At the start of the run, the instance skips start-up and
+    /// has a full cache; after a restart it does not.
     pub fn boot(&mut self, disk: Option<&DiskContents>) {
         let (check, is_restart) = (&self.part.spec.check, self.out.monotonic().0 > 0);
         if !self.part.callers.is_empty() || self.part.spec.repairs.is_some() {
@@ -123,7 +125,7 @@ impl<'a> Step<'a> {
         &self.mesh.layout.parts[self.part.needs[need]]
     }
 
-    /// Allocates a job or attempt ID.
+    /// Allocates a unique ID for a job (a request or task in progress) or a call attempt.
     fn number(&mut self) -> u32 {
         // A run ends long before it uses 2^32 IDs, so the counter never saturates and IDs stay
         // unique.

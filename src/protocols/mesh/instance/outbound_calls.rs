@@ -6,12 +6,13 @@ use super::state::{Attempt, WorkOrigin};
 use crate::protocols::mesh::{Answer, Kind, Message, Timer};
 use crate::sim::{Address, CallEvent, CallFailure, ProtocolEvent, Span};
 
-/// Time after which an attempt fails if it cannot be sent.
+/// Delay before a call attempt that cannot be sent fails, for example because no instance is
+/// available.
 const FAIL_FAST: Span = Span::millis(1);
 
 impl Step<'_> {
-    /// Starts a call from a job to the dependency at index `need`. `is_optional` is set if the call
-    /// is the fallback of an optional one.
+    /// Starts a call to the dependency at index `need` on behalf of `job` (a request or internal
+    /// task). `is_optional` is set if the call is the fallback for an optional dependency.
     pub(super) fn call(&mut self, job: u32, need: usize, is_optional: bool) {
         let how = self.part.need(need);
         let Some(caller) = self.s.jobs.get_mut(&job) else { return };
@@ -28,8 +29,8 @@ impl Step<'_> {
             is_optional: is_optional || how.optional,
             twin: None,
         };
-        // Calls in a row share the connection that the job holds, so it goes back to the pool only
-        // to be taken again at once.
+        // Consecutive calls reuse the connection that the request holds. Return it to the pool
+        // here, so that the new attempt takes it again at once.
         if how.hold_connection && std::mem::take(&mut caller.reuses_connection) {
             caller.held.pop();
             self.s.lines[need].open -= 1;
@@ -69,7 +70,8 @@ impl Step<'_> {
         }
     }
 
-    /// Returns the separate timeout of the wait for a connection. A probe has only its own timeout.
+    /// Returns the timeout for acquiring a connection, if the dependency has a separate one. It
+    /// does not apply to health probes.
     fn pool_timeout(&self, attempt: Attempt) -> Option<Span> {
         let timeout = self.part.need(attempt.need).pool_timeout;
         timeout.filter(|_| !matches!(self.origin(attempt), Some(WorkOrigin::Check(_))))
@@ -79,7 +81,8 @@ impl Step<'_> {
         attempt.deadline.map(|deadline| deadline.since(self.out.now()))
     }
 
-    /// Makes an attempt fail for the reason `why` after `timeout`, or sooner at its deadline.
+    /// Arms the timer that fails attempt `id` with the reason `why` after `timeout`, or at the
+    /// call's deadline if that is sooner.
     fn start_timer(&mut self, id: u32, timeout: Span, why: CallFailure) {
         let left = self.time_left(self.s.attempts[&id]).filter(|left| *left < timeout);
         let attempt = self.s.attempts.get_mut(&id).expect("it was there just now");
@@ -130,7 +133,8 @@ impl Step<'_> {
             (WorkOrigin::Order, Some(command)) => return self.approval_request(call, command),
             _ => {}
         }
-        // The callee learns when this attempt ends, since a response after that is of no use.
+        // Cap the deadline sent to the callee at this attempt's timeout, since a later response
+        // would be ignored.
         let deadline = attempt.deadline.map(|it| it.min(self.out.now() + self.timeout(attempt)));
         let is_counted = self.part.need(attempt.need).max_depth.is_some();
         let kind = request.origin.kind();
@@ -140,7 +144,8 @@ impl Step<'_> {
         }
     }
 
-    /// Sends a slow attempt a second time, if the pool and the retry budget allow it.
+    /// Sends a hedged (duplicate) request for slow attempt `id`, if the connection pool and the
+    /// retry budget allow it.
     pub(super) fn hedge(&mut self, id: u32) {
         let Some(slow) = self.s.attempts.get(&id).copied() else { return };
         let line = &mut self.s.lines[slow.need];
@@ -155,7 +160,8 @@ impl Step<'_> {
         self.attempt(hedge);
     }
 
-    /// Removes an attempt from the state and from the load balancer's count.
+    /// Removes a call attempt, and updates the load balancer's in-flight count or the queue of
+    /// attempts waiting for a connection.
     fn remove_attempt(&mut self, id: u32) -> Option<Attempt> {
         let attempt = self.s.attempts.remove(&id)?;
         let line = &mut self.s.lines[attempt.need];
@@ -172,7 +178,8 @@ impl Step<'_> {
 
     /// Handles a response. It is ignored if the attempt has already ended.
     pub(super) fn answered(&mut self, from: Address, id: u32, with: Answer) {
-        // IDs start again after a restart, so a late response can name an attempt that is not its.
+        // IDs restart with the process, so a late response may match a new attempt that has not
+        // been sent yet. Ignore it.
         if self.s.attempts.get(&id).is_none_or(|attempt| !attempt.connected) {
             return;
         }
@@ -198,7 +205,8 @@ impl Step<'_> {
         self.end_overload();
     }
 
-    /// Handles the expiry of an attempt's timer.
+    /// Handles the timeout of call attempt `id`: frees its connection, then retries or fails the
+    /// call.
     pub(super) fn timed_out(&mut self, id: u32) {
         let Some(attempt) = self.remove_attempt(id) else { return };
         if attempt.connected {
@@ -211,7 +219,7 @@ impl Step<'_> {
         self.end_overload();
     }
 
-    /// Abandons an attempt whose response is no longer needed. The callee is not told.
+    /// Abandons a call attempt whose response is no longer needed, without notifying the callee.
     pub(super) fn cancel(&mut self, id: u32) {
         let Some(attempt) = self.remove_attempt(id) else { return };
         self.out.disarm(Timer::Reply(id));
@@ -233,8 +241,8 @@ impl Step<'_> {
         }
     }
 
-    /// Schedules a retry or reports the failure to the job. Internal jobs, such as health checks,
-    /// are not retried.
+    /// Handles a failed call attempt: schedules a retry, or else fails the call. Calls made by
+    /// internal tasks, such as health checks, are not retried.
     fn failed(&mut self, attempt: Attempt, why: CallFailure) {
         let service = Address::Node(self.callee(attempt.need).first);
         self.out.trace(CallEvent::Failed { service, instance: attempt.sent_to(), why });
@@ -252,14 +260,14 @@ impl Step<'_> {
         }
     }
 
-    /// Returns the index of the dependency that `copy` is an instance of.
+    /// Returns the index of the dependency that `instance` belongs to.
     fn need_of(&self, copy: Address) -> Option<usize> {
         let service = self.mesh.layout.index_of(copy)?;
         self.part.needs.iter().position(|callee| *callee == service)
     }
 
-    /// Handles a health report from an instance of a dependency, so that this caller keeps sending
-    /// requests to it or starts again.
+    /// Handles a health report from an instance of a dependency, which keeps the instance in the
+    /// load balancer's rotation or returns it there.
     pub(super) fn on_healthy_report(&mut self, copy: Address) {
         let Some(need) = self.need_of(copy) else { return };
         self.arm(Timer::Silence { need, copy }, self.callee(need).spec.check.within());
@@ -277,7 +285,8 @@ impl Step<'_> {
         }
     }
 
-    /// Handles the end of another instance's process.
+    /// Handles the shutdown of another instance: removes it from the load balancer and closes its
+    /// idle connections.
     pub(super) fn has_left(&mut self, copy: Address) {
         if let Some(need) = self.need_of(copy) {
             self.s.lines[need].copies.remove(copy);

@@ -5,7 +5,7 @@ use super::state::{Phase, WorkOrigin};
 use crate::protocols::mesh::Timer;
 use crate::sim::{Address, CallEvent, CallFailure, ProbeFailure, ProbeKind, Span};
 
-/// The settings that both kinds of probe have.
+/// The settings shared by readiness and liveness probes.
 #[derive(Clone, Copy)]
 pub(super) struct ProbeSpec<'a> {
     pub depends_on: &'a [String],
@@ -33,7 +33,8 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// Returns the ID of the probe in progress: its job, or its ticket while it waits for a worker.
+    /// Returns the field that tracks the running readiness or liveness probe. It holds a ticket
+    /// number while the probe waits for a worker, and then the probe's job ID.
     fn running(&mut self, probe: ProbeKind) -> &mut Option<u32> {
         match probe {
             ProbeKind::Readiness => &mut self.s.check,
@@ -41,7 +42,7 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// Starts a probe, and schedules the next.
+    /// Starts a readiness or liveness probe, and schedules the next one.
     pub(super) fn probe(&mut self, probe: ProbeKind) {
         let spec = self.probe_spec(probe);
         let timer = if probe == ProbeKind::Readiness { Timer::Beat } else { Timer::Liveness };
@@ -70,7 +71,8 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// Continues a probe that has had its turn on a worker, unless it has timed out.
+    /// Continues a queued health probe once a worker has processed it, unless it has timed out
+    /// meanwhile.
     pub(super) fn resume_probe(&mut self, probe: ProbeKind, ticket: u32) {
         if self.running(probe).take_if(|running| *running == ticket).is_some() {
             self.call_dependencies(probe);
@@ -86,7 +88,8 @@ impl<'a> Step<'a> {
         self.go_on(job);
     }
 
-    /// Fails the probe in progress, if there is one. Its call, if any, runs to its end.
+    /// Fails the health probe in progress, if there is one. A dependency call that it has started
+    /// is not cancelled.
     pub(super) fn abort_probe(&mut self, probe: ProbeKind) {
         let Some(id) = self.running(probe).take() else { return };
         if let Some(job) = self.s.jobs.remove(&id) {
@@ -97,7 +100,8 @@ impl<'a> Step<'a> {
         self.conclude(probe, Some(why.unwrap_or(ProbeFailure::NoWorker)));
     }
 
-    /// Handles the end of a probe's calls, given the one that failed.
+    /// Handles the end of a health probe's dependency calls. `failure` is the index of the
+    /// dependency that failed, if any, and the reason.
     pub(super) fn probed(
         &mut self,
         probe: ProbeKind,
@@ -113,7 +117,8 @@ impl<'a> Step<'a> {
         ProbeFailure::Call(Address::Node(self.callee(need).first), why)
     }
 
-    /// Passes a probe's result to the rule that acts on it.
+    /// Passes a probe's result to the readiness check, the liveness check or the operators'
+    /// monitoring.
     fn conclude(&mut self, probe: ProbeKind, failure: Option<ProbeFailure>) {
         if self.probe_spec(probe).uses_worker {
             self.out.disarm(Timer::ProbeTimeout(probe));

@@ -45,8 +45,8 @@ impl Step<'_> {
         let decides = *check.holds.0.end() > Span::ZERO;
         let missed = if well { 0 } else { self.s.standing.missed.saturating_add(1) };
         self.s.standing.missed = missed;
-        // If the instance decides for itself when to stop advertising as healthy, it tolerates
-        // failed checks until `misses` occur in a row.
+        // With a withdraw delay configured, the instance applies the failure threshold itself: it
+        // stays healthy until `misses` checks fail in a row.
         let well = well || (decides && missed < check.misses);
         if well == self.s.standing.well {
             self.s.standing.turns = None;
@@ -59,8 +59,8 @@ impl Step<'_> {
             self.s.standing.turns = Some(due);
             if now >= due {
                 (self.s.standing.well, self.s.standing.turns) = (well, None);
-                // Report the change only if the instance decides for itself when to withdraw.
-                // Otherwise its callers report it when they stop routing to the instance.
+                // Report the health change only if a withdraw delay is configured. Otherwise the
+                // callers report it when they stop routing to the instance.
                 if decides {
                     let by = WITHDRAWN;
                     let note = if well {

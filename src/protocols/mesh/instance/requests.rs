@@ -30,7 +30,7 @@ impl Step<'_> {
         }
     }
 
-    /// Gives a request a worker or a place in the queue. Returns `false` if the queue is full.
+    /// Starts a request on a free worker, or queues it. Returns `false` if the queue is full.
     pub(super) fn admit(&mut self, request: Request) -> bool {
         self.drop_expired();
         if self.s.busy < self.s.workers(self.part) {
@@ -50,7 +50,7 @@ impl Step<'_> {
         request.deadline.is_some_and(|deadline| deadline <= self.out.now())
     }
 
-    /// Drops the requests at the head of the queue whose callers no longer wait for them.
+    /// Rejects the requests at the head of the queue whose deadlines have passed.
     fn drop_expired(&mut self) {
         while let Some(request) = self.s.queue.front().copied().filter(|it| self.has_expired(*it)) {
             self.s.queue.pop_front();
@@ -83,13 +83,15 @@ impl Step<'_> {
         job
     }
 
-    /// Starts an internal job.
+    /// Starts an internal task, such as a cache revalidation or a lease renewal. It does not occupy
+    /// a worker.
     pub(in crate::protocols::mesh) fn run(&mut self, origin: WorkOrigin) {
         let job = self.open(origin.into());
         self.go_on(job);
     }
 
-    /// Continues a request after the instance's own processing.
+    /// Continues a request once its service time has elapsed: responds at once (for example, from
+    /// the cache) or starts calling dependencies.
     pub(super) fn worked(&mut self, job: u32) {
         let Some(request) = self.s.jobs.get(&job).map(|job| job.request) else { return };
         let origin = request.origin;
@@ -112,7 +114,8 @@ impl Step<'_> {
         }
     }
 
-    /// Completes a job and delivers its result: a response, or the call that made it fail.
+    /// Completes a request or internal task, and passes its result to whatever started it. An `Err`
+    /// holds the index of the dependency that failed, and the reason.
     pub(super) fn done(&mut self, id: u32, result: Result<Answer, (usize, CallFailure)>) {
         let Some(job) = self.end_job(id) else { return };
         let (origin, answer) = (job.request.origin, result.unwrap_or(Answer::Failed));
@@ -142,7 +145,7 @@ impl Step<'_> {
         }
     }
 
-    /// Passes a worker to the next queued request.
+    /// Releases a worker, and starts the next queued request on it.
     fn free_worker(&mut self) {
         self.s.busy -= 1;
         self.drop_expired();
@@ -154,7 +157,7 @@ impl Step<'_> {
         self.end_overload();
     }
 
-    /// Gives queued requests to workers that have just been added.
+    /// Starts queued requests on any free workers, after the number of workers has changed.
     pub(super) fn start_queued(&mut self) {
         while self.s.busy < self.s.workers(self.part)
             && let Some(next) = self.s.queue.pop_front()

@@ -27,15 +27,17 @@ pub enum WorkOrigin {
     User(CallId, Kind),
     /// The delivery of the queued message with this ID to the consumers.
     Message(u64, Kind),
-    /// One of this instance's probes, with its ticket, while it waits for a worker.
+    /// One of this instance's own health probes, waiting for a worker. The number identifies the
+    /// probe.
     QueuedProbe(ProbeKind, u32),
-    /// One of this instance's probes, while it calls the dependencies that it names.
+    /// One of this instance's own health probes, calling the dependencies that it checks.
     Check(ProbeKind),
     /// A cache revalidation, which checks that the dependencies still respond.
     Renewal,
     /// This instance's request for approval of its admin command.
     Order,
-    /// Operators trying their tools.
+    /// The operators' attempt to use their repair tools, which calls the services that the tools
+    /// depend on.
     Repair,
     /// Operators trying out-of-band access after their tools have failed.
     OutOfBand,
@@ -44,8 +46,8 @@ pub enum WorkOrigin {
 }
 
 impl WorkOrigin {
-    /// Returns whether the job is done for someone else. Only such jobs retry their calls and use
-    /// fallbacks.
+    /// Returns whether the work is for a caller or a queued message, as opposed to an internal
+    /// task. Only such work retries its calls and uses fallbacks.
     pub const fn is_request(self) -> bool {
         matches!(
             self,
@@ -56,7 +58,8 @@ impl WorkOrigin {
         )
     }
 
-    /// Returns the instance that sent the request, unless it came from users.
+    /// Returns the service instance that sent the request, or `None` for client requests and
+    /// internal tasks.
     pub const fn instance(self) -> Option<Address> {
         match self {
             WorkOrigin::Copy(who, ..) | WorkOrigin::Probe(who, _) => Some(who),
@@ -64,7 +67,7 @@ impl WorkOrigin {
         }
     }
 
-    /// Returns the job's request kind.
+    /// Returns the request type (such as `checkout`). Internal tasks have the default type.
     pub const fn kind(self) -> Kind {
         match self {
             WorkOrigin::Copy(_, _, kind)
@@ -75,13 +78,15 @@ impl WorkOrigin {
     }
 }
 
-/// A piece of work, with what it passes on to the calls that it makes.
+/// An incoming request or internal task, with the deadline and recursion depth that it passes on to
+/// its dependency calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Request {
     pub origin: WorkOrigin,
-    /// The time at which the caller stops waiting, if it said so.
+    /// The time at which the caller stops waiting, if it sent a deadline.
     pub deadline: Option<Instant>,
-    /// Number of times that the request has followed a dependency with a `max_depth`.
+    /// Recursion depth: how many times the request has followed a dependency that has a `max_depth`
+    /// limit.
     pub depth: u8,
 }
 
@@ -95,17 +100,19 @@ impl From<WorkOrigin> for Request {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Job {
     pub request: Request,
-    /// The position of the job's next step in its call order.
+    /// The position in the service's call order of the next dependency to call.
     pub next: usize,
-    /// Number of calls that the job has still to start in its current step.
+    /// Number of sequential calls to the current dependency that have not been started yet.
     pub left: u32,
-    /// Number of calls that the job waits for.
+    /// Number of dependency calls that are still outstanding.
     pub open: u32,
     /// The worst status among the responses that the job has received from dependencies so far.
     pub answer: Answer,
-    /// The dependency of each connection that the job holds until it ends.
+    /// The connections held until the request ends (`hold_connection`), each as the index of its
+    /// dependency.
     pub held: Vec<usize>,
-    /// Whether the last held connection belongs to the current step, whose next call reuses it.
+    /// Whether the next call reuses the last connection in `held`, because it goes to the same
+    /// dependency.
     pub reuses_connection: bool,
 }
 
@@ -119,9 +126,9 @@ impl Job {
 /// One attempt at a call to a dependency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Attempt {
-    /// ID of the job that made the call.
+    /// ID of the request or internal task (`Job`) that made the call.
     pub job: u32,
-    /// Index of the dependency.
+    /// Index of the called dependency in the service's `needs` list.
     pub need: usize,
     /// The attempt number, starting at 1.
     pub tried: u16,
@@ -130,13 +137,14 @@ pub struct Attempt {
     /// The instance that this attempt was sent to or, before it is sent, the previous attempt's
     /// target.
     pub asked: Option<Address>,
-    /// The failure that the attempt's timer stands for.
+    /// The failure to report if the attempt's timer expires, such as a timeout or an exceeded
+    /// deadline.
     pub expiry: CallFailure,
     /// The deadline of the call.
     pub deadline: Option<Instant>,
-    /// Whether the job continues if the call fails.
+    /// Whether the dependency is optional, so that the request continues if the call fails.
     pub is_optional: bool,
-    /// The ID of the other attempt, if this one is hedged or is the hedge.
+    /// For a hedged call, the ID of the duplicate attempt that races with this one.
     pub twin: Option<u32>,
 }
 
@@ -162,7 +170,6 @@ pub struct Line {
     pub waiting: VecDeque<u32>,
     /// The retry policy and budget.
     pub retry: Retry,
-    /// The circuit breaker.
     pub breaker: Breaker,
 }
 
@@ -208,13 +215,14 @@ pub struct State {
     pub attempts: BTreeMap<u32, Attempt>,
     /// Client-side state for each dependency, in call order.
     pub lines: Vec<Line>,
-    /// Whether a full queue or exhausted connection pool is currently reported.
+    /// Whether the instance has reported a full queue or an exhausted connection pool, and has not
+    /// yet reported recovery.
     pub full: bool,
     /// The ID of the health check in progress.
     pub check: Option<u32>,
-    /// The cache.
+    /// The state of the instance's cache of dependency responses.
     pub kept: Kept,
-    /// The readiness state.
+    /// The health that the instance advertises, and its traffic ramp-up after an outage.
     pub standing: Standing,
     /// Whether an admin command has stopped this instance.
     pub stopped: bool,

@@ -1,4 +1,4 @@
-//! Checks that every cycle of dependencies ends.
+//! Checks that no dependency cycle can make a request recurse forever.
 //!
 //! A cycle ends if one of its dependencies has a `max_depth`, or if each request that enters it
 //! causes on average less than one request to come back (a subcritical branching process).
@@ -8,13 +8,16 @@ use std::collections::BTreeMap;
 use super::{Checked, Place, require};
 use crate::protocols::mesh::MeshSpec;
 
-/// Number of calls in a row after which a request that may still be running counts as endless.
+/// Maximum number of hops that the cycle check follows. A cycle whose traffic has not died out by
+/// then is rejected.
 const HOPS_MAX: usize = 5_000;
-/// An expected number of requests that is small enough to ignore.
+/// The cycle check treats traffic as having died out once the expected number of requests falls
+/// below this.
 const NEGLIGIBLE: f64 = 1e-6;
 
-/// Lists the calls of a service that no `max_depth` bounds: the index of each dependency, the index
-/// of its service, and the mean number of calls per request if every fallback is needed.
+/// Lists a service's calls to dependencies that have no `max_depth`, as (index among its
+/// dependencies, index of the called service, mean calls per request). The mean assumes that every
+/// fallback is used.
 fn calls(spec: &MeshSpec, service: usize, kind: Option<&str>) -> Vec<(usize, usize, f64)> {
     let part = &spec.parts.0[service].1;
     let of_kind = kind.and_then(|kind| part.kinds.get(kind));
@@ -34,7 +37,7 @@ fn calls(spec: &MeshSpec, service: usize, kind: Option<&str>) -> Vec<(usize, usi
         .collect()
 }
 
-/// Checks that requests of one kind do not return to the service at `start` for ever.
+/// Checks that requests of type `kind` cannot cycle back to the service at index `start` forever.
 pub(super) fn check(spec: &MeshSpec, start: usize, kind: Option<&str>) -> Checked {
     // Search the dependency graph. For each service reached, record its caller and which of the
     // caller's dependencies it is, so that a cycle can be printed.
@@ -67,7 +70,8 @@ pub(super) fn check(spec: &MeshSpec, start: usize, kind: Option<&str>) -> Checke
     require(false, &[Place::Field("needs"), Place::Entry(first)], message, expected)
 }
 
-/// Returns whether a request at `start` causes less than one further request there, on average.
+/// Returns whether one request to the service `start` causes, on average, less than one further
+/// request to that service.
 fn dies_out(graph: &BTreeMap<usize, Vec<(usize, usize, f64)>>, start: usize) -> bool {
     let (mut requests, mut returns) = (BTreeMap::from([(start, 1.0)]), 0.0);
     for _ in 0..HOPS_MAX {

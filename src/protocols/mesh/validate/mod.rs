@@ -19,7 +19,7 @@ const NAME_CHARS_MAX: usize = 40;
 const WAIT_MAX: Span = Span::secs(3_600);
 /// Minimum health check interval and cache TTL, so that simulated time advances.
 const INTERVAL_MIN: Span = Span::millis(10);
-/// Maximum number of named request kinds.
+/// Maximum number of named request types (such as `checkout`) in a service graph.
 const KINDS_MAX: usize = 16;
 /// Maximum number of traffic sources.
 const SOURCES_MAX: usize = 2_000;
@@ -46,12 +46,12 @@ pub struct Misfit {
     pub message: String,
     /// A description of the valid values.
     pub expected: String,
-    /// For an undefined name, that name and the defined ones.
+    /// If the error is a reference to an undefined name: that name, and the names that are defined.
     pub unknown: Option<(String, Vec<String>)>,
 }
 
 impl Misfit {
-    /// Prepends the path of the value that contains the invalid one.
+    /// Prepends `path`, the location of the enclosing value, to this error's path.
     fn under(mut self, path: &[Place]) -> Misfit {
         self.path.splice(0..0, path.iter().copied());
         self
@@ -112,7 +112,8 @@ impl MeshSpec {
             thousands(SOURCES_MAX as u64)
         );
         require(sources <= SOURCES_MAX, &[], message, expected)?;
-        // A kind of request takes a path of its own only if a service overrides `times` for it.
+        // Collect the request types that need a cycle check of their own, because some service
+        // overrides its call counts for them.
         let kinds = self.parts.iter().flat_map(|(_, part)| part.kinds.iter());
         let kinds: BTreeSet<&str> =
             kinds.filter(|it| !it.1.times.is_empty()).map(|it| it.0).collect();
@@ -126,7 +127,7 @@ impl MeshSpec {
         }
         for (place, (_, part)) in self.parts.iter().enumerate() {
             let under = |misfit: Misfit| misfit.under(&[Place::Entry(place)]);
-            // Nothing can call a traffic source, so it is on no cycle.
+            // Skip traffic sources: nothing can call them, so they cannot be part of a cycle.
             if part.calls.is_none() {
                 let mut kinds = std::iter::once(None).chain(kinds.iter().copied().map(Some));
                 kinds.try_for_each(|kind| cycles::check(self, place, kind)).map_err(under)?;
@@ -174,7 +175,8 @@ impl MeshSpec {
         check_health_check(part)
     }
 
-    /// Returns the named request kinds, in file order.
+    /// Returns the names of the request types (such as `checkout`) that the traffic sources
+    /// generate, in file order.
     pub fn kinds(&self) -> Vec<&str> {
         let mut kinds: Vec<&str> = Vec::new();
         for (name, _) in self.parts.iter().flat_map(|(_, part)| part.asks.iter()) {
@@ -185,7 +187,7 @@ impl MeshSpec {
         kinds
     }
 
-    /// Validates a service's request mix and per-kind overrides.
+    /// Validates a service's request mix and its overrides for each request type.
     fn check_kinds(&self, part: &PartSpec) -> Checked {
         use Place::{Entry, Field};
         let under = |field| move |misfit: Misfit| misfit.under(&[Field(field)]);
@@ -246,7 +248,8 @@ impl MeshSpec {
         let message = "`repairs` needs a service to monitor, or no outage is ever noticed";
         require(!part.needs.0.is_empty(), &path("repairs")[..1], message, "a `depends_on` field")?;
         span(&path("after"), repairs.after, Span::ZERO)?;
-        // The default is deliberately longer than any run.
+        // Skip the range check for the default manual repair time, which is deliberately longer
+        // than any run.
         if repairs.by_hand != RepairsSpec::default().by_hand {
             span(&path("by_hand"), *repairs.by_hand.0.end(), Span::ZERO)?;
         }

@@ -43,7 +43,8 @@ pub(super) fn check(part: &PartSpec) -> Checked {
     autoscale(part)
 }
 
-/// Rejects the fields that are set although `part` is a traffic source.
+/// Fails if `part` is a traffic source and any of `fields`, given as (name, whether it is set), is
+/// set.
 pub(super) fn not_for_sources(part: &PartSpec, fields: &[(&'static str, bool)]) -> Checked {
     let Some((field, _)) = fields.iter().find(|(_, is_set)| *is_set) else { return Ok(()) };
     let message = format!("`{field}` does not apply to a traffic source");

@@ -1,7 +1,7 @@
 //! The operators' scripted response to an outage.
 //!
-//! An action waits for its time, and for the operators to notice an outage. In a run without one,
-//! such as a what-if that prevents it, nothing is done.
+//! Each action runs once its time has come and the operators have noticed an outage. In a run
+//! without an outage, no action runs.
 
 use super::{Control, RecoveryTimer};
 use crate::protocols::mesh::instance::Step;
@@ -9,11 +9,11 @@ use crate::protocols::mesh::{Action, ActionSpec, DiskWrite, Message, Timer};
 use crate::sim::display_names::{CRASH_LOOP, DIVERGED, PAUSED, RESTORING};
 use crate::sim::{Address, InstanceEvent, Instant, Span};
 
-/// The progress of a team of operators.
+/// How far a team of operators has got through its scripted incident response.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Response {
     has_noticed: bool,
-    /// The position of the next action.
+    /// Index of the next action in the operators' `actions` list.
     next: u8,
 }
 
@@ -22,7 +22,8 @@ impl<'a> Step<'a> {
         self.part.spec.repairs.as_ref()?.actions.get(usize::from(self.s.recovery.response.next))
     }
 
-    /// Starts the response. It continues even if the symptom goes away.
+    /// Starts the operators' scripted incident response. It continues even if the outage ends by
+    /// itself.
     pub(in crate::protocols::mesh) fn begin_response(&mut self) {
         self.s.recovery.response.has_noticed = true;
         self.schedule_action();

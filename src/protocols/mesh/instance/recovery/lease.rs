@@ -14,7 +14,8 @@ use crate::sim::display_names::NO_LEASE;
 const DOUBLINGS_MAX: u32 = 20;
 
 impl Step<'_> {
-    /// At the start of the run, every instance has a lease. A restarted one must ask for a new one.
+    /// Initialises the instance's lease. At the start of the run it already holds one; after a
+    /// restart it must request a new one.
     pub(super) fn boot_lease(&mut self, is_restart: bool) {
         if is_restart && self.part.spec.lease.is_some() {
             self.set_impaired(NO_LEASE, true);

@@ -1,4 +1,5 @@
-//! Rules by which an outage outlasts its trigger, and the operators' actions that end it.
+//! Features that can make an outage outlast its trigger (leases, replication and update rollouts),
+//! and the operator actions that end it.
 
 mod actions;
 mod lease;
@@ -10,23 +11,26 @@ use crate::protocols::mesh::Answer;
 use crate::sim::display_names::{CRASH_LOOP, DEMOTED, LAGGING, NO_LEASE, PAUSED};
 use crate::sim::{Address, Instant, MessageClass, MessageKind, MessageSummary, ProtocolEvent};
 
-/// A message of one of these rules.
+/// A message for replication, an update rollout or an operator's action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
 pub enum Control {
-    /// Operators carry out the action at this position in their list.
+    /// Tells an instance to carry out the action at this index in the operators' `actions` list.
     Action(u8),
     /// A replica asks for the newest writes.
     Fetch,
-    /// The sender has this many writes, and its data is current as of this time.
+    /// The reply to `Fetch`: the length of the sender's log, and the time as of which its data is
+    /// current.
     Log(u32, Instant),
-    /// The sender is the primary. It was promoted with this many of the receiver's writes.
+    /// Tells the old primary that the sender has been promoted, and how many of the old primary's
+    /// writes it had replicated.
     Promoted(u32),
-    /// The original primary has taken over again.
+    /// Tells a promoted replica to step down, because the original primary has taken over again
+    /// (failback).
     StepDown,
-    /// A subscriber asks for an update.
+    /// A subscribing instance asks the publisher whether a software update is available.
     Poll,
-    /// The published update.
+    /// Delivers the published software update to a subscriber.
     Update,
     /// The sender has loaded the update and is still running.
     Loaded,
@@ -64,13 +68,13 @@ impl Control {
     }
 }
 
-/// A timer of one of these rules.
+/// A timer for leases, replication, update rollouts or an operator's action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
 pub enum RecoveryTimer {
     /// The operators' next action is due.
     Action,
-    /// A restore has finished.
+    /// The operators' repair of this instance's divergent data or crash loop has finished.
     Restored,
     /// Renew the lease.
     Renewal,
@@ -78,11 +82,11 @@ pub enum RecoveryTimer {
     Expiry,
     /// Fetch the primary's log, or announce a promotion.
     Replicate,
-    /// The primary has been silent for too long.
+    /// The primary has not responded for `promote_after`, so promote this replica.
     Failover,
-    /// Publish the release.
+    /// Publish this service's software update.
     Release,
-    /// Ask for an update.
+    /// Poll the publishing service for a software update.
     Poll,
 }
 
@@ -102,14 +106,15 @@ impl RecoveryTimer {
     }
 }
 
-/// The state of these rules at one instance.
+/// An instance's state for leases, replication, update rollouts and operator actions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Recovery {
-    /// The impairments that are currently reported. They double as the instance's state.
+    /// The abnormal conditions that the instance is in and has reported, such as `CRASH_LOOP` or
+    /// `NO_LEASE`.
     impairments: Vec<&'static str>,
     /// The number of workers, if operators have changed it.
     pub workers: Option<u32>,
-    /// Number of consecutive failed renewals.
+    /// Number of consecutive failed lease renewals.
     failed_renewals: u32,
     response: actions::Response,
     replication: replication::Replication,
@@ -166,7 +171,8 @@ impl Step<'_> {
         }
     }
 
-    /// Returns the response with which this instance turns every request away, if it does.
+    /// Returns the error with which this instance rejects every request while it is crash-looping,
+    /// demoted or without a lease.
     pub(super) fn refusal(&self) -> Option<Answer> {
         let state = &self.s.recovery;
         if state.has(CRASH_LOOP) || state.has(DEMOTED) {
@@ -175,12 +181,14 @@ impl Step<'_> {
         state.has(NO_LEASE).then_some(Answer::Failed)
     }
 
-    /// Returns the best response that this instance's data allows.
+    /// Returns the status of a successful response: stale if this is a lagging replica, and
+    /// complete otherwise.
     pub(super) fn freshness(&self) -> Answer {
         if self.s.recovery.has(LAGGING) { Answer::Old } else { Answer::Whole }
     }
 
-    /// Reports the start or end of an impairment, and returns whether that is a change.
+    /// Sets or clears an abnormal condition, such as `CRASH_LOOP`, and reports it to the trace.
+    /// Returns whether the condition changed.
     fn set_impaired(&mut self, by: &'static str, is_impaired: bool) -> bool {
         if self.s.recovery.has(by) == is_impaired {
             return false;

@@ -13,11 +13,11 @@ use crate::sim::{Address, InstanceEvent, Instant, Span};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Replication {
-    /// The length of the log.
+    /// Number of writes in this instance's replication log.
     writes: u32,
     /// The time as of which a replica's data is current.
     as_of: Instant,
-    /// When the log was last applied.
+    /// When this replica last applied entries from the primary's log.
     applied_at: Instant,
     /// For a promoted replica, the length of its log when it was promoted.
     promoted_with: Option<u32>,
@@ -70,7 +70,8 @@ impl Step<'_> {
 
     pub(super) fn send_log(&mut self, replica: Address) {
         let is_primary = self.is_primary();
-        // A fetch from a replica that can be promoted shows that the failback is complete.
+        // A fetch from the failover replica shows that it has stepped down, so any failback is
+        // complete.
         let spec = self.mesh.layout.of(replica).and_then(|it| it.spec.replica_of.as_ref());
         if is_primary && spec.is_some_and(|spec| spec.promote_after.is_some()) {
             self.s.recovery.replication.wants_failback = false;
@@ -89,10 +90,12 @@ impl Step<'_> {
         self.arm_failover(spec);
     }
 
-    /// Applies as much of the log up to `target` as the time since the last batch allows.
+    /// Advances the replica's data towards the time `target`, at no more than the configured
+    /// catch-up speed.
     fn apply_log(&mut self, spec: &ReplicaSpec, target: Instant) {
         let (state, now) = (&mut self.s.recovery.replication, self.out.monotonic());
-        // Time without a connection is not time spent applying the log.
+        // Cap the elapsed time at two fetch intervals, so that a replica does not catch up while it
+        // is disconnected.
         let elapsed = now.since(state.applied_at).min(Span(spec.interval.0 * 2));
         let applied = Span((elapsed.0 as f64 * spec.catch_up.mean()) as u64);
         (state.as_of, state.applied_at) =
@@ -107,13 +110,15 @@ impl Step<'_> {
         self.set_impaired(LAGGING, false);
     }
 
-    /// Handles the announcement of a replica that was promoted with `shared` of this log's writes.
+    /// Demotes this primary on learning that the replica `successor` was promoted. `shared` is the
+    /// number of this primary's writes that the replica had received.
     pub(super) fn on_promoted(&mut self, successor: Address, shared: u32) {
         let spec = self.mesh.layout.of(successor).and_then(|it| it.spec.replica_of.as_ref());
         let (Some(spec), now) = (spec, self.out.monotonic()) else { return };
         let state = &mut self.s.recovery.replication;
         if state.wants_failback && state.successor.is_none() {
-            // The announcement crossed the failback, or the order to step down was lost.
+            // This instance is already primary again, so the announcement is stale or `StepDown`
+            // was lost. Send it again.
             return self.out.send(successor, Message::Control(Control::StepDown));
         }
         if state.successor.replace(successor).is_none() {
@@ -146,7 +151,8 @@ impl Step<'_> {
         self.set_impaired(DEMOTED, false);
     }
 
-    /// Makes a promoted replica a replica again. A planned failback strands no writes.
+    /// Demotes a promoted replica when the original primary takes over again. This planned failback
+    /// loses no writes.
     pub(super) fn step_down(&mut self) {
         let (state, now) = (&mut self.s.recovery.replication, self.out.monotonic());
         if state.promoted_with.take().is_some() {

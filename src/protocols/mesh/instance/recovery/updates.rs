@@ -12,7 +12,7 @@ use crate::protocols::mesh::{DiskWrite, Message, Timer};
 use crate::sim::display_names::CRASH_LOOP;
 use crate::sim::{Address, InstanceEvent, Span};
 
-/// The state of a publisher.
+/// The progress of an update's rollout, as tracked by the service that publishes it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Rollout {
     is_published: bool,
