@@ -69,14 +69,14 @@ impl Pool {
         self.0.values().filter(|request| !taken(request)).take(REQUESTS_MAX).copied().collect()
     }
 
-    /// Removes the requests of the executed `block` from the pool, and any that are too old for the
-    /// store to tell whether they were executed.
+    /// Removes the requests of the executed `block` from the pool, along with any requests so old
+    /// that `store` has evicted their deduplication records.
     pub fn settle(&mut self, block: &Block, store: &Store) {
         for request in block.requests() {
             self.0.remove(&sort_key(request));
         }
-        // A request outside this block is too old for the store to remember only if its client has
-        // sent many more since, so only the oldest requests need checking.
+        // Only a client's oldest requests can have been evicted from the store's deduplication
+        // table, so stop at the first request that the store still treats as new.
         while let Some(first) = self.0.first_entry() {
             if store.known(first.get().value().0).is_none() {
                 return;
@@ -91,7 +91,7 @@ impl Pool {
 pub struct BlockId(pub u64);
 
 impl BlockId {
-    /// The parent of the first block.
+    /// Placeholder hash that the first block of a chain uses as its parent.
     pub const GENESIS: BlockId = BlockId(0);
 
     /// Returns a short, nonzero form of the hash for display.
@@ -173,8 +173,8 @@ impl Block {
         Block::new(self.height, self.parent, !self.salt, requests)
     }
 
-    /// Creates an invalid block with the same height and parent that repeats the requests of
-    /// another block, as a Byzantine proposer might.
+    /// Creates an invalid block with this block's height and parent but the requests of `of`, as a
+    /// Byzantine proposer replaying old requests would.
     pub fn replayed(&self, of: &Block) -> Arc<Block> {
         Block::new(self.height, self.parent, !self.salt, Arc::clone(&of.requests))
     }
@@ -185,8 +185,8 @@ impl Block {
         Block::new(self.height, self.parent, salt, Arc::clone(&self.requests))
     }
 
-    /// Returns the log entry that is reported to the oracles for one request in this block. Its
-    /// content is the block hash, because replicas agree on whole blocks.
+    /// Returns the log entry that the property checkers (oracles) see for the request `call` in
+    /// this block. Its content is the block hash, because replicas agree on whole blocks.
     pub fn slot(&self, call: CallId) -> Slot {
         Slot { epoch: self.height, value: call.key(), content: self.id.0 }
     }

@@ -1,4 +1,5 @@
-//! What an explanation needs to know about a protocol, so that it need not know the protocol.
+//! A protocol-independent summary of a protocol's quorums, leader rotation and timeouts. Cause
+//! analysis uses it to explain failures without depending on individual protocols.
 
 use super::fault_bounds::{bound, quorum};
 use super::rotation;
@@ -6,7 +7,8 @@ use crate::protocols::ProtocolSpec;
 use crate::protocols::phi_accrual::{Detector, Level};
 use crate::sim::{Address, Role, Span};
 
-/// What a protocol's quorum is for.
+/// The kind of quorum that a protocol needs: for a consensus decision, for a unanimous commit, or
+/// for reads and writes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum QuorumRule {
     #[default]
@@ -21,52 +23,61 @@ pub(crate) enum QuorumRule {
     },
 }
 
-/// How the leader rotates, and how long each has to get a decision.
+/// The leader schedule of a rotating-leader protocol, and the timeout after which a leader is
+/// replaced.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Rotation {
-    /// Returns the leader of a view, or of a height and round, in a cluster of some size.
+    /// Maps `(view, _)` or `(height, round)`, and the cluster size, to the leader's node number.
     pub leader: fn((u64, u64), u16) -> u16,
     pub role: Role,
-    /// Whether a turn is called a view, as opposed to a round.
+    /// Whether the protocol calls a leader's tenure a "view" (PBFT, `HotStuff`) rather than a
+    /// "round" (Tendermint).
     pub is_view: bool,
     pub timeout: Span,
 }
 
-/// The protocol's rule for something that does not arrive in time.
+/// How a protocol reacts when an expected message does not arrive in time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum OnSilence {
-    /// After a round of this length, a missing order counts as retreat.
+    /// Byzantine generals: an order that is missing after a round of this length counts as
+    /// "retreat".
     Retreat(Span),
-    /// A missed update is never repaired.
+    /// Gossip without anti-entropy: a node that misses an update never receives it.
     NoRepair,
-    /// A node is suspected once phi exceeds this threshold.
+    /// Phi accrual failure detector: a silent node is suspected once its suspicion level (phi)
+    /// exceeds this threshold.
     Phi(Level),
-    /// A ping fails after this timeout, and a suspect is later declared dead.
+    /// SWIM: a ping fails after this timeout, and a node that stays suspected is declared dead.
     PingTimeout(Span),
 }
 
-/// What the protocol waits for before it acts on a faulty node.
+/// The condition under which a protocol considers a node to have failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Detection {
     /// The primary's lease must expire.
     Lease(Span),
-    /// No heartbeat may arrive for this long.
+    /// The node has sent no heartbeat for this long.
     Timeout(Span),
-    /// Phi must exceed a threshold, and a pause of this length does not count.
+    /// The node's suspicion level (phi) exceeds `threshold`. The detector tolerates heartbeats that
+    /// are delayed by up to `pause`.
     Phi { threshold: Level, pause: Span },
-    /// A probe must fail. Each node probes one other node in a period of this length.
+    /// The node fails a SWIM probe. Each node probes one peer per protocol period, which has this
+    /// length.
     Probe(Span),
 }
 
-/// The characteristics of a protocol with its settings. The default describes an unknown protocol.
+/// The quorums, leader rotation and failure detection of a configured protocol. The default value
+/// describes an unknown protocol.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Characteristics {
-    /// The voters, and how many of them every kind of request needs.
+    /// The voting nodes, and how many of them must be up to serve both reads and writes. `None` if
+    /// the protocol needs no quorum.
     pub quorum: Option<(Vec<Address>, usize)>,
     pub quorum_rule: QuorumRule,
     /// The number of Byzantine nodes tolerated.
     pub byzantine_max: Option<usize>,
-    /// Whether any node may coordinate a request, so that it needs a quorum of its own.
+    /// Whether any node can coordinate a request, in which case each coordinating node must reach a
+    /// quorum itself.
     pub is_leaderless: bool,
     pub lock_service: Option<Address>,
     pub rotation: Option<Rotation>,
@@ -103,7 +114,8 @@ impl Characteristics {
             ProtocolSpec::Generals(spec) => {
                 (it.quorum, it.on_silence) = (None, Some(OnSilence::Retreat(*spec.round.0.end())));
             }
-            // Three-phase commit terminates without all nodes, but it then aborts.
+            // Both protocols need every node's vote to commit. Three-phase commit can finish with
+            // votes missing, but only by aborting.
             ProtocolSpec::TwoPhaseCommit(_) | ProtocolSpec::ThreePhaseCommit(_) => {
                 it.quorum = Some(((1..=nodes).map(Address::Node).collect(), usize::from(nodes)));
                 it.quorum_rule = QuorumRule::Unanimous;

@@ -6,7 +6,7 @@ use crate::protocols::ProtocolSpec;
 use crate::protocols::paxos::Quorums;
 use crate::sim::Address;
 
-/// The number of faults tolerated.
+/// The numbers of crashed and Byzantine nodes that a cluster tolerates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Bound {
     /// Number of nodes that can be down at once while the others make progress.
@@ -51,7 +51,8 @@ pub fn bound(spec: &ProtocolSpec, nodes: u16) -> Bound {
             let needed = spec.read.unwrap_or(majority).max(spec.write.unwrap_or(majority));
             (nodes.saturating_sub(needed), 0)
         }
-        // Fault tolerance depends on the service graph and cannot be given as a number.
+        // The fault tolerance of a service mesh depends on its dependency graph and cannot be given
+        // as a node count.
         ProtocolSpec::Mesh(_) => (0, 0),
         // These protocols need no quorum, so a single surviving node can continue.
         ProtocolSpec::Gossip(_) | ProtocolSpec::Swim(_) | ProtocolSpec::PhiAccrual(_) => {

@@ -15,8 +15,8 @@ use crate::sim::collections::Chunks;
 use crate::sim::rng::mix;
 use crate::sim::{Address, CallId, Op, Outcome, Slot};
 
-/// Number of outcomes retained for each series of a client's requests. Its regular requests form
-/// one series, and a load surge forms another.
+/// Number of outcomes that the deduplication table retains per request series. A client's normal
+/// requests form one series, and the extra requests of an injected load surge form another.
 ///
 /// A client may have several requests pending, so keeping only the last is not enough, but the
 /// table must be bounded. An evicted request should already have timed out: this limit covers the
@@ -93,18 +93,18 @@ impl Command {
     }
 }
 
-/// Converts a log entry to the form that is reported to the oracles. An entry without a command is
-/// a no-op.
+/// Converts a log entry to the protocol-independent `Slot` that the property checkers (oracles)
+/// read. An entry without a command is a no-op.
 pub fn slot(epoch: u64, command: Option<&Command>) -> Slot {
     command.map_or(Slot::no_op(epoch), |command| Slot::of(epoch, command.call, command.op))
 }
 
-/// Number of low bits of a stored value that a bit-flip fault can hit. Clients' values use only
-/// these bits.
+/// Number of low bits of a stored value that a bit-flip fault can hit. Limited so that the
+/// corrupted value is still plausible.
 pub const BITS: u64 = 32;
 
-/// Flips one bit in one of the written values, both chosen by the random number `bit`. Returns
-/// `false` if there are no writes.
+/// Flips one bit in the value of one write in `commands`. The random number `bit` selects both the
+/// write and the bit. Returns `false` if there are no writes.
 pub fn flip_one<'a>(commands: impl Iterator<Item = &'a mut Command>, bit: u64) -> bool {
     let mut values: Vec<&mut u64> = commands
         .filter_map(|command| match &mut command.op {
@@ -132,10 +132,11 @@ pub enum Applied {
     Forgotten,
 }
 
-/// Deduplication state for one series of a client's requests.
+/// Deduplication state for one series of a client's requests: either its normal requests or those
+/// added by a load surge.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct Session {
-    /// Requests up to and including this serial number have been evicted.
+    /// Highest request serial number whose outcome has been evicted from the deduplication table.
     forgotten: u32,
     /// Outcomes of recent requests, sorted by serial number. Shared between snapshots, because each
     /// replica keeps thousands per client.
@@ -191,7 +192,8 @@ impl Store {
         self.sessions.get(&call.series())?.known(call.serial)
     }
 
-    /// Applies a command, unless it asks for deduplication and its request is not new.
+    /// Applies a command to the store. If `command.once` is set, a request that was already applied
+    /// is not applied again.
     pub fn apply(&mut self, command: &Command) -> Applied {
         let CallId { serial, .. } = command.call;
         let (session, is_new) = match self.sessions.get_mut(&command.call.series()) {
@@ -297,8 +299,9 @@ mod tests {
         assert_eq!((session.outcomes.len(), session.forgotten), (CALLS_KEPT, 3));
     }
 
-    /// Requests in a load surge have higher serial numbers than the regular requests that follow
-    /// it, so evicting them must not make those regular requests look too old.
+    /// A client's load-surge requests have higher serial numbers than its later normal requests.
+    /// Evicting the surge from the deduplication table must not make the normal requests look too
+    /// old.
     #[test]
     fn eviction_in_one_series_does_not_affect_another() {
         let mut store = Store::default();

@@ -20,10 +20,11 @@ use super::kv_store::{Command, Store};
 use crate::sim::collections::Chunks;
 use crate::sim::{Address, CallId, LogRow, NodeStatus, Op, Outbox, Outcome, Protocol, Role};
 
-/// Number of outcomes that a node retains per client. Exceeds a client's pending requests and
-/// retries.
+/// Number of transaction outcomes that a node retains per client. It is larger than the number of
+/// requests and retries that a client can have pending.
 pub const OUTCOMES_KEPT: u32 = 2_048;
-/// Highest client number that is served. Bounds a node's memory use.
+/// Highest client number whose transactions are accepted. This bounds the per-client state that a
+/// node keeps.
 pub const CLIENTS_MAX: u16 = 1_000;
 /// Maximum number of in-doubt transactions at a participant. It votes NO on further ones.
 pub const PREPARED_MAX: usize = 1_024;
@@ -58,8 +59,8 @@ pub struct Prepared {
     pub phase: Phase,
 }
 
-/// The retained transaction outcomes for one series of a client's requests, such as its regular
-/// requests or a load surge.
+/// The retained transaction outcomes for one series of a client's requests: either its normal
+/// requests or those added by a load surge.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct SeriesOutcomes {
     /// Whether each transaction committed, sorted by (serial, attempt).
@@ -72,7 +73,8 @@ struct SeriesOutcomes {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Outcomes {
     clients: OrdMap<(Address, u32), SeriesOutcomes>,
-    /// Total number of outcomes, including evicted ones.
+    /// Total number of transactions that committed or aborted, including those whose outcomes were
+    /// evicted.
     ended: u64,
     committed: u64,
 }
@@ -186,7 +188,7 @@ impl Records {
         NodeStatus { role, leader, length, decided: commits, ..NodeStatus::default() }
     }
 
-    /// Returns the inspector rows common to all participants.
+    /// Returns the (label, value) rows that the UI's node inspector shows for a participant.
     pub fn rows(&self, locks: &Locks) -> Vec<(&'static str, String)> {
         let doubts = self.prepared.len();
         let waits = match doubts {
@@ -216,7 +218,7 @@ impl Records {
         true
     }
 
-    /// Returns the last `rows` in-doubt transactions as log rows.
+    /// Formats the last `rows` in-doubt transactions for display as the participant's log.
     pub fn log_rows(&self, rows: usize) -> Vec<LogRow> {
         let skipped = self.prepared.len().saturating_sub(rows);
         let doubts = (1..).zip(&self.prepared).skip(skipped);
@@ -233,11 +235,10 @@ impl Records {
     }
 }
 
-/// Offset that a Byzantine node adds to a value to forge it, so that it differs from any value that
-/// a client writes.
+/// Offset that a Byzantine node adds to a written value to forge it.
 pub const FALSE_VALUE: u64 = 900_000_000;
-/// Number of low bits of a written value that a bit-flip fault can hit. Clients' values use only
-/// these bits.
+/// Number of low bits of a written value that a bit-flip fault can hit. Limited so that the
+/// corrupted value is still plausible.
 const FLIPPED_BITS: u64 = 24;
 
 /// Flips one of the low bits of a value.
@@ -311,7 +312,8 @@ impl Locks {
     }
 }
 
-/// Returns whether a transaction comes from a client numbered at most `CLIENTS_MAX`.
+/// Returns whether nodes accept the transaction, which requires its client number to be at most
+/// `CLIENTS_MAX`.
 pub fn is_served(transaction: CallId) -> bool {
     matches!(transaction.client, Address::Client(number) if number <= CLIENTS_MAX)
 }

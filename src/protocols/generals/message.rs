@@ -55,8 +55,8 @@ impl Order {
         Order { call: call.key(), key, value }
     }
 
-    /// Converts an order to the log entry that is reported to the oracles. "Retreat" becomes a
-    /// no-op.
+    /// Converts an order to the log entry that the property checkers (oracles) read. "Retreat"
+    /// becomes a no-op.
     pub(super) fn slot(order: Option<Order>) -> Slot {
         order.map_or(Slot::no_op(0), |Order { call, key, value }| {
             let content = Slot::content_of(Op::Write { key, value });
@@ -89,7 +89,7 @@ pub enum Message {
     /// An unsigned (oral) message: the sender's claim that the commander's order reached it along
     /// `path`.
     Oral {
-        /// The order number, starting at 1.
+        /// Sequence number of the order, starting at 1.
         slot: u64,
         /// The order, or `None` for "retreat".
         order: Option<Order>,
@@ -106,7 +106,7 @@ pub enum Message {
 }
 
 impl Message {
-    /// Returns the order number.
+    /// Returns the sequence number of the order that this message is about.
     pub fn slot(&self) -> u64 {
         match self {
             Message::Oral { slot, .. } => *slot,
@@ -122,8 +122,8 @@ impl Message {
         }
     }
 
-    /// Returns this message with its order replaced by `said`, or `None` if that needs a signature
-    /// that the Byzantine node cannot forge.
+    /// Returns this message with its order replaced by `replacement`, or `None` if that needs a
+    /// signature that the Byzantine node cannot forge.
     pub(super) fn with_order(
         &self,
         said: Option<Order>,
@@ -185,7 +185,8 @@ impl Message {
     }
 }
 
-/// Returns the long and short display labels of a message, or `None` to use the name of its kind.
+/// Returns the long and short display labels of a message, or `None` to display the message type's
+/// name instead.
 pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
     Some(match summary.kind.name {
         "Order" | "SignedOrder" if summary.values[1] == 1 => ("order: attack", "attack"),

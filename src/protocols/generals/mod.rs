@@ -90,7 +90,7 @@ pub const ANSWERED_MAX: usize = 1_024;
 /// Maximum number of messages that agreeing on one order may take. More would make the simulation
 /// too slow.
 pub const MESSAGES_MAX: u64 = 200_000;
-/// Maximum number of received values that the inspector lists.
+/// Maximum number of received order values that the UI's node inspector lists for a lieutenant.
 const RECEIVED_ROWS_MAX: usize = 9;
 
 /// Configuration of the Byzantine generals protocol.
@@ -118,7 +118,8 @@ impl Default for GeneralsSpec {
     }
 }
 
-/// The protocol's catalogue entry.
+/// Catalogue entry for the Byzantine generals protocol: its description, fault tolerance and
+/// checked properties.
 pub static ENTRY: Entry = Entry {
     name: "generals",
     also: &["byzantine-generals", "om"],
@@ -223,9 +224,10 @@ pub struct Generals {
 /// A general's timers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Timer {
-    /// A round of the order with this number has ended.
+    /// Fires at the end of each message round for the order with this sequence number.
     Round(u64),
-    /// All orders that began before this general restarted have finished.
+    /// Fires after a restart, once all orders that began before the restart must have finished. The
+    /// lieutenant then takes part again.
     Rejoin,
 }
 
@@ -269,13 +271,13 @@ pub struct State {
     /// Whether this lieutenant has just restarted. It then skips the orders that it learns of,
     /// because it may have missed some of their messages.
     has_just_restarted: bool,
-    // Results of obeyed orders.
+    // The key-value store that obeyed orders write to, and the history of those orders.
     store: OrdMap<u64, u64>,
     obeyed: u64,
     last: VecDeque<LogLine>,
 }
 
-/// The number and outcome of a recent order.
+/// A recently decided order and its sequence number, kept for display. `None` means "retreat".
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct LogLine {
     slot: u64,
@@ -404,8 +406,8 @@ impl Protocol for Generals {
     }
 
     fn switches(&mut self) -> Vec<(&'static str, &mut bool)> {
-        // Offer the signatures switch only if running without signatures would stay within the
-        // message limit.
+        // Let the user toggle signatures only if the unsigned algorithm, which sends far more
+        // messages, would stay within `MESSAGES_MAX`.
         let oral = GeneralsSpec { signatures: false, ..self.spec.clone() };
         let may_turn = oral.check(self.nodes).is_ok();
         may_turn.then_some(("signatures", &mut self.spec.signatures)).into_iter().collect()

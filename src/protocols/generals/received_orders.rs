@@ -14,7 +14,7 @@ const SIGNED_MAX: usize = 2;
 pub struct Hearing {
     /// The current round, starting at 1. Messages from earlier rounds are ignored as late.
     pub round: u16,
-    /// The oral values received, by relay path.
+    /// The unsigned orders received so far, keyed by the path of generals that relayed each one.
     told: BTreeMap<Path, Option<Order>>,
     /// The distinct orders signed by the commander.
     signed: Vec<SignedOrder>,
@@ -25,7 +25,7 @@ impl Hearing {
         Hearing { round: 1, told: BTreeMap::new(), signed: Vec::new() }
     }
 
-    /// Records an oral value, unless one was already received on `path`. Returns whether it was
+    /// Records an unsigned order, unless one was already received on `path`. Returns whether it was
     /// recorded.
     pub(super) fn tell(&mut self, path: Path, order: Option<Order>) -> bool {
         let is_new = !self.told.contains_key(&path);
@@ -91,7 +91,7 @@ impl Hearing {
         self.signed.len() > 1
     }
 
-    /// Formats up to `most` received values, shortest path first.
+    /// Formats up to `limit` received orders for display, shortest relay path first.
     pub(super) fn describe_values(&self, most: usize) -> impl Iterator<Item = String> + '_ {
         let mut oral: Vec<_> = self.told.iter().collect();
         oral.sort_by_key(|(path, _)| path.len());

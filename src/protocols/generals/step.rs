@@ -10,10 +10,10 @@ use super::{
 };
 use crate::sim::{Address, CallId, Event, Op, Outbox, Outcome, ProtocolEvent, Span};
 
-/// Number of past orders kept for the inspector.
+/// Number of recently decided orders that a general keeps for display in the UI's node inspector.
 const LOG_ROWS_MAX: usize = 64;
 
-/// The context for handling one event.
+/// A general's configuration, state and outbox, borrowed while it handles one event.
 pub(super) struct Step<'a> {
     pub generals: &'a Generals,
     pub s: &'a mut State,
@@ -21,8 +21,8 @@ pub(super) struct Step<'a> {
 }
 
 impl Generals {
-    /// Returns the duration of all rounds of an order, plus one round for generals that started
-    /// late.
+    /// Returns the time needed to agree on one order: all m + 1 rounds, plus one spare round for
+    /// generals that started late.
     pub(super) fn all_rounds(&self) -> RangeInclusive<Span> {
         let rounds = u64::from(self.depth()) + 2;
         let (low, high) = (self.spec.round.0.start(), self.spec.round.0.end());
@@ -40,8 +40,8 @@ impl Generals {
 }
 
 impl State {
-    /// Returns the order that a traitor sends instead of "retreat": the one that it obeyed for
-    /// `slot`, or else the most recent one.
+    /// Returns the order that a traitor sends instead of "retreat": the order that it obeyed with
+    /// sequence number `slot`, or else its most recent one.
     pub(super) fn contrary_to_retreat(&self, slot: u64) -> Option<Order> {
         let last = self.last.iter().rev().find(|line| line.slot == slot);
         last.and_then(|line| line.order).or_else(|| self.last.back().and_then(|line| line.order))
@@ -80,7 +80,7 @@ impl Step<'_> {
         }
     }
 
-    // Commander.
+    // Event handlers for the commander.
 
     fn request(&mut self, call: CallId, op: Op) {
         let commander = self.generals.commander();
@@ -95,7 +95,8 @@ impl Step<'_> {
         }
     }
 
-    /// Handles a write: ignores duplicates, then issues the order or queues it.
+    /// Handles a client's write by issuing it as an order, or queueing it if too many orders are in
+    /// progress. A retried write is not issued again.
     fn handle_write(&mut self, call: CallId, order: Order) {
         if self.s.answered.contains(&order.call) {
             return self.out.answer(call, Outcome::Written);
@@ -155,9 +156,10 @@ impl Step<'_> {
         }
     }
 
-    // Lieutenant.
+    // Event handlers for a lieutenant.
 
-    /// Handles a received order, unless its path is invalid or it is late.
+    /// Records and relays an order received from another general. Ignores it if its relay path is
+    /// invalid or its round has ended.
     fn receive(&mut self, from: u16, msg: Message) {
         let (slot, path) = (msg.slot(), msg.path());
         if self.s.me == self.generals.commander() || !self.is_valid_path(from, &path) {
@@ -240,7 +242,8 @@ impl Step<'_> {
         }
     }
 
-    /// Decides early if all expected messages have arrived.
+    /// Decides on order number `slot` without waiting for the round timer if all its expected
+    /// messages have arrived.
     fn decide_if_complete(&mut self, slot: u64) {
         let all = self.generals.audience();
         if self.s.received_orders.get(&slot).is_some_and(|hearing| hearing.count() >= all) {

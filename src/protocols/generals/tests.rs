@@ -7,7 +7,7 @@ use super::*;
 use crate::sim::rng::{Identity, KeyedRng};
 use crate::sim::{Effect, Instant, Op, WriteId};
 
-/// A Byzantine general, its kind of lie, and the recipients of its forged messages.
+/// A Byzantine general, the way in which it forges messages, and the recipients of those messages.
 struct Traitor {
     who: u16,
     tells: LieKind,
@@ -18,7 +18,7 @@ fn traitor(who: u16, to: &[u16]) -> Traitor {
     Traitor { who, tells: LieKind::Contrary, to: to.to_vec() }
 }
 
-/// The result of running one order.
+/// The decisions, message count and final states after the generals have agreed on one order.
 struct Outcome {
     /// The decisions of each general, indexed by node number minus one. There should be at most one
     /// each.
@@ -197,7 +197,8 @@ fn missing_report_counts_as_retreat_and_does_not_block() {
 /// report. `true` is "attack".
 type Inputs = (bool, bool);
 
-/// Delivers an order and a report to a lieutenant among three generals, and returns its inputs.
+/// Delivers the commander's order and the other lieutenant's report to lieutenant `me` in a
+/// three-general army. Returns whether each of the two said "attack".
 fn inputs_of(me: u16, ordered: bool, reported: bool) -> Inputs {
     let generals = generals(3, 1, false);
     let other = 5 - me;
@@ -207,8 +208,8 @@ fn inputs_of(me: u16, ordered: bool, reported: bool) -> Inputs {
     let theirs = Path::from_slice(&[1, other]);
     let msg = Message::Oral { slot: 1, order: word(ordered), path: ours.clone() };
     generals.step(&mut state, Event::Deliver { from: Address::Node(1), msg }, &mut outbox(me));
-    // Read the order now, because the lieutenant decides and discards its inputs on the second
-    // message.
+    // Read the commander's order now, because the lieutenant decides and discards the received
+    // values when the second message arrives.
     let direct = state.hearing(1).map(|hearing| hearing.told(&ours).is_some());
     let msg = Message::Oral { slot: 1, order: word(reported), path: theirs };
     let mut out = outbox(me);
@@ -217,7 +218,8 @@ fn inputs_of(me: u16, ordered: bool, reported: bool) -> Inputs {
     (direct.expect("it listens"), reported)
 }
 
-/// Applies a decision rule, encoded as one bit for each of the four possible inputs.
+/// Returns whether a lieutenant that follows `rule` attacks. `rule` is a truth table with one bit
+/// for each combination of the commander's order and the other lieutenant's report.
 fn obeys(rule: u8, (ordered, reported): Inputs) -> bool {
     rule >> (u8::from(ordered) * 2 + u8::from(reported)) & 1 == 1
 }
@@ -226,8 +228,8 @@ fn obeys(rule: u8, (ordered, reported): Inputs) -> bool {
 fn no_decision_rule_lets_three_generals_tolerate_a_traitor() {
     let words = [false, true];
     for (second, third) in (0..16).flat_map(|a| (0..16).map(move |b| (a, b))) {
-        // Check whether a lying lieutenant can make the other disobey a loyal commander (a
-        // violation of IC2).
+        // Check whether a traitorous lieutenant can make the loyal lieutenant disobey a loyal
+        // commander (a violation of IC2).
         let loses_to_lieutenant = words.iter().any(|&order| {
             words.iter().any(|&lie| {
                 obeys(second, inputs_of(2, order, lie)) != order

@@ -1,4 +1,4 @@
-//! A `HotStuff` replica's status summary for the grid and full report for the inspector.
+//! Describes a `HotStuff` replica for the UI: a short status and a detailed report.
 
 use std::sync::Arc;
 

@@ -19,7 +19,7 @@ pub enum Phase {
 }
 
 impl Phase {
-    /// Returns the phase's name in the paper.
+    /// Returns the phase's name as the `HotStuff` paper spells it, such as "pre-commit".
     pub const fn word(self) -> &'static str {
         match self {
             Phase::Prepare => "prepare",
@@ -68,14 +68,15 @@ impl Certificate {
 /// A timeout vote: a replica's request to leave a view that has timed out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Wish {
-    /// The view to leave.
+    /// The view that timed out, which the sender wants to leave.
     pub view: u64,
 }
 
 /// The proof that let a replica enter its view. Other replicas can use it to enter the same view.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Entry {
-    /// A quorum certificate from this view, or a `commitQC` from the previous one.
+    /// A quorum certificate from the view being entered, or a commit certificate (`commitQC`) from
+    /// the view before it.
     Certified(Arc<Certificate>),
     /// A timeout certificate: `n - f` timeout votes for the previous view.
     Wished(Arc<[Signed<Wish>]>),
@@ -113,8 +114,8 @@ pub type Branch = Arc<[Arc<Block>]>;
 /// A `HotStuff` message. The transport identifies the sender.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Message {
-    /// Informs a view's leader that the sender has entered the view, and of its highest prepared
-    /// block.
+    /// Tells a view's leader that the sender has entered the view, and reports the sender's highest
+    /// prepared block.
     NewView {
         view: u64,
         /// The sender's newest quorum certificate of prepare votes (`prepareQC`). `None` represents
@@ -132,7 +133,8 @@ pub enum Message {
         high: Option<Arc<Certificate>>,
         /// The undecided ancestors of the prepared block that the proposal extends.
         branch: Branch,
-        /// The leader's proof for entering the view, so that lagging replicas can follow.
+        /// The certificate that let the leader enter this view, so that lagging replicas can enter
+        /// it too.
         entry: Option<Entry>,
     },
     /// A vote, sent to the leader.
@@ -147,18 +149,19 @@ pub enum Message {
         /// Number of blocks that the sender has decided.
         height: u64,
     },
-    /// Requests decided blocks.
+    /// Asks a peer for the decided blocks that the sender is missing.
     Fetch {
         /// Height of the first block requested.
         height: u64,
     },
-    /// Decided blocks, and the proof needed to enter the sender's view.
+    /// Catch-up reply for a lagging replica: decided blocks, and the certificate needed to enter
+    /// the sender's view.
     Decided {
         /// Consecutive decided blocks.
         blocks: Branch,
-        /// The quorum certificate that proves that the last of these blocks was decided.
+        /// The quorum certificate that proves that the last block in `blocks` was decided.
         proof: Option<Arc<Certificate>>,
-        /// The sender's proof for entering its view.
+        /// The certificate that let the sender enter its current view.
         entry: Option<Entry>,
     },
     /// A message that was corrupted in transit and fails signature verification.
@@ -247,7 +250,8 @@ pub static DECIDED: MessageKind = kind("Decided", '▣', MessageClass::Reply, &[
 /// Display metadata for a corrupted message.
 pub static GARBLED: MessageKind = kind("Garbled", '×', MessageClass::Control, &[]);
 
-/// Returns the long and short display labels of a message, or `None` to use the name of its kind.
+/// Returns the long and short display labels of a message, or `None` to display the message type's
+/// name instead.
 pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
     Some(match summary.kind.name {
         "Decided" => ("catch-up reply", "catch-up"),

@@ -112,7 +112,7 @@ impl HotStuffSpec {
     }
 }
 
-/// The protocol's catalogue entry.
+/// Catalogue entry for `HotStuff`: its description, fault tolerance and checked properties.
 pub static ENTRY: Listed = Listed {
     name: "hotstuff",
     also: &[],
@@ -178,7 +178,7 @@ pub struct HotStuff {
 pub enum Timer {
     /// The current view has timed out.
     View,
-    /// Retransmit the `Timeout` message.
+    /// Time to retransmit the replica's last messages for the current view, in case they were lost.
     Retry,
 }
 

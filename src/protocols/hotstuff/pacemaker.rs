@@ -26,7 +26,8 @@ use crate::sim::{Signed, Span};
 pub const BLOCKS_MAX: u64 = 32;
 
 impl Step<'_> {
-    /// Keeps the view timer armed while there is pending work.
+    /// Arms the view timer if requests or blocks are waiting to be decided, and disarms it
+    /// otherwise.
     pub(super) fn pace(&mut self) {
         let runs = self.s.has_work() && !self.s.wished;
         if runs && !self.s.times {
@@ -65,7 +66,8 @@ impl Step<'_> {
         self.out.arm(Timer::Retry, again..=again);
     }
 
-    /// Retransmits the last messages in case they were lost. The paper assumes reliable links.
+    /// Retransmits the replica's last messages for the current view in case they were lost. The
+    /// paper assumes reliable links, so it has no such step.
     pub(super) fn retry(&mut self) {
         if self.s.wished {
             return self.wish();
@@ -89,9 +91,9 @@ impl Step<'_> {
         }
     }
 
-    /// Handles a vote for a past view. Only `n - f` votes are needed, so one late vote for the
-    /// previous view is normal, and the result is already in flight to its sender. A repeated or
-    /// older vote means that the sender is lagging.
+    /// Handles a vote for a past view by sending catch-up data if the voter is lagging. A first
+    /// late vote for the previous view is ignored: only `n - f` votes are needed, so it is normal,
+    /// and the view's result is already on its way to the voter.
     pub(super) fn late_vote(&mut self, from: u16, view: u64) {
         let just_over = view.saturating_add(1) == self.s.view;
         if !just_over || !self.s.late.insert(from) {
@@ -99,7 +101,8 @@ impl Step<'_> {
         }
     }
 
-    /// Sends the proof for the current view to a replica that is still in an earlier one.
+    /// Sends a replica that is in an earlier view the certificate that it needs to enter the
+    /// current one.
     pub(super) fn left_behind(&mut self, from: u16) {
         let height = self.s.height();
         self.send_catch_up(from, height);
@@ -147,7 +150,8 @@ impl Step<'_> {
         }
     }
 
-    /// Enters the view that `entry` proves, if it is later than the current one.
+    /// Enters the view that the certificate `entry` justifies, if that view is later than the
+    /// current one.
     pub(super) fn enter_by(&mut self, entry: Entry) {
         let view = entry.view(self.h.nodes, self.quorum());
         if let Some(view) = view.filter(|view| *view > self.s.view) {
@@ -180,7 +184,9 @@ impl Step<'_> {
         }
     }
 
-    /// Handles a proposal for a later view, or one that was buffered until its view began.
+    /// Handles a proposal for a later view: enters that view if the proposal carries a certificate
+    /// for it, and otherwise buffers the proposal. Called again for a buffered proposal on each
+    /// view change.
     pub(super) fn ahead(&mut self, from: u16, msg: Message) {
         let Message::Prepare { view, block, high, branch, entry } = &msg else { return };
         if from != self.h.leader(*view) {
@@ -241,8 +247,8 @@ impl Step<'_> {
         if let Some(proof) = proof.filter(proven) {
             let known = self.s.height();
             self.learn(blocks, proof);
-            // Fetch more only after making progress. A divergent chain would otherwise be fetched
-            // forever.
+            // Fetch more blocks only if this batch extended the chain. A replica whose chain has
+            // diverged would otherwise fetch the same batch forever.
             let height = self.s.height();
             if blocks.len() as u64 >= BLOCKS_MAX && height > known {
                 self.send(from, Message::Fetch { height: height + 1 });
@@ -274,7 +280,8 @@ impl Step<'_> {
         self.settle();
     }
 
-    /// Executes a pending decision if all its blocks have arrived, and otherwise keeps it pending.
+    /// Executes the block that the commit certificate `waiting` decides if all its ancestors have
+    /// now arrived, and otherwise keeps waiting for them.
     fn retry_pending_decision(&mut self, waiting: &Arc<Certificate>) {
         if waiting.block.height() <= self.s.height() {
             return;

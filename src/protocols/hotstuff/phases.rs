@@ -47,8 +47,8 @@ impl Step<'_> {
         }
         let here = self.s.new_views.values().filter(|(of, _)| *of == view);
         let highs: Vec<&Arc<Certificate>> = here.clone().filter_map(|(_, h)| h.as_ref()).collect();
-        // Wait for a quorum of replicas in this view. The 1 is the leader, which sends itself no
-        // message.
+        // Wait for `NewView` messages from a quorum. The `+ 1` counts the leader, which does not
+        // send one to itself.
         if here.count() + 1 < usize::from(self.quorum()) {
             return;
         }
@@ -185,7 +185,8 @@ impl Step<'_> {
         extends || view_of(high) > locked.view
     }
 
-    /// Pre-commit, commit and decide phases: handles a certificate.
+    /// Handles a quorum certificate from the leader: votes in the next phase, or executes the block
+    /// if it is a commit certificate.
     pub(super) fn certified(&mut self, from: u16, certificate: &Arc<Certificate>) {
         if !certificate.is_proven(self.h.nodes, self.quorum()) {
             return;

@@ -76,23 +76,23 @@ pub struct State {
     /// This replica's number.
     pub me: u16,
 
-    // Decided state.
+    // The decided chain and the state machine that it drives.
     /// The decided blocks, starting at height 1.
     pub chain: Vector<Decided>,
-    /// Number of log slots in the chain, one per request.
+    /// Total number of requests in the decided blocks. Each request counts as one log entry.
     pub slots: u64,
-    /// The state machine.
+    /// The key-value store to which decided requests are applied.
     pub store: Store,
     /// Requests waiting to be proposed.
     pub pool: Pool,
 
-    // Replica state.
+    // Voting state and undecided blocks.
     /// The voting state that must survive a crash: the last vote, the newest prepare certificate
     /// and the lock.
     pub promise: Promise,
     /// The current view, starting at 1.
     pub view: u64,
-    /// The proof with which the replica entered the current view.
+    /// The certificate that let the replica enter the current view.
     pub entry: Option<Entry>,
     /// Undecided blocks, by hash.
     pub tree: BTreeMap<BlockId, Arc<Block>>,
@@ -101,7 +101,7 @@ pub struct State {
     /// A proposal for a later view and its sender, buffered until that view is entered.
     pub early: Option<(u16, Message)>,
 
-    // Pacemaker state.
+    // State for view timeouts and view changes (the pacemaker).
     /// Number of consecutive views that ended without a decision.
     pub failures: u32,
     /// Whether the view timer is armed.
@@ -113,7 +113,7 @@ pub struct State {
     /// The highest timeout vote from each replica.
     pub wishes: BTreeMap<u16, Signed<Wish>>,
 
-    // Leader state.
+    // State that is used only while this replica leads the view.
     /// The view and prepare certificate from each replica's newest `NewView` message.
     pub new_views: BTreeMap<u16, (u64, Option<Arc<Certificate>>)>,
     /// The last message broadcast in this view, kept for retransmission.
@@ -155,8 +155,8 @@ impl State {
     }
 
     /// Recovers the chain and voting state from disk. A block that does not match its parent or its
-    /// certificate is corrupt, so it and all later blocks must be fetched again. Returns the
-    /// recovered slots and whether corruption was found.
+    /// certificate is corrupt, so it and all later blocks must be fetched again. Returns one log
+    /// entry per recovered request, and whether corruption was found.
     pub fn restore(&mut self, disk: &Stable) -> (Vec<Slot>, bool) {
         let mut slots = Vec::new();
         self.promise = disk.promise.clone();
@@ -192,8 +192,8 @@ impl State {
         self.chain.last().map_or(BlockId::GENESIS, |decided| decided.block.id())
     }
 
-    /// Returns the undecided blocks from the tip up to and including `to`, oldest first. Returns
-    /// `None` if any is missing or `to` does not extend the decided chain.
+    /// Returns the undecided blocks between the last decided block and `to`, including `to`, oldest
+    /// first. Returns `None` if any is missing or `to` does not extend the decided chain.
     pub fn path(&self, to: &Arc<Block>) -> Option<Vec<Arc<Block>>> {
         let mut path = vec![Arc::clone(to)];
         let mut below = to.parent();

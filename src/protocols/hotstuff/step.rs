@@ -9,12 +9,13 @@ use crate::protocols::common::bft_block::{Block, bears, is_genuine, quorum};
 use crate::protocols::common::kv_store::Applied;
 use crate::sim::{Address, CallId, Event, Outbox, ProtocolEvent, Role};
 
-/// Maximum number of undecided blocks kept. Each view adds one.
+/// Maximum number of undecided blocks that a replica stores. Each view can add one block.
 const TREE_MAX: usize = 256;
-/// Maximum number of blocks in a branch sent to a peer. Older blocks must be fetched.
+/// Maximum number of undecided ancestor blocks attached to a message. The receiver must fetch older
+/// ones.
 const BRANCH_MAX: usize = 64;
 
-/// The context for handling one event.
+/// A replica's configuration, state and outbox, borrowed while it handles one event.
 pub(super) struct Step<'a> {
     pub h: &'a HotStuff,
     pub s: &'a mut State,
@@ -22,7 +23,8 @@ pub(super) struct Step<'a> {
 }
 
 impl Step<'_> {
-    /// Handles one event.
+    /// Dispatches one event to its handler, then proposes a block if possible and updates the view
+    /// timer.
     pub fn take(mut self, event: Event<HotStuff>) {
         match event {
             Event::Deliver { from, msg } => {
@@ -105,7 +107,7 @@ impl Step<'_> {
         self.out.save(Delta::Promise(self.s.promise.clone(), branch));
     }
 
-    /// Reports whether this replica is the leader of its current view.
+    /// Records in the trace whether this replica is the leader of its current view.
     pub fn set_role(&mut self) {
         let leads = self.h.leader(self.s.view) == self.s.me;
         let role = if leads { Role::Proposer } else { Role::Validator };

@@ -8,7 +8,8 @@ use crate::protocols::common::bft_block::{Block, BlockId, Request};
 use crate::sim::rng::{Identity, KeyedRng, mix};
 use crate::sim::{CallId, Effect, Instant, LieKind, Op, Signed, WriteId};
 
-/// Replica `n4` in a cluster of four, with the effects of its last step.
+/// Test harness for replica `n4` in a cluster of four. Records the effects, such as sent messages,
+/// of the last event that it handled.
 struct Node {
     h: HotStuff,
     state: State,
@@ -19,7 +20,7 @@ struct Node {
 
 const ME: Address = Address::Node(4);
 
-/// Signs a value as any node or client.
+/// Signs `value` as `by`, which may be any node or client.
 fn sign<T>(by: Address, value: T) -> Signed<T> {
     ByzantineSigner::new(by, LieKind::Value, Vec::new())
         .sign(by, value)
@@ -105,7 +106,7 @@ impl Node {
         self.hear(self.h.leader(view), Message::Certified(certificate));
     }
 
-    /// Returns the view and phase of each vote sent in the last step.
+    /// Returns the view and phase of each vote that the replica sent while handling the last event.
     fn voted(&self) -> Vec<(u64, Phase)> {
         let cast = |effect: &Effect<HotStuff>| match effect {
             Effect::Send { msg: Message::Vote(signed), .. } => {
@@ -209,7 +210,7 @@ fn a_later_view_is_entered_by_proof_alone() {
     node.propose(5, &mine, None, None);
     assert_eq!((node.state.view, node.voted()), (1, vec![]));
     // Three timeout votes for view 4 move the replica to view 5. It still does not vote for the
-    // proposal that arrived early.
+    // view 5 proposal that it received before entering that view.
     for k in 1..=3 {
         let wish = sign(Address::Node(k), Wish { view: 4 });
         node.hear(k, Message::Timeout { wish, height: 0 });

@@ -17,7 +17,8 @@ pub struct Quorums {
 }
 
 impl Quorums {
-    /// Returns the quorum sizes for a cluster of `nodes`. Each defaults to a majority.
+    /// Returns the quorum sizes for a cluster of `nodes`. A size that is `None` defaults to a
+    /// majority.
     pub fn of(nodes: u16, prepare: Option<u16>, accept: Option<u16>) -> Quorums {
         let majority = nodes / 2 + 1;
         Quorums { prepare: prepare.unwrap_or(majority), accept: accept.unwrap_or(majority) }

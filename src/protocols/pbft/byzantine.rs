@@ -18,7 +18,8 @@ use crate::sim::rng::mix;
 use crate::sim::{ByzantineSigner, Flip, LieKind, Op, Signed};
 
 impl Pbft {
-    /// Returns the forged replacement for `msg`, or `None` if the lie kind does not apply to it.
+    /// Returns the message that a Byzantine replica sends instead of `msg`, or `None` if its kind
+    /// of forgery does not apply to this message type.
     pub(super) fn lie(
         &self,
         s: &State,
@@ -32,8 +33,8 @@ impl Pbft {
         }
     }
 
-    /// Forges a message for a conflicting ordering of requests, in which each sequence number gets
-    /// the request of the previous one. This fixed rule lets colluding replicas agree without
+    /// Forges a message for equivocation, in which each sequence number is assigned the request of
+    /// the previous sequence number. This fixed rule lets colluding replicas agree without
     /// coordinating. Also forges checkpoint digests.
     fn contrary(&self, s: &State, msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
         match msg {
@@ -69,8 +70,9 @@ impl Pbft {
         }
     }
 
-    /// Returns the request at the sequence number before that of `said`, in the same view, unless
-    /// it is the same request.
+    /// Returns the request that an equivocating replica substitutes in `said`: the one at the
+    /// previous sequence number in the same view. Returns `None` if that request is unknown or the
+    /// same.
     fn other_request(&self, s: &State, said: &Statement) -> Option<Request> {
         let slot = s.slots.get(&said.seq.checked_sub(1)?)?;
         let digest = slot.order(self.primary(said.view), said.view)?;
@@ -113,8 +115,9 @@ impl Pbft {
         }
     }
 
-    /// Forges a certificate that assigns the first sequence number after the stable checkpoint to a
-    /// request from another slot. It carries only the signatures of colluding replicas.
+    /// Forges a prepared certificate that assigns the first sequence number after the stable
+    /// checkpoint to a request that has another sequence number. Only colluding replicas'
+    /// signatures are on it.
     fn false_certificate(
         &self,
         s: &State,
@@ -147,9 +150,9 @@ impl Pbft {
                 signer.sign(change.by(), said).map(|change| Message::ViewChange(Arc::new(change)))
             }
             Message::NewView(new) => {
-                // A Byzantine primary can rewrite only the view-change messages of colluding
-                // replicas. It can merely omit requests that others prepared, and its pre-prepares
-                // then fail to match their messages.
+                // Remove the prepared certificates from colluding replicas' view-change messages
+                // and pre-prepare only null requests. Correct replicas' messages cannot be
+                // rewritten, so backups detect the mismatch if one of them prepared a request.
                 let NewView { view, changes, .. } = new.value();
                 let bare = |change: &Signed<ViewChange>| {
                     let ViewChange { view, stable, .. } = change.value();

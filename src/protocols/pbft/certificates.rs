@@ -36,7 +36,7 @@ pub struct Prepared {
 pub struct Decision {
     /// The view in which the request was committed.
     pub view: u64,
-    /// Sequence number.
+    /// The sequence number at which the request was committed.
     pub seq: u64,
     /// The request, or `None` for the null request.
     pub request: Option<Request>,

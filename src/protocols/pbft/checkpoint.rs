@@ -10,7 +10,7 @@ use super::step::Step;
 use crate::sim::{Address, ProtocolEvent, Signed};
 
 impl Step<'_> {
-    /// Snapshots the current state and broadcasts its digest (§4.3).
+    /// Takes a checkpoint: snapshots the current state and broadcasts its digest (§4.3).
     pub(super) fn take_checkpoint(&mut self) {
         let mark = Mark { seq: self.s.executed, digest: self.s.store.digest() };
         if mark.seq < self.s.low() {
@@ -38,7 +38,8 @@ impl Step<'_> {
         self.count_checkpoint(by, signed);
     }
 
-    /// Records a checkpoint message. The checkpoint is stable once a quorum matches (§4.3).
+    /// Records a checkpoint message. The checkpoint becomes stable once a quorum has signed the
+    /// same digest (§4.3).
     fn count_checkpoint(&mut self, by: u16, signed: Signed<Mark>) {
         let mark = *signed.value();
         let own = self.s.marks.entry(by).or_default();

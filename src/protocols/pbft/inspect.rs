@@ -1,4 +1,4 @@
-//! Replica status: a summary for the node grid and a full report for the inspector.
+//! Describes a PBFT replica for the UI: a short status and a detailed report.
 
 use super::Pbft;
 use super::message::{Phase, Request};

@@ -47,9 +47,9 @@ pub enum Phase {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Statement {
     pub phase: Phase,
-    /// The view, from 0.
+    /// The view number, starting at 0.
     pub view: u64,
-    /// The sequence number, from 1.
+    /// The sequence number assigned to the request, starting at 1.
     pub seq: u64,
     /// Digest of the request.
     pub digest: Digest,
@@ -117,8 +117,8 @@ pub enum Message {
     Decision(Arc<Decision>),
     /// A stable checkpoint, sent to a lagging replica (§4.3).
     State(Arc<Snapshot>),
-    /// A message corrupted in transit or before signing, so that its signature is invalid. Only its
-    /// original kind is kept.
+    /// A message that was corrupted in transit or before signing, so that its signature is invalid.
+    /// Only the type of the original message is kept.
     Garbled(&'static MessageKind),
 }
 
@@ -245,7 +245,8 @@ pub static STATE: MessageKind = MessageKind {
 pub static GARBLED: MessageKind =
     MessageKind { name: "Garbled", glyph: '×', nature: MessageClass::Control, fields: &[] };
 
-/// Returns the long and short display labels of a message, or `None` to use the name of its kind.
+/// Returns the long and short display labels of a message, or `None` to display the message type's
+/// name instead.
 pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
     Some(match summary.kind.name {
         "PrePrepare" => (summary.kind.name, "pre-prep"),

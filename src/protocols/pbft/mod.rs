@@ -114,17 +114,21 @@ use crate::sim::{
 
 /// Maximum number of pending requests. Further requests are dropped, and their clients retry.
 pub const WAITING_MAX: usize = 256;
-/// Maximum number of checkpoint messages kept per sender. Only two checkpoints fit in the window of
-/// accepted sequence numbers; the spare capacity stops a sender that is ahead from evicting those
-/// two with later ones.
+/// Maximum number of checkpoint messages kept per sender. Only two checkpoints fit between the
+/// watermarks; the extra capacity stops later checkpoints, from a sender that is ahead, from
+/// evicting those two.
 pub const MARKS_MAX: usize = 4;
-/// Maximum number of view timeout doublings. 64 times the initial timeout exceeds any run.
+/// Maximum number of times that the view timeout doubles. At 64 times its initial value, it is
+/// longer than any simulation run.
 pub const DOUBLINGS_MAX: u32 = 6;
-/// Maximum number of slots for which a replica resends its messages per retransmission round.
+/// Maximum number of sequence numbers for which a replica resends its pre-prepares and votes each
+/// time the retransmission timer fires.
 pub const PUSHED_MAX: usize = 16;
-/// Maximum number of requests that a backup forwards again per retransmission round.
+/// Maximum number of client requests that a backup resends to the primary each time the
+/// retransmission timer fires.
 pub const RELAYED_MAX: usize = 32;
-/// Maximum number of decisions sent to a lagging replica at once.
+/// Maximum number of commit certificates sent to a lagging replica in response to one status
+/// message.
 pub const DECISIONS_MAX: usize = 64;
 /// Size of the window of accepted sequence numbers, in checkpoint intervals. It is large enough
 /// that replicas do not stall waiting for a checkpoint (§4.2).
@@ -144,7 +148,7 @@ pub struct PbftSpec {
     pub checkpoint_every: u64,
 }
 
-/// Protocol catalog entry for PBFT.
+/// Catalogue entry for PBFT: its description, fault tolerance and checked properties.
 pub static ENTRY: Listed = Listed {
     name: "pbft",
     also: &[],
@@ -229,7 +233,7 @@ impl Default for PbftSpec {
 pub struct Pbft {
     /// Number of replicas, at least 1.
     pub nodes: u16,
-    /// Protocol settings.
+    /// Timeouts and checkpoint interval.
     pub spec: PbftSpec,
 }
 

@@ -12,9 +12,9 @@ use crate::sim::{Address, CallId, Outcome, ProtocolEvent, Signed, Slot as Entry}
 
 impl Step<'_> {
     /// Handles a client request (§4.1). On a first attempt, a backup redirects the client to the
-    /// primary; the paper uses the view number in each reply for this. A retry goes to all
-    /// replicas, because the primary may be faulty. A backup then forwards the request and waits
-    /// for it to execute.
+    /// primary, whereas the paper's clients infer the primary from the view number in replies.
+    /// Clients send retries to all replicas, because the primary may be faulty. A backup forwards a
+    /// retry to the primary and waits for it to execute.
     pub(super) fn called(&mut self, call: CallId) {
         let Some(request) = self.out.signed_request() else { return };
         if let Some(before) = self.s.store.known(call) {
@@ -191,7 +191,7 @@ impl Step<'_> {
         let differs = ours && slot.order(primary, view).is_some_and(|order| order != digest);
         if differs && !std::mem::replace(&mut slot.warned, true) {
             // This prepare names a different request than the pre-prepare, so either the primary
-            // equivocated or the sender is lying. Report that once per slot.
+            // equivocated or the sender is Byzantine. Report that once per sequence number.
             self.contained("prepare quorum", from);
         }
         self.advance(seq);
@@ -213,8 +213,9 @@ impl Step<'_> {
         }
     }
 
-    /// Sends a commit once the request is prepared: a quorum, including the primary, has assigned
-    /// it this sequence number in this view, so no other request can get it (§4.2).
+    /// Broadcasts a commit once the request at `seq` is prepared: a quorum, including the primary,
+    /// has assigned it this sequence number in this view, so no other request can get the number
+    /// (§4.2).
     fn prepare(&mut self, seq: u64) {
         let (view, quorum) = (self.s.view, self.pbft.quorum());
         let primary = self.pbft.primary(view);
@@ -270,13 +271,14 @@ impl Step<'_> {
     }
 }
 
-/// Converts a request to the log entry that is reported to oracles.
+/// Converts a request to the log entry that the property checkers (oracles) read.
 fn entry(view: u64, request: Option<&Request>) -> Entry {
     request.map(Signed::value).map_or(Entry::no_op(view), |(call, op)| Entry::of(view, *call, *op))
 }
 
 impl Slot {
-    /// Returns the pre-prepare and request that the primary of `view` assigned to this slot.
+    /// Returns the pre-prepare that the primary of `view` sent for this sequence number, with its
+    /// request and the request's digest.
     fn accepted(&self, primary: u16, view: u64) -> Option<(Order, Digest)> {
         let digest = self.order(primary, view)?;
         let request = self.request(digest)?;
@@ -288,8 +290,8 @@ impl Slot {
     /// signatures are proof enough, so a replica that missed the earlier phases need not be
     /// prepared itself (§4.2: `committed`, which `committed-local` implies).
     fn decision(&self, seq: u64, quorum: usize) -> Option<Decision> {
-        // Find the only commit that could have a quorum. A quorum is a majority, so the Boyer-Moore
-        // majority vote finds it.
+        // Use the Boyer-Moore majority vote to find the most common commit. A quorum is a majority,
+        // so no other commit can have one.
         let (mut most, mut lead) = (None, 0_usize);
         for (_, said) in self.phase(Phase::Commit) {
             if lead == 0 {

@@ -15,8 +15,8 @@ use super::{DECISIONS_MAX, PUSHED_MAX, RELAYED_MAX};
 use crate::sim::Address;
 
 impl Step<'_> {
-    /// Returns whether the replica is waiting for anything: a request to execute, a view to start,
-    /// a slot to commit or a state transfer.
+    /// Returns whether the replica may be missing messages, because it is waiting for a request to
+    /// commit or execute, a view to start, or a state transfer.
     pub(super) fn lacks(&self) -> bool {
         let s = &*self.s;
         !s.active
@@ -28,8 +28,9 @@ impl Step<'_> {
             || s.slots.range(s.executed + 1..).any(|(_, slot)| self.is_in_progress(slot))
     }
 
-    /// Returns whether a slot is expected to commit: it is already decided, the current primary has
-    /// pre-prepared it, or f + 1 replicas (so at least one correct replica) have voted on it.
+    /// Returns whether a sequence number is expected to commit: it is already decided, the current
+    /// primary has pre-prepared it, or f + 1 replicas (so at least one correct replica) have voted
+    /// on it.
     fn is_in_progress(&self, slot: &Slot) -> bool {
         let view = self.s.view;
         if slot.decided.is_some() || slot.order(self.pbft.primary(view), view).is_some() {
@@ -42,8 +43,8 @@ impl Step<'_> {
         authors.len() >= self.pbft.weak()
     }
 
-    /// Records a replica that used a sequence number above the high watermark. If f + 1 replicas do
-    /// so, this replica is behind.
+    /// If `seq` is above the high watermark, records that replica `by` is ahead of this one. Once f
+    /// + 1 replicas are ahead, this replica knows that it is lagging.
     pub(super) fn out_of_window(&mut self, by: u16, seq: u64) {
         if seq > self.high() {
             self.s.ahead.insert(by);
@@ -77,7 +78,8 @@ impl Step<'_> {
         Status { view: s.view, active: s.active, stable: s.low(), executed }
     }
 
-    /// Resends this replica's messages for the next undecided slots, and its checkpoint messages.
+    /// Resends this replica's pre-prepares and votes for the next undecided sequence numbers, and
+    /// its checkpoint messages.
     fn push(&mut self) {
         let (me, view) = (self.s.me, self.s.view);
         let mut again = Vec::new();
@@ -101,8 +103,8 @@ impl Step<'_> {
         again.iter().for_each(|msg| self.tell(msg));
     }
 
-    /// Forwards again the requests that the primary has not ordered for a full retransmission
-    /// interval.
+    /// Resends to the primary the client requests that have had no sequence number for a full
+    /// retransmission interval.
     fn forward_late_requests(&mut self) {
         let passes = self.s.active && !self.leads();
         let primary = self.pbft.primary(self.s.view);

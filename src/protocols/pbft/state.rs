@@ -17,7 +17,7 @@ use crate::sim::{Address, Signed};
 pub struct Checkpoint {
     /// Sequence number and digest of the snapshot.
     pub mark: Mark,
-    /// Contents of the store.
+    /// The key-value store as of the checkpoint.
     pub store: Store,
 }
 
@@ -39,13 +39,14 @@ pub struct Kept {
 pub struct Stable {
     /// Current view.
     pub view: u64,
-    /// Whether a view change is in progress, so that the current view has not started yet.
+    /// Whether a view change is in progress, meaning that `view` has not started yet.
     pub waits: bool,
     /// The most recent new-view message.
     pub new_view: Option<Arc<Signed<NewView>>>,
     /// Proof of the last stable checkpoint.
     pub proof: Option<Arc<Proof>>,
-    /// The latest stable snapshot that the replica has.
+    /// This replica's snapshot of the store at the most recent stable checkpoint for which it has
+    /// one.
     pub checkpoint: Checkpoint,
     /// Persistent state for each sequence number after the stable checkpoint.
     pub kept: OrdMap<u64, Kept>,
@@ -64,7 +65,7 @@ pub enum Delta {
     Prepared(Arc<Prepared>),
     /// A checkpoint became stable.
     Proof(Arc<Proof>),
-    /// The snapshot for the stable checkpoint is available.
+    /// The replica has obtained the store snapshot that matches the stable checkpoint.
     Checkpoint(Checkpoint),
 }
 
@@ -93,7 +94,8 @@ impl Delta {
     }
 }
 
-/// State for one sequence number, shared copy-on-write between snapshots of the replica.
+/// The messages and certificates for one sequence number. Clones share them until one is modified
+/// (copy-on-write).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Slot(Arc<Known>);
 
@@ -111,17 +113,17 @@ impl DerefMut for Slot {
     }
 }
 
-/// The contents of a [`Slot`].
+/// The messages and certificates that a [`Slot`] holds for one sequence number.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Known {
-    /// The latest signed pre-prepare, prepare and commit from each replica, including this one. A
-    /// replica can replace only its own statements, and only the first one in each view counts.
+    /// The latest signed pre-prepare, prepare and commit from each replica, including this one,
+    /// keyed by phase and signer. Only a signer's first message for a phase in each view counts.
     pub said: BTreeMap<(Phase, u16), Signed<Statement>>,
     /// The requests that the pre-prepares refer to, by digest.
     pub requests: BTreeMap<Digest, Request>,
     /// The latest prepared certificate.
     pub prepared: Option<Arc<Prepared>>,
-    /// The commit certificate, which fixes the slot's request in every view.
+    /// The commit certificate, which fixes the request at this sequence number in all later views.
     pub decided: Option<Arc<Decision>>,
     /// Whether a prepare that conflicts with the pre-prepare has already been reported.
     pub warned: bool,
@@ -142,8 +144,8 @@ impl Slot {
         self.requests.get(&digest).copied().map(Some)
     }
 
-    /// Stores a statement unless its signer already has one for that phase in the same or a later
-    /// view. Returns whether it was stored.
+    /// Stores a signed pre-prepare, prepare or commit, unless one from its signer is already stored
+    /// for that phase in the same or a later view. Returns whether it was stored.
     pub fn put(&mut self, by: u16, said: Signed<Statement>) -> bool {
         match self.said.entry((said.value().phase, by)) {
             Entry::Occupied(old) if old.get().value().view >= said.value().view => false,
@@ -154,7 +156,7 @@ impl Slot {
         }
     }
 
-    /// Iterates over the statements of one phase, sorted by signer.
+    /// Iterates over the signed messages for `phase` and their signers, sorted by signer.
     pub fn phase(&self, phase: Phase) -> impl Iterator<Item = (u16, &Signed<Statement>)> {
         let range = (phase, 0)..=(phase, u16::MAX);
         self.said.range(range).map(|((_, by), said)| (*by, said))
@@ -166,7 +168,7 @@ impl Slot {
 pub struct Waiting {
     /// The signed client request.
     pub request: Request,
-    /// Position in arrival order.
+    /// Counter value that orders pending requests by arrival. Lower is older.
     pub arrival: u64,
     /// Whether the request has been assigned a sequence number in the current view.
     pub ordered: bool,
@@ -180,7 +182,8 @@ pub enum Watch {
     /// The timer is not armed.
     #[default]
     Nothing,
-    /// The timer is waiting for the oldest pending request, which has this key, to be executed.
+    /// The timer is waiting for the oldest pending request, identified by its `CallId::key`, to be
+    /// executed.
     Request(u64),
     /// The timer is waiting for this view, which a quorum has requested, to start.
     View(u64),
@@ -206,37 +209,40 @@ pub struct State {
     /// State for each sequence number after the last stable checkpoint, up to the high watermark.
     pub slots: OrdMap<u64, Slot>,
 
-    // The state machine.
+    // The replicated key-value store and its checkpoints.
     /// Highest sequence number executed.
     pub executed: u64,
-    /// The key-value store.
+    /// The key-value store to which committed requests are applied.
     pub store: Store,
     /// Local snapshots, from the last stable checkpoint onward.
     pub checkpoints: OrdMap<u64, Checkpoint>,
     /// Checkpoint messages from each replica, oldest first.
     pub marks: BTreeMap<u16, Vec<Signed<Mark>>>,
-    /// Whether the local state differs from the quorum's.
+    /// Whether this replica's state is known to be corrupt, because its checkpoint digest differs
+    /// from the one that a quorum signed.
     pub diverged: bool,
 
-    // Requests.
-    /// Requests received but not yet executed, by request key.
+    // Pending client requests.
+    /// Requests received but not yet executed, by `CallId::key`.
     pub waiting: BTreeMap<u64, Waiting>,
     /// Number of requests added to `waiting` so far.
     pub arrivals: u64,
     /// The last sequence number that this replica assigned as primary.
     pub given: u64,
 
-    // View changes.
+    // View change state.
     /// The latest view-change message from each replica, including this one.
     pub changes: BTreeMap<u16, Arc<Signed<ViewChange>>>,
-    /// Number of view changes since the last execution, which sets the view timeout's backoff.
+    /// Number of view changes since a request was last executed. Determines how many times the view
+    /// timeout is doubled.
     pub doubled: u32,
     /// The event that the view timer is waiting for.
     pub watch: Watch,
-    /// Primaries that timed out. Cleared when a new view starts.
+    /// Primaries that this replica suspects because its view timer expired. Cleared when a new view
+    /// starts.
     pub suspected: BTreeSet<Address>,
 
-    // Retransmission.
+    // Retransmission and catch-up state.
     /// Whether the retransmission timer is armed.
     pub completing: bool,
     /// The highest sequence number executed when the retransmission timer was last armed. Used to
@@ -244,8 +250,8 @@ pub struct State {
     pub executed_then: u64,
     /// Whether the replica may be lagging, because it has just restarted or received catch-up data.
     pub behind: bool,
-    /// Replicas that have used sequence numbers too high for this one to accept, since it last
-    /// executed a request. They suggest that it is lagging.
+    /// Replicas that have sent sequence numbers above this replica's high watermark since it last
+    /// executed a request, which suggests that this replica is lagging.
     pub ahead: BTreeSet<u16>,
 }
 
@@ -284,7 +290,7 @@ impl State {
         self.stable.mark.seq
     }
 
-    /// Returns the key of the oldest pending request.
+    /// Returns the `CallId::key` of the oldest pending request.
     pub fn oldest(&self) -> Option<u64> {
         self.waiting.iter().min_by_key(|(_, waiting)| waiting.arrival).map(|(key, _)| *key)
     }

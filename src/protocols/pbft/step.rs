@@ -6,7 +6,7 @@ use super::state::{Delta, Slot, Stable, State, Watch};
 use super::{DOUBLINGS_MAX, Pbft, Timer};
 use crate::sim::{Address, Event, MessageKind, Outbox, ProtocolEvent, Role, Signed, Span};
 
-/// Context for handling one event at one replica.
+/// A replica's configuration, state and outbox, borrowed while it handles one event.
 pub struct Step<'a> {
     pub pbft: &'a Pbft,
     pub s: &'a mut State,
@@ -103,13 +103,13 @@ impl Step<'_> {
         self.s.low() < seq && seq <= self.high()
     }
 
-    /// Returns the slot for `seq`, creating it if needed. `seq` must be between the watermarks.
+    /// Returns the messages and certificates stored for sequence number `seq`, creating an empty
+    /// record if needed. `seq` must be between the watermarks.
     pub fn slot(&mut self, seq: u64) -> &mut Slot {
         debug_assert!(self.in_window(seq), "there are slots between the watermarks alone");
         self.s.slots.entry(seq).or_default()
     }
 
-    /// Sends to one replica.
     pub fn send(&mut self, to: u16, msg: Message) {
         self.out.send(Address::Node(to), msg);
     }
@@ -134,7 +134,8 @@ impl Step<'_> {
         self.tell(&Message::Vote(said));
     }
 
-    /// Records that the check named `by` rejected input from `from`.
+    /// Records in the trace that the safeguard named `by`, such as "signature", rejected a message
+    /// from `from`.
     pub fn contained(&mut self, by: &'static str, from: Address) {
         self.out.note(ProtocolEvent::Contained { by, from });
     }

@@ -7,7 +7,8 @@ use super::*;
 use crate::sim::rng::{Identity, KeyedRng};
 use crate::sim::{CallId, Effect, Instant, LieKind, Op, ProtocolEvent, Signed, WriteId};
 
-/// Test harness for one replica, with the effects of its last step.
+/// Test harness for one replica. Records the effects, such as sent messages, of the last event that
+/// it handled.
 struct Node {
     pbft: Pbft,
     me: u16,
@@ -19,7 +20,7 @@ fn outbox(me: Address) -> Outbox<Pbft> {
     Outbox::new(me, Instant::ZERO, KeyedRng::new(1), Identity(0), WriteId(0))
 }
 
-/// Signs as any replica, which only tests can do.
+/// Signs `value` as replica `by`. Outside tests, a replica can sign only as itself.
 fn sign<T>(by: u16, value: T) -> Signed<T> {
     outbox(Address::Node(by)).sign(value)
 }
@@ -277,7 +278,8 @@ fn certificates_without_a_quorum_of_signatures_are_rejected() {
     let mut swapped = (*certificate(0, 1, 7, &[2, 3])).clone();
     swapped.order.request = Some(request(8));
     assert!(!pbft.is_prepared(&swapped));
-    // In a view change, certificates must also be sorted, in the window and from earlier views.
+    // A view-change message is valid only if its certificates are sorted, between the watermarks
+    // and from earlier views.
     let proved = |prepared| pbft.is_view_change(&change(2, 1, prepared));
     let good = |view, seq| certificate(view, seq, 7, &[2, 3]);
     assert!(proved(vec![good(0, 1), good(0, 8)]) && proved(vec![]));

@@ -32,7 +32,8 @@ impl Step<'_> {
         self.tell(&Message::ViewChange(change));
     }
 
-    /// Signs and stores this replica's view-change message for the pending view.
+    /// Signs, stores and returns this replica's view-change message for the view that it is moving
+    /// to.
     pub(super) fn own_change(&mut self) -> Arc<Signed<ViewChange>> {
         let prepared = self.s.slots.values().filter_map(|slot| slot.prepared.clone()).collect();
         let change = ViewChange { view: self.s.view, stable: self.s.stable.clone(), prepared };

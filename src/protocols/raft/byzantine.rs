@@ -11,7 +11,8 @@ use crate::protocols::common::kv_store;
 use crate::protocols::common::kv_store::Command;
 use crate::sim::{Flip, LieKind};
 
-/// Returns the forged replacement for `msg`, or `None` if the lie kind does not apply to it.
+/// Returns the message that a Byzantine node sends instead of `msg`, or `None` if forgeries of kind
+/// `lie_kind` do not apply to this message type.
 pub(super) fn forge(state: &State, msg: &Message, tells: LieKind) -> Option<Message> {
     match tells {
         LieKind::Contrary => contrary(msg),
@@ -52,8 +53,8 @@ fn value(msg: &Message) -> Option<Message> {
     told.then_some(lied)
 }
 
-/// Forges the lies of `LieKind::Denial`: turns a refused vote into a granted one, overstates the
-/// log's last term in a vote request, or acks entries that were rejected.
+/// Forges a message that misreports this node's state: turns a refused vote into a granted one,
+/// overstates the log's last term in a vote request, or acks entries that were rejected.
 fn denial(state: &State, msg: &Message) -> Option<Message> {
     Some(match msg {
         Message::Vote { term, granted: false } => Message::Vote { term: *term, granted: true },

@@ -1,4 +1,4 @@
-//! Client requests, including reads that bypass the log (§8; diss. ch. 6).
+//! Client requests, including reads that bypass the log (§8; Raft dissertation ch. 6).
 
 use super::READS_MAX;
 use super::log::{Entries, Entry};
@@ -8,7 +8,7 @@ use crate::protocols::common::kv_store::{Applied, Command};
 use crate::sim::{CallId, Op, Outcome, Role};
 
 impl Step<'_> {
-    /// Handles a client request, or redirects the client to the leader (diss. §6.2).
+    /// Handles a client request, or redirects the client to the leader (Raft dissertation §6.2).
     pub(super) fn request(&mut self, call: CallId, op: Op) {
         if self.s.role != Role::Leader {
             let leader = self.s.leader_address();
@@ -24,7 +24,7 @@ impl Step<'_> {
         }
     }
 
-    /// Appends a write to the log unless it has already been applied (diss. §6.3).
+    /// Appends a write to the log unless it has already been applied (Raft dissertation §6.3).
     fn on_write(&mut self, call: CallId, op: Op) {
         let once = self.raft.spec.idempotency;
         if once && let Some(before) = self.s.store.known(call) {
@@ -38,15 +38,16 @@ impl Step<'_> {
         self.append_and_replicate(Entries::one(Entry { term: self.s.term, command }));
     }
 
-    /// Queues a linearizable read (diss. §6.4). Records the current commit index, then waits for a
-    /// majority to ack a new heartbeat round, which confirms that this node was still the leader.
+    /// Queues a linearizable read (Raft dissertation §6.4). Records the current commit index, then
+    /// waits for a majority to ack a new heartbeat round, which confirms that this node was still
+    /// the leader.
     fn on_read(&mut self, call: CallId, key: u64) {
         if self.s.reads.len() >= READS_MAX {
             return; // Drop the request; the client will retry.
         }
         // A new leader's commit index may be out of date until the first entry of its term commits
-        // (diss. §6.4, step 1). The read therefore waits at least for that entry, which follows all
-        // previously committed ones.
+        // (Raft dissertation §6.4, step 1). The read therefore waits at least for that entry, which
+        // follows all previously committed ones.
         let index = self.s.commit.max(self.s.term_start);
         // Start a heartbeat round only if no other read is waiting for one. Reads that arrive
         // during a round share the next round.
@@ -64,8 +65,8 @@ impl Step<'_> {
     pub(super) fn serve_reads(&mut self) {
         while let Some(WaitingRead { index, round, .. }) = self.s.reads.front().copied() {
             let commit = self.s.commit;
-            // Count the acks first, because that is cheaper than the sort that finds the highest
-            // acked round, and most replies do not complete a majority.
+            // Check for a majority by counting acks before sorting to find the highest acked round.
+            // Counting is cheaper, and most replies do not complete a majority.
             let confirmed = self.has_majority(self.s.round >= round, |peer| peer.round >= round);
             if index <= commit && confirmed {
                 let confirmed = self.reached(self.s.round, |peer| peer.round);

@@ -1,4 +1,5 @@
-//! Leader election, which gives each term at most one leader (§5.2, §5.4.1; diss. §4.2.3, §9.6).
+//! Leader election, which gives each term at most one leader (§5.2, §5.4.1; Raft dissertation
+//! §4.2.3, §9.6).
 
 use super::Timer;
 use super::log::{Entries, Entry};
@@ -23,9 +24,9 @@ impl Step<'_> {
         if !self.raft.spec.pre_vote {
             return self.campaign();
         }
-        // If the node is still a pre-candidate, its last pre-vote failed, which kept it from
-        // raising its term. Report that below as a fault contained by pre-vote. A split vote cannot
-        // be the cause, because two concurrent pre-votes can both succeed.
+        // A node that is still a pre-candidate failed its last pre-vote, so pre-vote stopped it
+        // from raising its term. Record that in the trace below. A split vote cannot explain the
+        // failure, because two concurrent pre-votes can both succeed.
         let is_held_back = self.s.role == Role::PreCandidate;
         self.start_pre_vote();
         if is_held_back {
@@ -38,8 +39,8 @@ impl Step<'_> {
         self.out.arm(Timer::Election, self.raft.spec.election_timeout.0.clone());
     }
 
-    /// Starts a pre-vote without incrementing the term (diss. §9.6), so that a partitioned node
-    /// rejoins with its old term and does not disrupt the leader.
+    /// Starts a pre-vote without incrementing the term (Raft dissertation §9.6), so that a
+    /// partitioned node rejoins with its old term and does not disrupt the leader.
     fn start_pre_vote(&mut self) {
         self.s.voters.clear();
         self.set_role(Role::PreCandidate);
@@ -56,10 +57,10 @@ impl Step<'_> {
         self.set_ballot(self.s.term + 1, Some(me));
         self.set_role(Role::Candidate);
         let request = Message::RequestVote { term: self.s.term, log: self.s.log_end() };
-        // The request is sent in parallel with the disk write, since figure 2 requires persistence
-        // only before a response. (The log that it describes is durable, because a send waits for
-        // earlier writes.) The candidate's own vote counts only once it is durable, and it cannot
-        // become leader without that vote; see `saved`.
+        // Send the vote request in parallel with the disk write, since figure 2 of the paper
+        // requires persistence only before a response. (The log that it describes is durable,
+        // because a send waits for earlier writes.) The candidate cannot become leader until its
+        // own vote is durable; see `on_saved`.
         self.send_to_others(&request);
         self.record_vote(me);
         if !self.raft.spec.sync_first {
@@ -81,7 +82,7 @@ impl Step<'_> {
         }
     }
 
-    /// Handles a `PreVote` request (diss. §9.6).
+    /// Handles a `PreVote` request (Raft dissertation §9.6).
     pub(super) fn on_pre_vote(&mut self, from: u16, asked: u64, log: LogEnd) {
         let granted = asked >= self.s.term && log >= self.s.log_end() && !self.has_recent_leader();
         if asked < self.s.term {
@@ -92,7 +93,7 @@ impl Step<'_> {
         self.reply(from, Message::PreVoteReply { term: self.s.term, asked, granted });
     }
 
-    /// Handles a `PreVoteReply` (diss. §9.6).
+    /// Handles a `PreVoteReply` (Raft dissertation §9.6).
     pub(super) fn on_pre_vote_reply(&mut self, from: u16, asked: u64, granted: bool) {
         if self.s.role != Role::PreCandidate || asked != self.s.term + 1 || !granted {
             return;
@@ -182,8 +183,8 @@ impl Step<'_> {
         self.drop_reads();
     }
 
-    /// Steps down unless a majority has responded since the last check (diss. §6.2). A leader
-    /// without a quorum cannot commit.
+    /// Steps down unless a majority has responded since the last check (Raft dissertation §6.2). A
+    /// leader without a quorum cannot commit.
     pub(super) fn check_quorum(&mut self) {
         self.s.checking = false;
         if self.s.role != Role::Leader || !self.raft.spec.check_quorum {
@@ -219,14 +220,15 @@ impl Step<'_> {
         }
     }
 
-    /// Returns whether leader stickiness applies, so that vote requests are ignored (diss. §4.2.3,
-    /// which §9.6 builds on).
+    /// Returns whether leader stickiness applies, so that vote requests are ignored (Raft
+    /// dissertation §4.2.3, which §9.6 builds on).
     pub(super) fn ignores_candidates(&self) -> bool {
         (self.raft.spec.pre_vote || self.raft.spec.check_quorum) && self.has_recent_leader()
     }
 
-    /// Redirects pending reads, which are safe to retry elsewhere. Pending writes get no response:
-    /// they are in the log and may still commit, so the client must retry with the same request ID.
+    /// Redirects the pending reads of a leader that stepped down, since reads are safe to retry
+    /// elsewhere. Pending writes get no response: they are in the log and may still commit, so the
+    /// client must retry with the same request ID.
     fn drop_reads(&mut self) {
         let leader = self.s.leader_address();
         while let Some(read) = self.s.reads.pop_front() {

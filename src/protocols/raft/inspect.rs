@@ -1,4 +1,4 @@
-//! Node status: a summary for the node grid and a full report for the inspector.
+//! Describes a Raft node for the UI: a short status and a detailed report.
 
 use super::Raft;
 use super::log::Entry;
@@ -6,8 +6,8 @@ use super::membership_change::non_member_status;
 use super::state::State;
 use crate::sim::{Address, LogRow, NodeStatus, Op, Report, Role};
 
-/// Maximum cluster size for listing each follower. Larger clusters show only how many are up to
-/// date.
+/// Largest cluster for which the leader's status report lists each follower. For larger clusters it
+/// shows only how many followers are up to date.
 const PEERS_LISTED: usize = 9;
 
 impl Raft {

@@ -8,7 +8,7 @@ use crate::protocols::common::kv_store::Command;
 use crate::sim::Slot;
 use crate::sim::collections::Chunks;
 
-/// One entry of the log.
+/// A Raft log entry: a command and the term in which it was created.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Entry {
     /// The term in which a leader created the entry.
@@ -48,7 +48,8 @@ impl Entries {
         Entries { entries: Some(Arc::new([entry])), lists: None }
     }
 
-    /// Creates a batch of one configuration entry with the given index and term.
+    /// Creates a batch that holds one membership configuration entry with the given log index and
+    /// term.
     pub fn list(index: u64, term: u64, members: Members) -> Entries {
         let lists: Arc<[_]> = Arc::new([(index, members)]);
         Entries { lists: Some(lists), ..Entries::one(Entry::no_op(term)) }
@@ -58,12 +59,11 @@ impl Entries {
         self.entries.as_deref().unwrap_or(&[])
     }
 
-    /// Returns the number of entries.
+    /// Returns the number of entries in the batch.
     pub fn len(&self) -> u64 {
         self.as_slice().len() as u64
     }
 
-    /// Returns whether the batch is empty.
     pub fn is_empty(&self) -> bool {
         self.entries.is_none()
     }
@@ -92,7 +92,7 @@ impl FromIterator<Entry> for Entries {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Log {
     entries: Chunks<Entry>,
-    /// Configurations with their log indexes, oldest first.
+    /// The cluster membership configurations in the log, each with its log index, oldest first.
     lists: Vec<(u64, Members)>,
 }
 
@@ -130,23 +130,23 @@ impl Log {
         self.lists.extend(lists.filter(|(index, _)| *index > last));
     }
 
-    /// Returns the latest configuration and its log index.
+    /// Returns the latest membership configuration in the log, and its log index.
     pub fn newest_list(&self) -> Option<(u64, Members)> {
         self.lists.last().copied()
     }
 
-    /// Iterates over the configurations, oldest first.
+    /// Iterates over the membership configurations in the log, oldest first.
     pub(super) fn lists(&self) -> impl DoubleEndedIterator<Item = Members> + '_ {
         self.lists.iter().map(|(_, members)| *members)
     }
 
-    /// Returns the configuration at `index`, if that is a configuration entry.
+    /// Returns the membership configuration that the entry at `index` carries, if any.
     pub(super) fn list_at(&self, index: u64) -> Option<Members> {
         self.lists.iter().rfind(|(at, _)| *at == index).map(|(_, members)| *members)
     }
 
-    /// Returns the entry at `index` as the `Slot` that the trace records. A membership
-    /// configuration entry is identified by a hash of its members.
+    /// Converts the entry at `index` to the protocol-independent `Slot` that the trace records. A
+    /// membership configuration entry is identified by a hash of its members.
     pub(super) fn slot(&self, index: u64, entry: &Entry) -> Slot {
         let slot = entry.slot();
         self.list_at(index).map_or(slot, |list| Slot { content: list.content(), ..slot })
@@ -163,7 +163,7 @@ impl Log {
         self.lists.retain(|(index, _)| *index <= last);
     }
 
-    /// Returns up to `most` entries, starting at index `first`.
+    /// Returns up to `limit` entries, starting at index `first`.
     pub fn slice(&self, first: u64, most: u64) -> Entries {
         let mut slice = if first == self.last_index() {
             self.get(first).map_or(Entries::NONE, Entries::one)

@@ -1,4 +1,4 @@
-//! Cluster configurations and their majorities (§6; diss. ch. 4).
+//! Cluster configurations and their majorities (§6; Raft dissertation ch. 4).
 //!
 //! This module has the data types, including the schedule of configurations that an operator
 //! requests. The leader applies the changes in `membership_change.rs`.
@@ -14,7 +14,7 @@ use crate::sim::{Address, Span};
 /// and a configuration entry carries two of them.
 pub const MEMBERS_MAX: u16 = 64;
 
-/// A set of nodes.
+/// A set of node IDs, stored as a bit mask.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Group(u64);
 
@@ -36,12 +36,11 @@ impl Group {
         Group(self.0 & !other.0)
     }
 
-    /// Returns whether the set is empty.
     pub const fn is_empty(self) -> bool {
         self.0 == 0
     }
 
-    /// Returns the number of nodes.
+    /// Returns the number of nodes in the set.
     pub const fn len(self) -> u16 {
         self.0.count_ones() as u16
     }
@@ -96,8 +95,8 @@ impl Members {
         self.now.and(self.next)
     }
 
-    /// Returns whether the nodes that satisfy `said` are a majority (of both sets, if joint). An
-    /// empty configuration never has a majority.
+    /// Returns whether the members that satisfy `predicate` form a majority (of both the old and
+    /// new members, during joint consensus). An empty configuration never has a majority.
     pub fn agree(self, said: impl Fn(u16) -> bool) -> bool {
         let agrees = |group: Group| {
             let yes = group.iter().filter(|node| said(*node)).count();
@@ -126,7 +125,7 @@ impl Members {
         mix(self.now.0 ^ mix(self.next.0)) | 1
     }
 
-    /// Formats the configuration for the inspector.
+    /// Formats the member list for display, such as `n1, n2; changing to n1, n2, n3`.
     pub fn in_words(self) -> String {
         match (self.now.is_empty(), self.is_joint()) {
             (true, _) => "none known".to_owned(),
@@ -153,7 +152,8 @@ impl Lists {
         Lists { lists, asked: 0 }
     }
 
-    /// Returns whether the schedule is empty.
+    /// Returns whether no configurations are scheduled, in which case all nodes are permanent
+    /// members.
     pub fn is_empty(&self) -> bool {
         self.lists.is_empty()
     }
@@ -173,9 +173,8 @@ impl Lists {
         self.at(self.asked)
     }
 
-    /// Moves the operator's request to the next configuration in the schedule if `on`, or to the
-    /// previous one otherwise. Returns `false`, and changes nothing, if there is no such
-    /// configuration.
+    /// Requests the next configuration in the schedule if `on` is true, or the previous one
+    /// otherwise. Returns `false`, and changes nothing, if there is no such configuration.
     pub fn ask(&mut self, on: bool) -> bool {
         let place = if on { self.asked.checked_add(1) } else { self.asked.checked_sub(1) };
         let place = place.filter(|place| *place < self.lists.len());

@@ -1,5 +1,5 @@
 //! Membership changes: the leader moves the cluster from the current configuration to the requested
-//! one while it keeps serving (§6; diss. ch. 4).
+//! one while it keeps serving (§6; Raft dissertation ch. 4).
 
 use super::log::Entries;
 use super::membership::{Group, Members};
@@ -9,8 +9,9 @@ use super::{ENTRIES_MAX, Raft};
 use crate::sim::{ProtocolEvent, Role};
 
 impl Raft {
-    /// Returns the latest configuration in the node's log, committed or not (diss. §4.1), or the
-    /// initial one if the log has none. `None` means that all nodes are permanent members.
+    /// Returns the latest configuration in the node's log, committed or not (Raft dissertation
+    /// §4.1), or the initial one if the log has none. `None` means that all nodes are permanent
+    /// members.
     pub(super) fn members(&self, s: &State) -> Option<Members> {
         if self.spec.members.is_empty() {
             return None;
@@ -31,7 +32,8 @@ impl Raft {
         Members::only(if first.contains(me) { first } else { alone() })
     }
 
-    /// Returns the role to report: a follower without a vote is reported as a `Listener`.
+    /// Returns the role to show in the trace and the UI. A follower that is not a voting member is
+    /// shown as a `Listener`.
     pub(super) fn role(&self, s: &State) -> Role {
         let is_out = s.role == Role::Follower
             && self.members(s).is_some_and(|members| !members.all().contains(s.me));
@@ -57,7 +59,7 @@ impl Step<'_> {
 
     /// Returns whether this node may start an election. A removed node may still do so until it
     /// knows that its removal is committed, because it may be the only node that can win and commit
-    /// the removal (diss. §4.2.2).
+    /// the removal (Raft dissertation §4.2.2).
     pub(super) fn may_campaign(&self) -> bool {
         self.has_vote() || self.configuration_index() > self.s.commit
     }
@@ -77,7 +79,8 @@ impl Step<'_> {
     }
 
     /// Returns whether the leader replicates to `node`. It replicates to members, to learners that
-    /// are catching up (diss. §4.2.1), and to removed nodes until their removal is committed.
+    /// are catching up (Raft dissertation §4.2.1), and to removed nodes until their removal is
+    /// committed.
     pub(super) fn replicates_to(&self, node: u16) -> bool {
         let Some(members) = self.members() else { return node != self.s.me };
         let is_leaving = || !self.s.settled && self.former().contains(node);
@@ -92,16 +95,17 @@ impl Step<'_> {
         former.all()
     }
 
-    /// Appends the next configuration toward the requested one, if that is safe.
+    /// If the membership differs from the one that the operator requested, and a change is safe
+    /// now, appends a configuration entry that moves one step closer to it.
     pub(super) fn change_members(&mut self) {
         let Some(members) = self.members() else { return };
         let is_committed = self.configuration_index() <= self.s.commit;
         self.s.settled |= is_committed;
         // Make only one membership change at a time, because two uncommitted changes may have
-        // disjoint majorities (diss. §4.1). An earlier leader may have started a change that this
-        // leader has not seen, so also wait until an entry of the current term is committed, after
-        // which that change can no longer take effect (Ongaro, "Bug in single-server membership
-        // changes", raft-dev, 2015).
+        // disjoint majorities (Raft dissertation §4.1). An earlier leader may have started a change
+        // that this leader has not seen, so also wait until an entry of the current term is
+        // committed, after which that change can no longer take effect (Ongaro, "Bug in
+        // single-server membership changes", raft-dev, 2015).
         let is_known = !self.raft.spec.commit_before_change || self.s.commit >= self.s.term_start;
         if !is_committed || !is_known {
             return;
@@ -135,8 +139,8 @@ impl Step<'_> {
         Some(Members::only(now.but(Group::from_iter([goes]))))
     }
 
-    /// Returns whether one more message would bring `node` up to date, so that making it a voter
-    /// does not stall commits (diss. §4.2.1).
+    /// Returns whether `node` is within one `AppendEntries` batch of the leader's log, so that
+    /// making it a voter does not stall commits (Raft dissertation §4.2.1).
     fn has_caught_up(&self, node: u16) -> bool {
         let peer = self.s.peers.get(usize::from(node) - 1);
         let matched =
@@ -156,9 +160,9 @@ impl Step<'_> {
         }
     }
 
-    /// Applies the latest configuration at the end of a step. A leader that removed itself steps
-    /// down once that is committed (diss. §4.2.2), and a node that gained or lost its vote reports
-    /// its new role.
+    /// Updates this node's role after an event that may have changed the membership. A leader that
+    /// removed itself steps down once the removal is committed (Raft dissertation §4.2.2), and a
+    /// node that gained or lost its vote reports its new role.
     pub(super) fn settle_membership(&mut self) {
         if self.raft.spec.members.is_empty() {
             return;
@@ -172,7 +176,7 @@ impl Step<'_> {
     }
 }
 
-/// Describes the status of a non-member for the inspector. Returns `None` for a member.
+/// Describes, for display, why a node is not a voting member. Returns `None` for a member.
 pub(super) fn non_member_status(raft: &Raft, s: &State) -> Option<&'static str> {
     if raft.role(s) != Role::Listener {
         return None;

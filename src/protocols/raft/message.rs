@@ -17,11 +17,12 @@ pub struct LogEnd {
 /// fields.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Message {
-    /// Asks whether the sender could win an election, before it increments its term (diss. §9.6).
+    /// Asks whether the sender could win an election, before it increments its term (Raft
+    /// dissertation §9.6).
     PreVote {
         /// The proposed term: the sender's term plus one.
         term: u64,
-        /// The sender's last log entry.
+        /// The term and index of the sender's last log entry.
         log: LogEnd,
     },
     /// Response to `PreVote`.
@@ -37,7 +38,7 @@ pub enum Message {
     RequestVote {
         /// The candidate's term.
         term: u64,
-        /// The candidate's last log entry.
+        /// The term and index of the candidate's last log entry.
         log: LogEnd,
     },
     /// Response to `RequestVote`.
@@ -59,8 +60,9 @@ pub enum Message {
         entries: Entries,
         /// The leader's commit index.
         commit: u64,
-        /// The leader's heartbeat round, echoed in the reply. Replies from a majority prove that it
-        /// was still the leader when the round began (diss. §6.4).
+        /// The number of the leader's current heartbeat round, echoed in the reply. Replies from a
+        /// majority prove that the sender was still the leader when the round began (Raft
+        /// dissertation §6.4).
         round: u64,
     },
     /// Response to `AppendEntries`.
@@ -69,7 +71,8 @@ pub enum Message {
         term: u64,
         /// The heartbeat round number, copied from the `AppendEntries` that this message answers.
         round: u64,
-        /// Result of the consistency check.
+        /// Whether the follower's log matched the leader's at `previous_index` (the consistency
+        /// check).
         check: Check,
     },
 }
@@ -85,7 +88,7 @@ pub enum Check {
     /// The follower's entry at the previous index is missing or has a different term. The fields
     /// let the leader skip back a whole term (the optimization at the end of §5.3).
     Conflict {
-        /// The index that was checked.
+        /// The `previous_index` of the rejected `AppendEntries`.
         at: u64,
         /// The term of the follower's entry at index `at`, or 0 if its log is too short.
         term: u64,
@@ -200,8 +203,8 @@ pub static APPEND_REFUSAL: MessageKind = MessageKind {
     fields: &["term", "at", "first", "round"],
 };
 
-/// Returns the long and short labels that the UI shows for a message, or `None` to use the name of
-/// its kind.
+/// Returns the long and short display labels of a message, or `None` to display the message type's
+/// name instead.
 pub(crate) fn label(summary: &MessageSummary, cause: Option<&MessageSummary>) -> Option<Label> {
     Some(match summary.kind.name {
         "Heartbeat" => ("heartbeat", "heartbeat"),

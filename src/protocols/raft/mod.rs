@@ -149,12 +149,12 @@ pub const ENTRIES_MAX: u64 = 64;
 /// do not pile up for a partitioned follower. Heartbeats are still sent at the limit, and a reply
 /// to one lets replication resume.
 pub const UNANSWERED_MAX: u16 = 16;
-/// Maximum number of reads waiting for a heartbeat round. Further reads are dropped, and their
-/// clients retry.
+/// Maximum number of reads waiting for the leader to confirm its leadership. Further reads are
+/// dropped, and their clients retry.
 pub const READS_MAX: usize = 10_000;
 
-/// Name of the runtime switch that steps through the membership schedule: turning it on requests
-/// the next configuration, and turning it off requests the previous one.
+/// Name of the runtime toggle that steps through the scheduled membership changes: turning it on
+/// requests the next cluster configuration, and turning it off requests the previous one.
 pub const NEXT_MEMBERS: &str = "next_members";
 /// Initial election timeout of the node named by `first_leader`. It is very short, so that this
 /// node starts the first election.
@@ -170,25 +170,26 @@ pub struct RaftSpec {
     pub election_timeout: SpanRange,
     /// Heartbeat interval. Should be well below the minimum election timeout.
     pub heartbeat: Span,
-    /// Whether a node runs a pre-vote before it starts an election (diss. §9.6).
+    /// Whether a node runs a pre-vote before it starts an election (Raft dissertation §9.6).
     pub pre_vote: bool,
-    /// Whether a leader steps down when it gets no replies from a majority (diss. §6.2).
+    /// Whether a leader steps down when it gets no replies from a majority (Raft dissertation
+    /// §6.2).
     pub check_quorum: bool,
-    /// Whether a leader confirms its leadership before it serves a read (diss. §6.4). Without this,
-    /// reads may be stale.
+    /// Whether a leader confirms its leadership before it serves a read (Raft dissertation §6.4).
+    /// Without this, reads may be stale.
     pub read_index: bool,
-    /// Whether retried requests are deduplicated (diss. §6.3).
+    /// Whether retried requests are deduplicated (Raft dissertation §6.3).
     pub idempotency: bool,
     /// Whether votes and acks wait for fsync (figure 2). Without this, a crash can lose a vote or
     /// entry that was already acknowledged.
     #[serde(alias = "fsync_before_acknowledging")]
     pub sync_first: bool,
-    /// Schedule of configurations, which the leader applies: `[("0s", ["n1", "n2"]), ("5s", ["n1",
-    /// "n2", "n3"])]`. If empty, all nodes are permanent members.
+    /// Scheduled membership changes, as (start time, members) pairs: `[("0s", ["n1", "n2"]), ("5s",
+    /// ["n1", "n2", "n3"])]`. If empty, all nodes are permanent members.
     #[serde(skip_serializing_if = "Lists::is_empty")]
     pub members: Lists,
     /// Whether membership changes use joint consensus (§6) instead of changing one node at a time
-    /// (diss. §4.1).
+    /// (Raft dissertation §4.1).
     #[serde(skip_serializing_if = "is_off")]
     pub joint_consensus: bool,
     /// Whether a leader commits an entry of its own term before it changes the membership. Without
@@ -204,7 +205,8 @@ pub struct RaftSpec {
     pub first_leader: Option<Address>,
 }
 
-// Default values are not serialized, so that existing scenario files stay unchanged.
+// `skip_serializing_if` predicates that omit boolean settings with default values, so that existing
+// scenario files serialize unchanged.
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "this is how serde asks")]
 const fn is_on(switch: &bool) -> bool {
@@ -216,7 +218,7 @@ const fn is_off(switch: &bool) -> bool {
     !*switch
 }
 
-/// Protocol catalog entry for Raft.
+/// Catalogue entry for Raft: its description, fault tolerance and checked properties.
 pub static ENTRY: Listed = Listed {
     name: "raft",
     also: &[],
@@ -273,7 +275,8 @@ pub static ENTRY: Listed = Listed {
     make: || ProtocolSpec::Raft(RaftSpec::default()),
 };
 
-/// Settings that are omitted from serialized scenarios by default, with their descriptions.
+/// Examples and descriptions of the Raft settings that a serialized scenario omits while they have
+/// their default values.
 pub(super) const FURTHER: &[(&str, &str)] = &[
     ("members: []", "the cluster's configurations over time; by default every node is a member"),
     (
@@ -352,7 +355,7 @@ impl Default for RaftSpec {
 pub struct Raft {
     /// Number of nodes, at least 1.
     pub nodes: u16,
-    /// Protocol settings.
+    /// Timeouts, optional safeguards and membership schedule.
     pub spec: RaftSpec,
 }
 
@@ -361,9 +364,9 @@ pub struct Raft {
 pub enum Timer {
     /// Election timeout: no heartbeat, or no majority of votes, arrived in time.
     Election,
-    /// Send the next heartbeat.
+    /// Time for the leader to send its next heartbeat.
     Heartbeat,
-    /// Check that a majority has responded.
+    /// Time for the leader to check that a majority has responded since the last check.
     CheckQuorum,
 }
 
@@ -374,8 +377,8 @@ impl Raft {
         Raft { nodes, spec }
     }
 
-    /// Creates a disk with `entries` no-op entries of `term`, so that a run can start with logs of
-    /// different lengths.
+    /// Creates persistent state whose log has `entries` no-op entries of `term`, so that a
+    /// simulation can start with logs of different lengths.
     pub fn disk_with(term: u64, entries: u64) -> Stable {
         Stable::with_terms(term, (0..entries).map(|_| term))
     }

@@ -6,7 +6,8 @@ use super::step::Step;
 use super::{ENTRIES_MAX, Timer, UNANSWERED_MAX};
 use crate::sim::{Address, ProtocolEvent, Role};
 
-/// The most recent slice of the log, cached so that followers at the same index can share it.
+/// The log entries most recently sent to a follower, cached so that followers at the same index can
+/// share them.
 #[derive(Default)]
 struct Batch {
     first: u64,
@@ -17,7 +18,8 @@ impl Step<'_> {
     // Handlers that run on the leader.
 
     /// Appends entries to the leader's log and replicates them in parallel with its own disk write.
-    /// The leader counts itself toward a majority only once that write is durable (diss. §10.2.1).
+    /// The leader counts itself toward a majority only once that write is durable (Raft
+    /// dissertation §10.2.1).
     pub(super) fn append_and_replicate(&mut self, entries: Entries) {
         let first = self.s.log.last_index() + 1;
         self.append(entries.clone());

@@ -20,7 +20,7 @@ pub struct Stable {
 }
 
 impl Stable {
-    /// Creates a disk whose log has one no-op entry for each of `terms`.
+    /// Creates persistent state whose log has one no-op entry for each of `terms`.
     pub fn with_terms(term: u64, terms: impl IntoIterator<Item = u64>) -> Stable {
         let mut log = Log::default();
         terms.into_iter().for_each(|of| log.push(Entry::no_op(of)));
@@ -35,7 +35,7 @@ pub struct Delta {
     pub term: u64,
     /// The candidate that the node voted for in `term`, if any.
     pub vote: Option<Address>,
-    /// If set, the log is first truncated after this index.
+    /// If set, log entries after this index are removed before `entries` is appended.
     pub keep: Option<u64>,
     /// Entries to append, after any truncation.
     pub entries: Entries,
@@ -61,7 +61,8 @@ pub struct Peer {
     pub matched: u64,
     /// The latest heartbeat round that the follower has acknowledged.
     pub round: u64,
-    /// Estimated number of unacknowledged messages with entries.
+    /// Estimated number of non-empty `AppendEntries` messages that the follower has not yet
+    /// acknowledged.
     pub unanswered: u16,
     /// Whether the leader is searching for the point where the logs diverge. Pipelining is off
     /// while it does.
@@ -70,12 +71,11 @@ pub struct Peer {
     pub heard: bool,
 }
 
-/// A read that is waiting for the leader to confirm its leadership (diss. §6.4).
+/// A read that is waiting for the leader to confirm its leadership (Raft dissertation §6.4).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct WaitingRead {
-    /// Request ID.
+    /// ID of the client's read request.
     pub call: CallId,
-    /// The key to read.
     pub key: u64,
     /// The read index: the commit index that must be reached before the read is served.
     pub index: u64,
@@ -100,15 +100,15 @@ pub struct State {
     /// Log writes in progress, each with the index that it makes durable.
     pub saves: VecDeque<(WriteId, u64)>,
 
-    // State on all nodes.
-    /// Current role.
+    // Volatile state that a node keeps in every role.
+    /// Whether this node is a follower, pre-candidate, candidate or leader.
     pub role: Role,
     /// The role last reported to the trace. Unlike `role`, it is `Listener` for a non-member.
     pub said: Role,
-    /// The commit index. Entries are applied in the step that commits them, so this is also the
-    /// paper's `lastApplied`.
+    /// The commit index. Entries are applied as soon as they commit, so this is also the paper's
+    /// `lastApplied`.
     pub commit: u64,
-    /// The state machine.
+    /// The key-value store to which committed entries are applied.
     pub store: Store,
     /// The leader of the current term, if known.
     pub leader: Option<u16>,
@@ -129,18 +129,19 @@ pub struct State {
     pub own_vote: WriteId,
 
     // Leader state.
-    /// Replication state, indexed by node ID - 1. Empty unless this node is the leader.
+    /// The leader's replication state for each node, indexed by node ID - 1. Empty unless this node
+    /// is the leader.
     pub peers: Vec<Peer>,
-    /// Index of the first entry of this term.
+    /// Index of the first log entry of this leader's term.
     pub term_start: u64,
-    /// The latest heartbeat round.
+    /// Number of the latest heartbeat round that this leader has started.
     pub round: u64,
     /// Pending reads, oldest first.
     pub reads: VecDeque<WaitingRead>,
     /// Whether the `CheckQuorum` timer is armed.
     pub checking: bool,
-    /// Whether the latest configuration is committed and removed nodes have had a last heartbeat,
-    /// so that replication to them can stop.
+    /// Whether the latest membership change is complete: it is committed and removed nodes have
+    /// been sent a last heartbeat, so replication to them can stop.
     pub settled: bool,
 }
 

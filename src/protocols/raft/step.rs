@@ -1,8 +1,8 @@
 //! Event dispatch and helpers shared by all Raft roles.
 //!
-//! A step updates the state in memory and then writes to disk once, before the first message that
-//! depends on the change (figure 2). The simulator holds back effects that follow a write until it
-//! is durable.
+//! A handler updates the state in memory and then writes to disk once, before the first message
+//! that depends on the change (figure 2). The simulator holds back messages that follow a write
+//! until the write is durable.
 
 use smallvec::SmallVec;
 
@@ -13,7 +13,8 @@ use super::{Raft, Timer};
 use crate::protocols::common::kv_store::Applied;
 use crate::sim::{Address, Event, Outbox, ProtocolEvent, Role, Span, WriteId};
 
-/// Context for handling one event.
+/// A node's configuration, state and outbox, borrowed while it handles one event. Also collects the
+/// changes to write to disk.
 pub(super) struct Step<'a> {
     pub raft: &'a Raft,
     pub s: &'a mut State,
@@ -51,8 +52,9 @@ impl<'a> Step<'a> {
         if !self.s.suspected.is_empty() && self.s.suspected.remove(&from) {
             self.out.note(ProtocolEvent::Trusts(from));
         }
-        // A `PreVote` only proposes a term, so it does not raise the receiver's (diss. §9.6). A
-        // node that has recently heard from its leader also ignores vote requests (diss. §4.2.3).
+        // A `PreVote` only proposes a term, so it does not raise the receiver's (Raft dissertation
+        // §9.6). A node that has recently heard from its leader also ignores vote requests (Raft
+        // dissertation §4.2.3).
         let raises = match msg {
             Message::PreVote { .. } => false,
             Message::RequestVote { term, .. }
@@ -109,7 +111,8 @@ impl<'a> Step<'a> {
         self.raft.nodes / 2 + 1
     }
 
-    /// Returns whether the peers that satisfy `said`, plus the leader if `own`, form a majority.
+    /// Returns whether the followers that satisfy `predicate` form a majority. The leader counts
+    /// too if `own` is true.
     pub fn has_majority(&self, own: bool, said: impl Fn(&Peer) -> bool) -> bool {
         let me = usize::from(self.s.me) - 1;
         if let Some(members) = self.members() {
@@ -138,13 +141,12 @@ impl<'a> Step<'a> {
         *self.raft.spec.election_timeout.0.start()
     }
 
-    /// Sends to a node.
     #[inline]
     pub fn send(&mut self, to: u16, msg: Message) {
         self.out.send(Address::Node(to), msg);
     }
 
-    /// Sends a reply once this step's changes are durable. Without `sync_first`, sends it
+    /// Sends a reply once the pending state changes are durable. Without `sync_first`, sends it
     /// immediately, so a crash can lose the state that it reports.
     pub fn reply(&mut self, to: u16, msg: Message) {
         if self.raft.spec.sync_first {
@@ -184,7 +186,8 @@ impl<'a> Step<'a> {
         self.out.note(ProtocolEvent::Role { role: self.s.said, epoch: self.s.term });
     }
 
-    /// Records that the mechanism named `by` rejected or corrected input from `from`.
+    /// Records in the trace that the safeguard named `by`, such as "term check", rejected or
+    /// corrected a message from `from`.
     pub fn contained(&mut self, by: &'static str, from: Address) {
         self.out.note(ProtocolEvent::Contained { by, from });
     }
@@ -205,7 +208,7 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// Appends entries to the log. May be called at most once per step.
+    /// Appends entries to the log. May be called at most once per handled event.
     pub fn append(&mut self, entries: Entries) {
         debug_assert!(self.fresh.is_empty(), "a step appends once");
         let first = self.s.log.last_index() + 1;

@@ -6,7 +6,8 @@ use super::*;
 use crate::sim::rng::{Identity, KeyedRng};
 use crate::sim::{CallId, Effect, Instant, Op, Outcome, WriteId};
 
-/// Test harness for one node, with its latest write ID and the effects of its last step.
+/// Test harness for one node. Records its last disk write ID and the effects, such as sent
+/// messages, of the last event that it handled.
 struct Node {
     raft: Raft,
     state: State,
@@ -303,7 +304,7 @@ fn every_listed_switch_can_be_set_by_name() {
     }
 }
 
-/// Builds settings that schedule the given configurations one second apart.
+/// Builds settings that schedule the given cluster memberships one second apart.
 fn lists(lists: &[&[u16]]) -> RaftSpec {
     let nodes = |list: &&[u16]| list.iter().map(|node| Address::Node(*node)).collect();
     let lists = (0..).map(Span::secs).zip(lists.iter().map(nodes));

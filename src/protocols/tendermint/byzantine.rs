@@ -53,7 +53,8 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
     }
 }
 
-/// Builds a block that replays the last decided one, or a conflicting block if the chain is empty.
+/// Forges a block that repeats the requests of the last decided block, or a conflicting block if
+/// the chain is empty.
 fn replay(state: &State, block: &Block) -> Arc<Block> {
     let last = state.chain.last().map(|decided| &decided.commit.block);
     last.map_or_else(|| block.contrary(), |last| block.replayed(last))

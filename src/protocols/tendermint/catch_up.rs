@@ -11,7 +11,7 @@ use super::message::{Commit, Message, Proposal, Vote, VoteKind};
 use super::step::Step;
 use crate::sim::{Address, Signed};
 
-/// Maximum number of decisions per message.
+/// Maximum number of decided blocks in one catch-up message.
 pub const DECISIONS_MAX: u64 = 32;
 
 impl Step<'_> {
@@ -42,7 +42,8 @@ impl Step<'_> {
         self.broadcast(&Message::Status { height, round });
     }
 
-    /// Handles a peer's status message.
+    /// Handles a peer's `Status` by sending the decided blocks, proposals or votes that the peer is
+    /// missing. If the peer is ahead, asks it for the same.
     pub(super) fn asked(&mut self, from: u16, height: u64, round: u64) {
         let to = Address::Node(from);
         if height < self.s.height() {

@@ -124,8 +124,8 @@ impl Step<'_> {
         decided.is_some_and(|decided| decided.commit.block.id() != commit.block.id())
     }
 
-    /// Handles a peer whose block has an unknown parent: sends it the latest decisions, to locate
-    /// the fork.
+    /// Handles a peer whose block has an unknown parent, which means that the chain has forked.
+    /// Sends the peer this validator's latest decided blocks, so that the fork can be located.
     pub(super) fn other_chain(&mut self, from: u16) {
         let height = self.s.height();
         if height > 1 {
@@ -133,9 +133,10 @@ impl Step<'_> {
         }
     }
 
-    /// Handles a proven decision that conflicts with the local one. If the parents match, the chain
-    /// forks at this height; otherwise the fork is earlier. The local votes for the fork height are
-    /// broadcast once, and resent on request in case they were lost.
+    /// Handles a valid commit that conflicts with this validator's decision at the same height. If
+    /// the parents match, the chain forks at this height; otherwise the fork is earlier. The votes
+    /// seen at the fork height are broadcast once as evidence, and resent to `from` if
+    /// `should_reply` is set.
     pub(super) fn forked(&mut self, from: u16, commit: &Arc<Commit>, answers: bool) {
         let height = commit.block.height();
         let before = height.checked_sub(2).and_then(|k| self.s.chain.get(k as usize));
@@ -156,7 +157,8 @@ impl Step<'_> {
         }
     }
 
-    /// Handles a `Testimony`: the votes that a peer saw at a fork height.
+    /// Checks the votes that a peer saw at a fork height (its `Testimony` message) for evidence of
+    /// misbehavior.
     pub(super) fn on_testimony(&mut self, from: u16, commit: &Arc<Commit>, votes: &[Signed<Vote>]) {
         let most = 2 * super::votes::ROUNDS_MAX * usize::from(self.t.nodes);
         if votes.len() > most || !commit.is_proven(self.t.nodes, self.quorum()) {

@@ -1,4 +1,4 @@
-//! A validator's status summary for the grid and its full report for the inspector.
+//! Describes a Tendermint validator for the UI: a short status and a detailed report.
 
 use std::collections::BTreeMap;
 
@@ -59,7 +59,8 @@ impl Tendermint {
         }
     }
 
-    /// Formats the vote counts of the current round, such as `#17 2, nil 1 of 3`.
+    /// Formats the current round's vote counts. For example, `nil 1, #17 2 of 3` means one nil vote
+    /// and two votes for block #17, with a quorum of 3.
     fn tally(&self, s: &State, kind: VoteKind) -> String {
         let needed = quorum(self.nodes);
         let Some(heard) = s.rounds.get(s.round) else { return format!("0 of {needed}") };
@@ -77,7 +78,7 @@ impl Tendermint {
     }
 }
 
-/// Returns up to `rows` of the chain's most recent slots, oldest first.
+/// Formats up to `rows` of the most recently decided requests as log rows, oldest first.
 fn log(s: &State, rows: usize) -> Vec<LogRow> {
     let mut log = Vec::new();
     let mut slot = s.slots;

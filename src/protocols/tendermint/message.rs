@@ -9,13 +9,13 @@ use crate::sim::{Address, MessageClass, MessageKind, MessageSummary, Signed};
 /// A block proposed for one round of a height: the paper's `PROPOSAL(h, r, v, validRound)`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Proposal {
-    /// The height, from 1.
+    /// The height of the proposed block in the chain, starting at 1.
     pub height: u64,
-    /// The round, from 0.
+    /// The round within `height`, starting at 0.
     pub round: u64,
-    /// The proposed value.
+    /// The proposed block.
     pub block: Arc<Block>,
-    /// The round in which the proposer saw a quorum prevote this value. `None` for a new value (-1
+    /// The round in which the proposer saw a quorum prevote this block. `None` for a new block (-1
     /// in the paper).
     pub valid_round: Option<u64>,
 }
@@ -33,7 +33,6 @@ pub enum VoteKind {
 /// A validator's vote in one round: the paper's `PREVOTE(h, r, id(v))` or `PRECOMMIT(h, r, id(v))`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Vote {
-    /// Prevote or precommit.
     pub kind: VoteKind,
     pub height: u64,
     pub round: u64,
@@ -50,9 +49,9 @@ pub struct Vote {
 /// of the sender.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Commit {
-    /// The decided value.
+    /// The decided block.
     pub block: Arc<Block>,
-    /// The round in which it was decided.
+    /// The round in which the block was decided.
     pub round: u64,
     /// Precommits for the block in that round, from more than two thirds of the validators.
     pub votes: Arc<[Signed<Vote>]>,
@@ -87,31 +86,34 @@ pub enum Message {
     Propose(Signed<Proposal>),
     /// A signed prevote or precommit.
     Vote(Signed<Vote>),
-    /// Reports the sender's position after a period without progress, and requests what it missed.
+    /// Reports the sender's height and round after a period without progress, and asks peers for
+    /// what it missed.
     ///
-    /// This and the next two messages replace the gossip layer that the paper assumes (section 2: a
-    /// message received by one correct process is eventually received by all).
+    /// `Status`, `Known` and `Decisions` replace the gossip layer that the paper assumes (section
+    /// 2: a message received by one correct process is eventually received by all).
     Status {
         /// The sender's current height.
         height: u64,
         /// The sender's current round.
         round: u64,
     },
-    /// The proposals and votes that the sender has for the requester's current height.
+    /// Reply to `Status` from a validator at the same height: the proposals and votes that the
+    /// requester may have missed.
     Known {
-        /// Signed proposals.
+        /// Proposals, each signed by its round's proposer.
         proposals: Arc<[Signed<Proposal>]>,
         /// Signed votes from any validator.
         votes: Arc<[Signed<Vote>]>,
     },
-    /// Commits that the requester lacks or conflicts with, in height order.
+    /// Catch-up reply: decided blocks, with their proofs, that the recipient lacks or has decided
+    /// differently. Sorted by height.
     Decisions(Arc<[Arc<Commit>]>),
     /// Fork evidence: the sender's commit at the height of the fork, and all votes that it received
     /// for that height.
     Testimony {
         /// The block that the sender decided at the height of the fork, with its proof.
         commit: Arc<Commit>,
-        /// The votes that the sender received.
+        /// All votes that the sender received at the height of the fork.
         votes: Arc<[Signed<Vote>]>,
     },
     /// A message that was corrupted in transit and fails signature verification.
@@ -171,14 +173,14 @@ pub static PROPOSAL: MessageKind = MessageKind {
     nature: MessageClass::Request,
     fields: &["height", "round", "block", "requests"],
 };
-/// Display metadata for `Prevote`. Block 0 is nil.
+/// Display metadata for `Prevote`. A `block` field of 0 means a nil vote.
 pub static PREVOTE: MessageKind = MessageKind {
     name: "Prevote",
     glyph: '◇',
     nature: MessageClass::Control,
     fields: &["height", "round", "block"],
 };
-/// Display metadata for `Precommit`. Block 0 is nil.
+/// Display metadata for `Precommit`. A `block` field of 0 means a nil vote.
 pub static PRECOMMIT: MessageKind = MessageKind {
     name: "Precommit",
     glyph: '◆',
@@ -217,8 +219,8 @@ pub static TESTIMONY: MessageKind = MessageKind {
 pub static GARBLED: MessageKind =
     MessageKind { name: "Garbled", glyph: '×', nature: MessageClass::Control, fields: &[] };
 
-/// Returns the long and short labels that the UI shows for a message, or `None` to use the name of
-/// its kind.
+/// Returns the long and short display labels of a message, or `None` to display the message type's
+/// name instead.
 pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
     Some(match summary.kind.name {
         "Decisions" => ("catch-up reply", "catch-up"),

@@ -64,7 +64,7 @@
 //! # Limits
 //!
 //! If a third of the validators are Byzantine or lose their persisted votes, the chain can fork,
-//! and the protocol can only identify the culprits (see `evidence.rs`). If more than a third are
+//! and the protocol can only identify the culprits (see `evidence.rs`). If a third or more are
 //! silent, the chain halts.
 
 mod byzantine;
@@ -126,7 +126,7 @@ impl TendermintSpec {
     }
 }
 
-/// Tendermint's entry in the protocol catalog.
+/// Catalogue entry for Tendermint: its description, fault tolerance and checked properties.
 pub static ENTRY: Listed = Listed {
     name: "tendermint",
     also: &["cometbft"],
@@ -172,20 +172,20 @@ pub static ENTRY: Listed = Listed {
 pub struct Tendermint {
     /// Number of validators, at least 1.
     pub nodes: u16,
-    /// Cluster settings.
+    /// Timeout settings.
     pub spec: TendermintSpec,
 }
 
 /// A validator's timers. Each applies to the current round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Timer {
-    /// No proposal arrived (`timeoutPropose`).
+    /// The round's proposal did not arrive in time (`timeoutPropose` in the paper).
     Propose,
-    /// No block received a quorum of prevotes (`timeoutPrevote`).
+    /// No block received a quorum of prevotes in time (`timeoutPrevote` in the paper).
     Prevote,
-    /// No block received a quorum of precommits (`timeoutPrecommit`).
+    /// No block received a quorum of precommits in time (`timeoutPrecommit` in the paper).
     Precommit,
-    /// No decision was reached, so messages may have been lost.
+    /// The height is still undecided, so the validator resends its messages in case they were lost.
     Resend,
 }
 

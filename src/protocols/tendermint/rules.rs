@@ -1,4 +1,5 @@
-//! The rules of algorithm 1, labeled with their line numbers in the paper.
+//! The consensus rules from algorithm 1 of the Tendermint paper, labeled with their line numbers
+//! there.
 
 use std::sync::Arc;
 
@@ -11,7 +12,7 @@ use crate::protocols::common::kv_store::Applied;
 use crate::sim::{Address, ProtocolEvent};
 
 impl Step<'_> {
-    /// Applies the rules until none is enabled.
+    /// Applies the consensus rules repeatedly until none can make progress.
     pub(super) fn advance(&mut self) {
         while self.decide()
             || self.skip_rounds()
@@ -23,7 +24,7 @@ impl Step<'_> {
         {}
     }
 
-    /// Line 11: starts a round of the current height.
+    /// Starts a round of the current height (algorithm 1, line 11).
     pub(super) fn start_round(&mut self, round: u64) {
         (self.s.round, self.s.phase) = (round, Phase::Propose);
         (self.s.saw_polka, self.s.waits_prevotes, self.s.waits_precommits) = (false, false, false);
@@ -35,7 +36,8 @@ impl Step<'_> {
         self.set_role();
     }
 
-    /// Lines 14 to 19: the proposer proposes `validValue`, or a new block if there is none.
+    /// If this validator is the round's proposer, proposes the last block that it saw a quorum
+    /// prevote (`validValue`), or else a new block (algorithm 1, lines 14 to 19).
     fn propose(&mut self) -> bool {
         let (height, round) = (self.s.height(), self.s.round);
         let promised = self.s.promise.round == round && self.s.promise.proposed;
@@ -62,7 +64,8 @@ impl Step<'_> {
         true
     }
 
-    /// Lines 22 and 28: prevotes the proposal, or nil if it is invalid or conflicts with the lock.
+    /// Prevotes the proposal, or nil if it is invalid or conflicts with this validator's lock
+    /// (algorithm 1, lines 22 and 28).
     fn prevote(&mut self) -> bool {
         if !self.s.begun || self.s.phase != Phase::Propose {
             return false;
@@ -89,9 +92,9 @@ impl Step<'_> {
                 is_locked || locked.is_none_or(|(since, _)| since <= valid)
             }
         };
-        // If this validator is locked on the proposed block, let its prevote cite at least the
-        // round of that lock, in which it saw a quorum. Citing an earlier round or none could make
-        // the vote look like a violation of one of its older locks.
+        // If this validator is locked on the proposed block, make its prevote cite the round of
+        // that lock or a later one as justification. With an earlier round or none, the vote could
+        // be taken as proof that it violated an older lock on another block.
         let reason = reason.max(locked.filter(|_| is_locked).map(|(since, _)| since));
         let valid = self.is_valid(&block);
         for (good, by_rule) in [(valid, "validity check"), (free, "lock")] {
@@ -104,8 +107,9 @@ impl Step<'_> {
         true
     }
 
-    /// Line 36: once a quorum has prevoted the proposal, makes it the valid value. If this
-    /// validator has not yet precommitted, it also locks and precommits the proposal.
+    /// Once a quorum has prevoted the proposal, records it as the block to propose in later rounds
+    /// (`validValue`). If this validator has not yet precommitted, it also locks and precommits the
+    /// proposal (algorithm 1, line 36).
     fn lock(&mut self) -> bool {
         if !self.s.begun || self.s.phase < Phase::Prevote || self.s.saw_polka {
             return false;
@@ -134,7 +138,7 @@ impl Step<'_> {
         true
     }
 
-    /// Line 44: precommits nil once a quorum has prevoted nil.
+    /// Precommits nil once a quorum has prevoted nil (algorithm 1, line 44).
     fn precommit_nil(&mut self) -> bool {
         if !self.s.begun || self.s.phase != Phase::Prevote {
             return false;
@@ -147,8 +151,8 @@ impl Step<'_> {
         true
     }
 
-    /// Lines 34 and 47: once a quorum has voted, not necessarily for the same value, starts the
-    /// timer for the remaining votes.
+    /// Once a quorum has prevoted or precommitted, not necessarily for the same block, starts the
+    /// timer for the remaining votes (algorithm 1, lines 34 and 47).
     fn arm_waits(&mut self) -> bool {
         if !self.s.begun {
             return false;
@@ -168,7 +172,7 @@ impl Step<'_> {
         false
     }
 
-    /// Line 49: decides a value that a quorum precommitted in any single round.
+    /// Decides a block that a quorum precommitted in any single round (algorithm 1, line 49).
     fn decide(&mut self) -> bool {
         let quorum = self.quorum();
         let mut found = None;
@@ -182,8 +186,8 @@ impl Step<'_> {
         self.is_valid(&block) && self.adopt(Arc::new(Commit { block, round, votes }))
     }
 
-    /// Lines 50 to 54: adopts a verified commit for the current height, responds to the clients and
-    /// moves to the next height.
+    /// Adopts a verified commit for the current height, responds to the clients and moves to the
+    /// next height (algorithm 1, lines 50 to 54).
     pub(super) fn adopt(&mut self, commit: Arc<Commit>) -> bool {
         for vote in &*commit.votes {
             self.compare_any(vote);
@@ -235,8 +239,8 @@ impl Step<'_> {
         }
     }
 
-    /// Line 55: skips to a later round that `f + 1` validators have reached, since at least one of
-    /// them is honest.
+    /// Skips to a later round that `f + 1` validators have reached, since at least one of them is
+    /// honest (algorithm 1, line 55).
     fn skip_rounds(&mut self) -> bool {
         let later = reached(&self.s.ahead, bears(self.t.nodes) + 1);
         let Some(round) = later.filter(|round| self.s.begun && *round > self.s.round) else {
@@ -246,7 +250,8 @@ impl Step<'_> {
         true
     }
 
-    /// Lines 57 to 67: handles a timeout.
+    /// Handles a timeout by voting nil, starting the next round (algorithm 1, lines 57 to 67) or
+    /// resending messages.
     pub(super) fn timeout(&mut self, timer: Timer) {
         match timer {
             Timer::Propose if self.s.phase == Phase::Propose => {
@@ -261,7 +266,8 @@ impl Step<'_> {
         }
     }
 
-    /// `valid(v)`: returns whether the block extends this chain and its requests are valid.
+    /// Returns whether the block extends this validator's chain and its requests are valid
+    /// (`valid(v)` in the paper).
     pub(super) fn is_valid(&self, block: &Block) -> bool {
         block.parent() == self.s.tip() && block.is_valid(&self.s.store)
     }

@@ -11,20 +11,20 @@ use crate::protocols::common::bft_block::{Block, BlockId, Pool};
 use crate::protocols::common::kv_store::Store;
 use crate::sim::{Address, Signed, Slot};
 
-/// The steps of a round.
+/// The step that a validator has reached within a round.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Phase {
     /// Waiting for the proposal.
     #[default]
     Propose,
-    /// Has prevoted.
+    /// The validator has cast its prevote for this round.
     Prevote,
-    /// Has precommitted.
+    /// The validator has cast its precommit for this round.
     Precommit,
 }
 
 impl Phase {
-    /// Returns the step's name in the paper.
+    /// Returns the step's name as the Tendermint paper spells it, such as "prevote".
     pub const fn word(self) -> &'static str {
         match self {
             Phase::Propose => "propose",
@@ -50,12 +50,14 @@ pub struct Promise {
     pub prevote: Option<Choice>,
     /// The precommit that the validator cast in `round`, if any.
     pub precommit: Option<Choice>,
-    /// `lockedRound` and `lockedValue`: the last value that the validator precommitted.
+    /// The last block that the validator precommitted, and the round in which it did so
+    /// (`lockedValue` and `lockedRound` in the paper).
     pub locked: Option<(u64, Arc<Block>)>,
-    /// `validRound` and `validValue`: the last value seen with a quorum of prevotes.
+    /// The last block that the validator saw a quorum prevote, and the round of that quorum
+    /// (`validValue` and `validRound` in the paper).
     pub valid: Option<(u64, Arc<Block>)>,
-    /// The prevotes received for the locked block and the valid block. Other validators need them
-    /// before they accept a new proposal of the valid block (line 28 of the paper's algorithm).
+    /// The prevotes received for the blocks in `locked` and `valid`. Other validators need them
+    /// before they accept a new proposal of the `valid` block (line 28 of the paper's algorithm).
     /// They are persisted because, if all validators crashed at once and lost them, no lock could
     /// ever be released.
     pub grounds: Arc<[Signed<Vote>]>,
@@ -66,7 +68,7 @@ pub struct Promise {
 pub struct Stable {
     /// Voting state for the current height.
     pub promise: Promise,
-    /// Commits, starting at height 1.
+    /// The decided blocks with their proofs, starting at height 1.
     pub chain: Vector<Arc<Commit>>,
 }
 
@@ -75,7 +77,7 @@ pub struct Stable {
 pub enum Delta {
     /// Replaces the voting state.
     Promise(Promise),
-    /// Appends a commit.
+    /// Appends a decided block and its proof to the chain.
     Decided(Arc<Commit>),
 }
 
@@ -94,7 +96,7 @@ impl Delta {
     }
 }
 
-/// A decided height.
+/// The block decided at one height, and the votes received for that height.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Decided {
     /// The decided block and its proof.
@@ -111,37 +113,38 @@ pub struct State {
     /// This validator's node number.
     pub me: u16,
 
-    // Decided heights.
+    // The decided chain and the state machine that it drives.
     /// The decided blocks, starting at height 1.
     pub chain: Vector<Decided>,
-    /// Number of log slots in the chain, one per request.
+    /// Total number of requests in the decided blocks. Each request counts as one log entry.
     pub slots: u64,
-    /// The state machine.
+    /// The key-value store to which decided requests are applied.
     pub store: Store,
 
-    // The current height.
+    // Consensus state for the height being decided.
     /// The validator's own votes and lock.
     pub promise: Promise,
     /// The current round.
     pub round: u64,
-    /// The current step of the round.
+    /// The step (propose, prevote or precommit) that the validator has reached in the current
+    /// round.
     pub phase: Phase,
     /// Whether this height has started. It starts when there is a request to propose or another
     /// validator has started it.
     pub begun: bool,
     /// Proposals and votes received for this height.
     pub rounds: Rounds,
-    /// Whether this round's proposal has already received a prevote quorum ("for the first time" in
-    /// line 36).
+    /// Whether the validator has already acted on a quorum of prevotes (a "polka") for this round's
+    /// proposal. Line 36 of the paper's algorithm applies only once per round.
     pub saw_polka: bool,
     /// Whether this round's prevote timeout has been started, which happens once a quorum has
-    /// prevoted (line 34).
+    /// prevoted (algorithm 1, line 34).
     pub waits_prevotes: bool,
     /// Whether this round's precommit timeout has been started, which happens once a quorum has
-    /// precommitted (line 47).
+    /// precommitted (algorithm 1, line 47).
     pub waits_precommits: bool,
 
-    // Pending work.
+    // Pending requests, buffered messages and catch-up state.
     /// Requests waiting to be proposed (the mempool).
     pub pool: Pool,
     /// Buffered messages for the next height, each with its signer.
@@ -153,7 +156,7 @@ pub struct State {
     /// Whether the resend timer is armed.
     pub resends: bool,
 
-    // Evidence.
+    // Evidence of misbehavior and forks.
     /// Validators that this one has reported for misbehavior.
     pub accused: BTreeSet<u16>,
     /// The lowest height at which the chain is known to have forked.
@@ -189,7 +192,7 @@ impl State {
     /// Replays the chain stored on disk. Stops at the first corrupt block, one that does not match
     /// its commit votes or its predecessor. That block and all later ones must be fetched again.
     ///
-    /// Returns the restored slots and whether a corrupt block was found.
+    /// Returns one log entry per restored request, and whether a corrupt block was found.
     pub fn restore(&mut self, disk: &Stable) -> (Vec<Slot>, bool) {
         let mut slots = Vec::new();
         for commit in &disk.chain {

@@ -9,10 +9,11 @@ use crate::protocols::common::bft_block::{bears, quorum};
 use crate::protocols::common::kv_store::Applied;
 use crate::sim::{Address, CallId, Event, Outbox, ProtocolEvent, Role, Signed};
 
-/// Maximum number of next-height messages buffered per validator: one round's worth, plus a margin.
+/// Maximum number of messages for the next height that are buffered per sending validator: one
+/// round's worth, plus a margin.
 const EARLY_MAX: usize = 6;
 
-/// Context for handling one event.
+/// A validator's configuration, state and outbox, borrowed while it handles one event.
 pub(super) struct Step<'a> {
     pub t: &'a Tendermint,
     pub s: &'a mut State,
@@ -20,7 +21,8 @@ pub(super) struct Step<'a> {
 }
 
 impl Step<'_> {
-    /// Handles the event, then applies all enabled rules.
+    /// Dispatches one event to its handler, then applies the consensus rules whose conditions now
+    /// hold.
     pub fn take(mut self, event: Event<Tendermint>) {
         match event {
             Event::Deliver { from, msg } => {
@@ -56,7 +58,8 @@ impl Step<'_> {
         }
     }
 
-    /// Records a message. `advance` applies the rules afterwards.
+    /// Dispatches a received message to its handler. Proposals and votes are only stored here;
+    /// `advance` then applies the consensus rules to them.
     fn deliver(&mut self, from: u16, msg: Message) {
         match msg {
             Message::Propose(signed) => self.proposed(from, signed),
@@ -126,8 +129,8 @@ impl Step<'_> {
 
     /// Returns whether to store a message that validator `by` signed for `round`.
     ///
-    /// Beyond the next round, only each validator's latest round is kept. That is enough to skip
-    /// ahead, and it keeps a Byzantine validator from exhausting memory.
+    /// For rounds after the next one, only each validator's latest round is kept. That is enough to
+    /// detect when to skip rounds, and it keeps a Byzantine validator from exhausting memory.
     fn should_store(&mut self, by: u16, round: u64) -> bool {
         let next = self.s.round.saturating_add(1);
         let latest = self.s.ahead.get(&by).copied().unwrap_or(0);
@@ -140,7 +143,8 @@ impl Step<'_> {
         round <= next || round >= latest
     }
 
-    /// Handles a message for a height other than the current one.
+    /// Handles a proposal or vote for a past or future height. Messages for the next height are
+    /// buffered until it starts.
     fn on_other_height(&mut self, from: u16, by: u16, height: u64, msg: Message) {
         if height < self.s.height() {
             return self.late(from, by, height, &msg);
@@ -195,7 +199,7 @@ impl Step<'_> {
         self.out.save(Delta::Promise(self.s.promise.clone()));
     }
 
-    /// Reports whether this validator is the proposer of the current round.
+    /// Records in the trace whether this validator is the proposer of the current round.
     pub fn set_role(&mut self) {
         let proposes = self.t.proposer(self.s.height(), self.s.round) == self.s.me;
         let role = if proposes { Role::Proposer } else { Role::Validator };

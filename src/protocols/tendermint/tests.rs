@@ -8,7 +8,8 @@ use crate::protocols::common::bft_block::{Block, BlockId, Request};
 use crate::sim::rng::{Identity, KeyedRng, mix};
 use crate::sim::{CallId, Effect, Instant, LieKind, Op, Signed, WriteId};
 
-/// Validator `n4` in a cluster of four, with the effects of its last step.
+/// Test harness for validator `n4` in a cluster of four. Records the effects, such as sent
+/// messages, of the last event that it handled.
 struct Node {
     t: Tendermint,
     state: State,
@@ -19,7 +20,7 @@ struct Node {
 
 const ME: Address = Address::Node(4);
 
-/// Signs `value` as `by`.
+/// Signs `value` as `by`, which may be any validator or client.
 fn sign<T>(by: Address, value: T) -> Signed<T> {
     ByzantineSigner::new(by, LieKind::Value, Vec::new())
         .sign(by, value)
@@ -103,7 +104,7 @@ impl Node {
         self.step(Event::Timeout(timer));
     }
 
-    /// Returns the votes sent to `n1` in the last step.
+    /// Returns the votes that the validator sent to `n1` while handling the last event.
     fn votes(&self) -> Vec<Vote> {
         let to_first = |effect: &Effect<Tendermint>| match effect {
             Effect::Send { to: Address::Node(1), msg: Message::Vote(signed) } => {
@@ -114,7 +115,7 @@ impl Node {
         self.effects.iter().filter_map(to_first).collect()
     }
 
-    /// Returns a validator that locked `on` in round 0 and advanced to round 1.
+    /// Returns a validator that locked the block `on` in round 0 and advanced to round 1.
     fn locked(on: &Arc<Block>) -> Node {
         let mut node = Node::start();
         node.propose(0, on, None);
@@ -146,7 +147,8 @@ fn locked_validator_prevotes_no_other_block() {
 fn later_quorum_for_another_block_overrides_lock() {
     let (mine, other) = (block(1), block(2));
     let mut node = Node::locked(&mine);
-    // The others prevoted the other block in round 1, but their prevotes only arrive in round 2.
+    // The other three validators prevoted block `other` in round 1, but their prevotes reach this
+    // validator only in round 2.
     node.timeout(Timer::Propose);
     node.vote(&[1, 2, 3], vote(VoteKind::Precommit, 1, None, None));
     node.timeout(Timer::Precommit);

@@ -43,7 +43,7 @@ pub struct Round {
 }
 
 impl Round {
-    /// Returns the votes of a kind.
+    /// Returns this round's prevotes or precommits, keyed by signer.
     pub fn ballots(&self, kind: VoteKind) -> &Ballots {
         match kind {
             VoteKind::Prevote => &self.prevotes,
@@ -51,7 +51,7 @@ impl Round {
         }
     }
 
-    /// Iterates over all votes.
+    /// Iterates over this round's prevotes and precommits.
     pub fn votes(&self) -> impl Iterator<Item = &Signed<Vote>> {
         self.prevotes.values().chain(self.precommits.values()).flatten()
     }
@@ -133,7 +133,7 @@ impl Round {
     }
 }
 
-/// All rounds of one height.
+/// The proposals and votes received for one height, keyed by round number.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Rounds(BTreeMap<u64, Round>);
 
@@ -144,8 +144,8 @@ impl Rounds {
     }
 
     /// Returns the messages of a round for modification, creating an empty entry if necessary. If
-    /// `ROUNDS_MAX` rounds are already stored, first evicts the oldest, but never the round
-    /// `valid`.
+    /// `ROUNDS_MAX` rounds are already stored, first evicts the oldest other than `valid`, the
+    /// validator's last round with a prevote quorum.
     pub fn open(&mut self, round: u64, valid: Option<u64>) -> &mut Round {
         if self.0.len() >= ROUNDS_MAX && !self.0.contains_key(&round) {
             let old = self.0.keys().copied().find(|old| Some(*old) != valid);
@@ -154,8 +154,9 @@ impl Rounds {
         self.0.entry(round).or_default()
     }
 
-    /// Updates each round's prevote quorum (a "polka"). A prevote that cites a `validRound` counts
-    /// only once a quorum for the same block in that round has been received.
+    /// Determines, for each round, which block has a quorum of prevotes (a "polka"). A prevote that
+    /// cites an earlier round as justification counts only once that round is known to have a
+    /// quorum for the same block.
     pub fn settle(&mut self, quorum: u16) {
         let mut polkas: SmallVec<[(u64, BlockId); 4]> = SmallVec::new();
         for (round, heard) in &mut self.0 {

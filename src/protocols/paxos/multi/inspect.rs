@@ -1,4 +1,4 @@
-//! A Multi-Paxos node's status summary for the grid and full report for the inspector.
+//! Describes a Multi-Paxos node for the UI: a short status and a detailed report.
 
 use super::MultiPaxos;
 use super::message::Entry;

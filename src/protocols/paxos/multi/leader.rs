@@ -13,7 +13,7 @@ use crate::protocols::paxos::Ballot;
 use crate::sim::{Address, CallId, Op, Outcome, ProtocolEvent, Role, WriteId};
 
 impl Step<'_> {
-    // Phase 1.
+    // Phase 1: leader election.
 
     /// Suspects the current leader, if any, and starts an election.
     pub(super) fn election_timeout(&mut self) {
@@ -100,7 +100,8 @@ impl Step<'_> {
             let command = reported.remove(&slot).and_then(|entry| entry.command);
             self.propose(slot, command);
         }
-        // Announce the new leader immediately.
+        // Send a heartbeat now, so that followers learn of the new leader without waiting for the
+        // timer.
         self.send_heartbeat();
         self.persist_proposals();
     }
@@ -137,10 +138,11 @@ impl Step<'_> {
         }
     }
 
-    // Phase 2.
+    // Phase 2: replicating commands.
 
-    /// Phase 2a: proposes a command for a slot. `Accept` is sent in parallel with the disk write of
-    /// the leader's own acceptance, which counts once it is durable (see `saved`).
+    /// Phase 2a: proposes a command for a log slot. `Accept` is sent in parallel with the disk
+    /// write of the leader's own acceptance, which counts towards the quorum once it is durable
+    /// (see `on_saved`).
     fn propose(&mut self, slot: u64, command: Option<Command>) {
         let ballot = self.s.ballot;
         self.send_to_others(&Message::Accept { ballot, slot, command });
@@ -148,7 +150,8 @@ impl Step<'_> {
         self.accept(slot, Entry { ballot, command });
     }
 
-    /// Persists the leader's own acceptances.
+    /// Writes the leader's acceptances of its own proposals to disk. If `sync_first` is off, counts
+    /// them towards the quorum without waiting for the write.
     fn persist_proposals(&mut self) {
         self.save();
         if !self.paxos.spec.sync_first {
@@ -156,7 +159,8 @@ impl Step<'_> {
         }
     }
 
-    /// Counts the leader's own acceptances once they are durable.
+    /// Handles a completed disk write: counts the leader's acceptances of its own proposals that
+    /// are now durable towards the quorum.
     pub(super) fn saved(&mut self, write_id: WriteId) {
         while let Some(own) = self.s.own.pop_front_if(|own| own.ticket <= write_id) {
             let me = self.s.me;
@@ -180,7 +184,7 @@ impl Step<'_> {
         }
     }
 
-    // Heartbeats.
+    // Heartbeats and retransmission.
 
     fn arm_heartbeat(&mut self) {
         let wait = self.paxos.spec.heartbeat;
@@ -192,8 +196,8 @@ impl Step<'_> {
         self.send_to_others(&Message::Heartbeat { ballot, decided });
     }
 
-    /// Sends a heartbeat, and retransmits proposals that have been unacknowledged since the
-    /// previous one.
+    /// Sends a heartbeat, and retransmits the proposals that were already unacknowledged at the
+    /// previous heartbeat.
     pub(super) fn heartbeat_due(&mut self) {
         if self.s.role != Role::Leader {
             return;
@@ -217,7 +221,7 @@ impl Step<'_> {
         }
     }
 
-    // Clients.
+    // Client request handling.
 
     /// Proposes a client request, or redirects the client to the leader. Reads also go through the
     /// log.

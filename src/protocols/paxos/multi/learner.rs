@@ -45,7 +45,8 @@ impl Step<'_> {
         }
     }
 
-    /// Handles a heartbeat, and catches up to the leader's decided slot.
+    /// Handles the leader's heartbeat: resets the election timer, and learns or requests the log
+    /// entries up to the leader's `decided` slot.
     pub(super) fn heartbeat(&mut self, from: u16, ballot: Ballot, decided: u64) {
         if !self.belongs_to(ballot, from) {
             return;
@@ -96,8 +97,9 @@ impl Step<'_> {
         }
     }
 
-    /// Stores and chooses the entries up to slot `upto`, which the sender knows to be decided. Also
-    /// promises each entry's ballot, so that a lower ballot cannot overwrite it.
+    /// Stores the `entries` up to slot `upto` and marks them as chosen, since the sender knows them
+    /// to be decided. Also promises each entry's ballot, so that a lower ballot cannot overwrite
+    /// it.
     pub(super) fn take_decided(&mut self, entries: &Entries, upto: u64) {
         for (slot, entry) in entries.as_slice() {
             if *slot > self.s.decided && *slot <= upto && !self.s.chosen.contains(slot) {

@@ -11,14 +11,15 @@ use crate::sim::{MessageClass, MessageKind, MessageSummary, Slot};
 /// The proposal accepted in one slot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Entry {
-    /// The ballot in which it was accepted.
+    /// The ballot in which the proposal was accepted.
     pub ballot: Ballot,
     /// The command, or `None` for a no-op with which a new leader fills a gap (§3).
     pub command: Option<Command>,
 }
 
 impl Entry {
-    /// Converts the entry to the form that is reported to the oracles.
+    /// Converts the entry to the protocol-independent `Slot` that the property checkers (oracles)
+    /// read.
     pub fn slot(&self) -> Slot {
         kv_store::slot(self.ballot.0, self.command.as_ref())
     }
@@ -30,7 +31,7 @@ impl Entry {
 pub struct Entries(Option<Arc<[(u64, Entry)]>>);
 
 impl Entries {
-    /// The empty list.
+    /// An empty list of entries, which needs no allocation.
     pub const NONE: Entries = Entries(None);
 
     /// Returns the (slot, entry) pairs.
@@ -86,7 +87,7 @@ pub enum Message {
         ballot: Ballot,
         /// The higher ballot that the acceptor has promised.
         promised: Ballot,
-        /// The slot of the rejected `Accept`, or 0 for a message that concerns all slots.
+        /// The log slot of the rejected `Accept`, or 0 if a `Prepare` or `Heartbeat` was rejected.
         slot: u64,
     },
     /// Announces that the value proposed for `slot` in `ballot` is chosen (§2.3).
@@ -102,12 +103,12 @@ pub enum Message {
         /// The slot up to which the leader knows all entries to be decided.
         decided: u64,
     },
-    /// A catch-up request for decided entries.
+    /// A lagging node's request for the decided log entries that it is missing.
     Ask {
-        /// The first missing slot.
+        /// The first log slot that the sender is missing.
         first: u64,
     },
-    /// A catch-up response.
+    /// The response to `Ask`: a batch of decided log entries for a lagging node.
     Teach {
         /// Decided entries in consecutive slots.
         entries: Entries,
@@ -181,7 +182,8 @@ pub static ASK: MessageKind = kind("Ask", '?', MessageClass::Request, &["first"]
 /// Display metadata for `Teach`, the catch-up response.
 pub static TEACH: MessageKind = kind("Teach", '▤', MessageClass::Reply, &["first", "entries"]);
 
-/// Returns the long and short display labels of a message, or `None` to use the name of its kind.
+/// Returns the long and short display labels of a message, or `None` to display the message type's
+/// name instead.
 pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
     Some(match summary.kind.name {
         "Heartbeat" => ("heartbeat", "heartbeat"),

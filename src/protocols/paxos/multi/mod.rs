@@ -64,13 +64,15 @@ use crate::sim::{
 /// Maximum number of proposed but undecided slots at a leader (`α` in §3). Further requests are
 /// dropped, and their clients retry.
 pub const OPEN_MAX: u64 = 1_024;
-/// Maximum number of slots beyond its last decided one for which an acceptor accepts proposals.
-/// This exceeds `OPEN_MAX` to allow for lag, but stops a Byzantine node from exhausting memory.
+/// How many slots past its last decided slot an acceptor will accept proposals for. The limit stops
+/// a Byzantine node from exhausting memory, and exceeds `OPEN_MAX` so that a lagging acceptor can
+/// still take part.
 pub const AHEAD_MAX: u64 = 8 * OPEN_MAX;
-/// Maximum number of decided slots in a promise. A proposer that is further behind must catch up
-/// before it receives a promise.
+/// Maximum number of decided log entries that an acceptor includes in a `Promise`. A proposer that
+/// is further behind must catch up before it receives a promise.
 pub const ENTRIES_MAX: u64 = 2 * OPEN_MAX;
-/// Maximum number of entries in a response to `Ask`, so that catch-up does not saturate the link.
+/// Maximum number of log entries in one catch-up response (`Teach`), so that catch-up does not
+/// saturate the link.
 pub const TAUGHT_MAX: usize = 64;
 /// Maximum number of proposals that a leader retransmits per heartbeat.
 pub const RESENT_MAX: usize = 64;
@@ -104,7 +106,7 @@ pub struct MultiPaxosSpec {
     pub sync_first: bool,
 }
 
-/// The protocol's catalogue entry.
+/// Catalogue entry for Multi-Paxos: its description, fault tolerance and checked properties.
 pub static ENTRY: Listed = Listed {
     name: "multi-paxos",
     also: &[],
@@ -202,7 +204,7 @@ pub struct MultiPaxos {
 pub enum Timer {
     /// Timed out waiting for the leader or for promises.
     Election,
-    /// Send the next heartbeat.
+    /// Time for the leader to send its next heartbeat.
     Heartbeat,
 }
 

@@ -11,7 +11,7 @@ use crate::protocols::common::vote_set::Voters;
 use crate::protocols::paxos::Ballot;
 use crate::sim::{Address, Role, WriteId};
 
-/// Accepted entries by slot. Clones share their entries.
+/// The accepted entries, keyed by log slot. Cloning is cheap because clones share their entries.
 pub type Log = OrdMap<u64, Entry>;
 
 /// Durable state, which survives a crash unless the disk loses it.
@@ -22,7 +22,7 @@ pub struct Stable {
     /// The slot up to which all entries are known to be decided. It is only persisted along with
     /// other writes, because a node can fetch decisions again.
     pub decided: u64,
-    /// The accepted entries.
+    /// The entries that this node has accepted, keyed by log slot.
     pub log: Log,
 }
 
@@ -57,7 +57,8 @@ pub struct Open {
     pub old: bool,
 }
 
-/// The leader's own acceptance, which counts towards the quorum once it is durable.
+/// The leader's acceptance of its own proposal. It counts towards the quorum only once it is
+/// durable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Own {
     /// The disk write that makes the acceptance durable.
@@ -83,7 +84,7 @@ pub struct State {
     pub decided: u64,
     /// Chosen slots that cannot be applied yet, because an earlier slot is still undecided.
     pub chosen: BTreeSet<u64>,
-    /// The state machine.
+    /// The key-value store to which decided commands are applied.
     pub store: Store,
 
     // Leadership state.
@@ -101,13 +102,13 @@ pub struct State {
     pub ballot: Ballot,
     /// The acceptors that have promised `ballot`.
     pub promises: Voters,
-    /// The highest-ballot proposal reported for each slot.
+    /// For each log slot, the highest-ballot proposal that acceptors reported in their promises.
     pub reported: BTreeMap<u64, Entry>,
-    /// The next unused slot.
+    /// The log slot that the leader will assign to the next command.
     pub next: u64,
     /// Proposals that are not yet chosen, by slot.
     pub open: BTreeMap<u64, Open>,
-    /// This node's own acceptances that are not yet durable.
+    /// The leader's acceptances of its own proposals that are still waiting for their disk writes.
     pub own: VecDeque<Own>,
 }
 

@@ -8,7 +8,8 @@ use super::{AHEAD_MAX, ENTRIES_MAX, MultiPaxos, Timer};
 use crate::protocols::paxos::Ballot;
 use crate::sim::{Address, Event, Outbox, ProtocolEvent, Role, WriteId};
 
-/// The context for handling one event.
+/// A node's configuration, state and outbox, borrowed while it handles one event. Also collects the
+/// changes to write to disk.
 pub(super) struct Step<'a> {
     pub paxos: &'a MultiPaxos,
     pub s: &'a mut State,
@@ -28,7 +29,7 @@ impl<'a> Step<'a> {
         Step { paxos, s, out, promise_unsaved: false, unsaved: SmallVec::new() }
     }
 
-    /// Handles one event and persists any remaining changes.
+    /// Dispatches one event to its handler, then writes any unsaved state changes to disk.
     pub fn take(mut self, event: Event<MultiPaxos>) {
         match event {
             Event::Deliver { from, msg } => self.deliver(from, msg),
@@ -107,7 +108,7 @@ impl<'a> Step<'a> {
         self.out.note(ProtocolEvent::Contained { by, from: Address::Node(from) });
     }
 
-    /// Changes the role and reports it.
+    /// Changes this node's role and records the change in the trace.
     pub fn set_role(&mut self, role: Role, ballot: Ballot) {
         self.s.role = role;
         self.out.note(ProtocolEvent::Role { role, epoch: ballot.0 });

@@ -7,7 +7,8 @@ use crate::protocols::paxos::Ballot;
 use crate::sim::rng::{Identity, KeyedRng};
 use crate::sim::{CallId, Effect, Instant, LieKind, Op, Outcome, WriteId};
 
-/// Node `n1`, with its last write ID and the effects of its last step.
+/// Test harness for node `n1`. Records its last disk write ID and the effects, such as sent
+/// messages, of the last event that it handled.
 struct Node {
     paxos: MultiPaxos,
     state: State,
@@ -201,7 +202,7 @@ fn a_restart_applies_what_was_known_to_be_decided_and_keeps_the_rest() {
     let node = Node::start(3, &disk(5, 3));
     assert_eq!((node.state.decided, node.state.last_slot()), (3, 5));
     assert_eq!(node.state.store.read(1), Some(3));
-    // If a slot is missing from the disk, replay stops there.
+    // If a log slot is missing from the disk, recovery applies only the slots before it.
     let mut broken = disk(5, 5);
     broken.log.remove(&3);
     assert_eq!(Node::start(3, &broken).state.decided, 2);

@@ -45,7 +45,8 @@ fn invented(mut value: Value) -> Value {
     value
 }
 
-/// Flips a bit of a value, if there is one.
+/// Flips a bit of the proposed value in a node's memory, on its disk or in a message. Returns
+/// `false` if the target contains no value.
 pub(super) fn flip(what: Flip<'_, Paxos>, bit: u64) -> bool {
     let place = match what {
         Flip::State(state) => in_memory(state, bit / BITS),
@@ -61,7 +62,8 @@ pub(super) fn flip(what: Flip<'_, Paxos>, bit: u64) -> bool {
     place.map(|value| value.value ^= 1 << (bit % BITS)).is_some()
 }
 
-/// Picks one of the values in a node's memory.
+/// Selects the node's decided, accepted or currently proposed value, using the random number
+/// `pick`.
 fn in_memory(state: &mut State, pick: u64) -> Option<&mut Value> {
     let under_way = match state.round.as_mut().map(|round| &mut round.phase) {
         Some(Phase::Accept { value, .. }) => Some(value),

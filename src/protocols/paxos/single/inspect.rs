@@ -1,4 +1,4 @@
-//! A Paxos node's status summary for the grid and full report for the inspector.
+//! Describes a single-decree Paxos node for the UI: a short status and a detailed report.
 
 use super::Paxos;
 use super::message::Proposal;

@@ -8,7 +8,7 @@ use crate::sim::{CallId, MessageClass, MessageKind, MessageSummary, Op, Slot};
 /// same value and ties the proposal to a real request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Value {
-    /// The client request.
+    /// ID of the client request that this write came from.
     pub call: CallId,
     /// The key to write.
     pub key: u64,
@@ -25,7 +25,7 @@ pub struct Proposal {
 }
 
 impl Proposal {
-    /// Converts the proposal to the log entry that is reported to the oracles.
+    /// Converts the proposal to the log entry that the property checkers (oracles) read.
     pub fn slot(&self) -> Slot {
         let Value { call, key, value } = self.value;
         Slot::of(self.ballot.0, call, Op::Write { key, value })
@@ -132,7 +132,8 @@ pub static LEARN: MessageKind = MessageKind {
     fields: &["ballot", "value"],
 };
 
-/// Returns the long and short display labels of a message, or `None` to use the name of its kind.
+/// Returns the long and short display labels of a message, or `None` to display the message type's
+/// name instead.
 pub(crate) fn label(summary: &MessageSummary, _: Option<&MessageSummary>) -> Option<Label> {
     (summary.kind.name == "Refusal").then_some(("stale ballot", "nack"))
 }

@@ -73,7 +73,8 @@ pub struct PaxosSpec {
     pub sync_first: bool,
 }
 
-/// The protocol's catalogue entry.
+/// Catalogue entry for single-decree Paxos: its description, fault tolerance and checked
+/// properties.
 pub static ENTRY: Entry = Entry {
     name: "paxos",
     also: &["single-decree-paxos"],
@@ -149,7 +150,7 @@ pub struct Paxos {
 pub enum Timer {
     /// The current round timed out without a quorum.
     Round,
-    /// The backoff has elapsed.
+    /// A preempted proposer's backoff has elapsed, so it can retry with a higher ballot.
     BackOff,
 }
 

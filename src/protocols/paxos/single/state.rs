@@ -18,7 +18,7 @@ pub struct Stable {
 /// A write to persistent state. The state is small, so every write carries all of it.
 pub type Delta = Stable;
 
-/// The phase of a round.
+/// The phase that a proposer's round has reached, with the responses collected so far.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Phase {
     /// Phase 1: collecting promises.
@@ -30,11 +30,12 @@ pub enum Phase {
     },
     /// Phase 2: collecting acceptances.
     Accept {
-        /// The proposed value.
+        /// The value that this round proposes.
         value: Value,
         /// Acceptors that have accepted.
         accepted: Voters,
-        /// The disk write of this node's own acceptance, which counts only once it is durable.
+        /// ID of the disk write that persists this node's own acceptance, which counts towards the
+        /// quorum only once it is durable.
         own: WriteId,
     },
 }
@@ -44,7 +45,7 @@ pub enum Phase {
 pub struct Round {
     /// Ballot number of the round.
     pub ballot: Ballot,
-    /// Current phase.
+    /// Whether the round is collecting promises or acceptances, and those received so far.
     pub phase: Phase,
 }
 
@@ -53,10 +54,10 @@ pub struct Round {
 pub struct Waiting {
     /// Request ID, with the latest attempt number.
     pub call: CallId,
-    /// The requested operation.
+    /// The read or write that the client requested.
     pub op: Op,
-    /// Whether the request arrived before the current round sent its `Prepare`. Only then does the
-    /// round's result reflect a point in time after the request began.
+    /// Whether the request arrived before the current round sent its `Prepare`. Only then can the
+    /// round answer a read with "no value" without risking a stale result.
     pub before_round: bool,
 }
 
@@ -86,7 +87,7 @@ pub struct State {
     /// The chosen proposal, if known.
     pub decided: Option<Proposal>,
 
-    // Clients.
+    // Client requests that are waiting for the decision.
     /// Pending requests, oldest first.
     pub waiting: Vec<Waiting>,
 }

@@ -7,10 +7,10 @@ use crate::protocols::common::vote_set::Voters;
 use crate::protocols::paxos::Ballot;
 use crate::sim::{Address, CallId, Event, Op, Outbox, Outcome, ProtocolEvent, Role, WriteId};
 
-/// Single-decree Paxos has only this slot.
+/// The log slot under which the decision is reported. Single-decree Paxos decides only one value.
 const SLOT: u64 = 1;
 
-/// Context for handling one event.
+/// A node's configuration, state and outbox, borrowed while it handles one event.
 pub(super) struct Step<'a> {
     pub paxos: &'a Paxos,
     pub s: &'a mut State,
@@ -80,8 +80,8 @@ impl Step<'_> {
         self.out.note(ProtocolEvent::Contained { by, from: Address::Node(from) });
     }
 
-    /// Handles a response that arrives after its round has ended. It is ignored, and if a higher
-    /// ballot has superseded it, the rejection is also recorded in the trace.
+    /// Ignores a response that arrives after its round has ended. If this node has since promised a
+    /// higher ballot, records the rejection in the trace.
     fn on_late_response(&mut self, from: u16, ballot: Ballot) {
         if ballot < self.s.promised {
             self.contained("ballot check", from);
@@ -93,7 +93,7 @@ impl Step<'_> {
         ballot.owner(self.paxos.nodes) == Some(node)
     }
 
-    // Acceptor.
+    // Acceptor rules.
 
     /// Phase 1b: promises the ballot unless a higher one has been promised (§2.2).
     fn on_prepare(&mut self, from: u16, ballot: Ballot) {
@@ -120,7 +120,8 @@ impl Step<'_> {
         if self.s.accepted.is_some_and(|last| {
             last.ballot == proposal.ballot && last.value.call.key() != proposal.value.call.key()
         }) {
-            // A correct proposer proposes one value per ballot, so this is equivocation.
+            // Reject a second value for the same ballot. A correct proposer proposes only one, so
+            // the sender is equivocating.
             return self.contained("ballot check", from);
         }
         self.promise(proposal.ballot);
@@ -154,7 +155,7 @@ impl Step<'_> {
         self.send(from, self.s.decided.map_or(refusal, Message::Learn));
     }
 
-    // Proposer.
+    // Proposer rules.
 
     /// Phase 1a: picks a ballot higher than any seen and sends `Prepare` (§2.2). The ballot is
     /// persisted first, so that it is not reused for another value after a restart (§2.5).
@@ -231,11 +232,12 @@ impl Step<'_> {
     }
 
     /// Phase 2a: sends `Accept` to all acceptors, in parallel with the disk write of the node's own
-    /// acceptance. That acceptance counts once it is durable; see `saved`.
+    /// acceptance. That acceptance counts towards the quorum once it is durable; see `on_saved`.
     fn propose(&mut self, proposal: Proposal) {
         self.send_to_others(Message::Accept(proposal));
         self.accept(proposal);
-        // If there is nothing to write, the proposal was already accepted under this ballot.
+        // `save` returns `None` if this acceptance is already on disk, so there is no write to wait
+        // for.
         let own = self.save().unwrap_or_default();
         let accepted = Voters::default();
         let phase = Phase::Accept { value: proposal.value, accepted, own };
@@ -246,7 +248,8 @@ impl Step<'_> {
         }
     }
 
-    /// Counts the node's own acceptance once it is durable.
+    /// Handles a completed disk write: counts the node's acceptance of its own proposal towards the
+    /// quorum if it is now durable.
     fn saved(&mut self, write_id: WriteId) {
         let Some(Round { ballot, phase: Phase::Accept { value, own, .. } }) = &self.s.round else {
             return;
@@ -286,8 +289,8 @@ impl Step<'_> {
         }
     }
 
-    /// Handles a round that reached no quorum in time, because messages were lost or acceptors are
-    /// down. The same ballot could be retried, but a higher one is simpler.
+    /// Retries with a higher ballot after a round reaches no quorum in time, because messages were
+    /// lost or acceptors are down. The same ballot could be retried, but a higher one is simpler.
     fn round_timeout(&mut self) {
         self.s.round = None;
         self.failed();
@@ -301,7 +304,7 @@ impl Step<'_> {
         }
     }
 
-    // Learner.
+    // Learner rules.
 
     /// Handles an `Accepted` (phase 2b). The value is chosen once a quorum has accepted it (§2.3).
     fn accepted(&mut self, from: u16, proposal: Proposal) {
@@ -345,7 +348,7 @@ impl Step<'_> {
         }
     }
 
-    // Clients.
+    // Client request handling.
 
     /// Handles a client request: responds if the decision is known, and queues it otherwise.
     fn request(&mut self, call: CallId, op: Op) {

@@ -6,7 +6,8 @@ use crate::protocols::paxos::{BALLOT_MAX, Ballot};
 use crate::sim::rng::{Identity, KeyedRng};
 use crate::sim::{CallId, Effect, Instant, LieKind, Op, Outcome, WriteId};
 
-/// Test harness for node `n1`, with its latest write ID and the effects of its last step.
+/// Test harness for node `n1`. Records its last disk write ID and the effects, such as sent
+/// messages, of the last event that it handled.
 struct Node {
     paxos: Paxos,
     state: State,
@@ -93,7 +94,8 @@ fn acceptor_honors_its_promise_and_reports_its_accepted_proposal() {
     let refusal = Message::Refusal { ballot: Ballot(5), promised: Ballot(6) };
     assert_eq!(node.sent(), [(Address::Node(2), refusal)]);
     assert_eq!((node.state.promised, node.state.accepted), (Ballot(6), last));
-    // The promised ballot itself can be accepted, and can be prepared again.
+    // An acceptor still accepts `Accept` and `Prepare` messages whose ballot equals the one that it
+    // promised.
     node.hear(3, Message::Accept(proposal(6, 3)));
     assert_eq!(node.state.accepted, Some(proposal(6, 3)));
     node.hear(3, prepare(6));
