@@ -1,4 +1,5 @@
-//! Runs cause analysis to completion for a whole run, producing its chains and remedies.
+//! Runs cause analysis to completion for a whole run, producing its cause chains (fault, error,
+//! failure) and remedies.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,19 +16,22 @@ use crate::oracles::harm::Harm;
 use crate::oracles::{Severity, Subject, display_names};
 use crate::sim::{FaultId, Instant};
 
-/// Maximum number of chains. Each needs its own reruns, so the worst failures come first.
+/// Maximum number of cause chains per run. Each needs its own reruns, so the worst failures are
+/// explained first.
 const CHAINS_MAX: usize = 16;
 
-/// Maximum number of episodes of one kind of harm that are explained, largest first.
+/// Maximum number of episodes (groups of related findings) to explain for each kind of harm. The
+/// largest are chosen.
 const EPISODES_PER_HARM_MAX: usize = 4;
 
-/// A run with more events than this gets half as many explanations.
+/// Event count above which a run is considered long, which halves `EPISODES_PER_HARM_MAX`.
 const LONG_RUN_EVENTS: u64 = 100_000;
 
-/// Minimum number of failed requests that get a chain although no fault caused them.
+/// Minimum number of failed requests for which a cause chain is reported if no fault caused them.
 const BACKGROUND_MIN: usize = 10;
 
-/// Maximum number of follow-up analyses for the unexplained failures of one episode.
+/// Maximum number of follow-up analyses of the failures in an outage that its first cause chain
+/// does not explain.
 const FOLLOW_UPS_MAX: usize = 2;
 
 /// Maximum number of failures, oldest first, for which the turning point is computed: the time at
@@ -37,28 +41,30 @@ const TURNING_POINTS_MAX: usize = 4;
 /// Number of events simulated between two updates of the progress line.
 const EVENTS_PER_UPDATE: u64 = 200_000;
 
-/// A chain with additional analysis results.
+/// A cause chain, with the end times of its errors and the failure's probability over time.
 #[derive(Debug)]
 pub struct Explained {
     pub chain: Chain,
-    /// The time at which each error cleared, or `None` if it lasted to the end of the run.
+    /// The time at which each error of the chain cleared, or `None` if it lasted to the end of the
+    /// run.
     pub ends: Vec<Option<Instant>>,
     /// The failure's probability over time, if it was computed.
     pub decided: Option<FailureProbability>,
 }
 
-/// Returns a chain for each episode of a run, covering both failures and contained errors.
+/// Returns a cause chain for each episode (group of related findings) of a run, covering both
+/// failures and contained errors.
 pub fn chains(session: &Session) -> Vec<Explained> {
     let mut chains: Vec<Explained> = Vec::new();
     let (worst, is_complete) = worst_episodes(session);
     for episode in worst {
         let analysis = CauseAnalysis::of_episode(session, &episode.finding, &episode.also);
         let (mut explained, mut rest) = explain(analysis);
-        // Failures that remain without the causes get their own chain .
+        // Failures that still occur in a rerun without the blamed faults get their own cause chain.
         for _ in 0..FOLLOW_UPS_MAX {
             let Some(other) = rest.take() else { break };
             let (next, more) = explain(CauseAnalysis::of_rest(session, &other));
-            // A few requests fail in any run, and need no chain.
+            // Ignore a handful of failed requests that no fault caused, since any run has some.
             let is_few =
                 other.also.len() < BACKGROUND_MIN && other.finding.subject != Subject::World;
             if next.chain.faults.is_empty() && is_few {
@@ -72,7 +78,7 @@ pub fn chains(session: &Session) -> Vec<Explained> {
     }
     chains.sort_by_key(|explained| explained.chain.finding.event);
     join_alike(&mut chains);
-    // Drop an error's chain if one of its faults also appears in a failure's chain.
+    // Drop the cause chain of a tolerated error if one of its faults also caused a failure.
     let is_error = |explained: &Explained| explained.chain.finding.grade == Severity::Deviation;
     let failed = chains.iter().filter(|explained| !is_error(explained));
     let failed: BTreeSet<FaultId> =
@@ -82,9 +88,9 @@ pub fn chains(session: &Session) -> Vec<Explained> {
         !is_error(explained) || !faults.any(|named| failed.contains(&named.fault))
     });
     let named = faults(&chains).collect();
-    // Add chains for the remaining faults whose effects were contained. A fault does not count as
-    // contained if fewer requests fail without it.
-    // If some failures were not analysed, any fault may be behind them.
+    // Add cause chains for the remaining faults whose effects were contained, meaning that removing
+    // the fault saves no requests. Skip this if some failures were not analysed, since any fault
+    // may have caused them.
     let quiet = if is_complete { contained(session, &named) } else { Vec::new() };
     let pinned = if quiet.is_empty() { Vec::new() } else { pinned(session) };
     let went_no_further = |episode: &Episode| {
@@ -98,8 +104,8 @@ pub fn chains(session: &Session) -> Vec<Explained> {
         let mut analysis = CauseAnalysis::of_contained(session, &episode);
         let chain = Explained { chain: analysis.finish(), ends: analysis.ends(), decided: None };
         let faults = faults(std::slice::from_ref(&chain)).collect::<BTreeSet<_>>();
-        // Skip this chain if reruns blame a different fault, if its faults already have a chain, or
-        // if the mechanism fires routinely even without faults.
+        // Skip this cause chain if reruns blame a different fault, if its faults already have a
+        // chain, or if the containing mechanism fires routinely even without faults.
         let is_told = faults.is_disjoint(&stopped) || told.contains(&faults);
         if !is_told && !analysis.is_of_every_day() {
             told.push(faults);
@@ -110,8 +116,8 @@ pub fn chains(session: &Session) -> Vec<Explained> {
     chains
 }
 
-/// Selects the episodes to explain, so that the cost does not grow with their number.
-/// Also returns whether that is all the failures.
+/// Selects a bounded number of the worst episodes (groups of related findings) to explain. Also
+/// returns whether the selection includes every failure.
 fn worst_episodes(session: &Session) -> (Vec<Episode>, bool) {
     let mut all = episodes(session);
     all.sort_by_key(|episode| {
@@ -153,7 +159,8 @@ fn join_alike(chains: &mut Vec<Explained>) {
     *chains = told;
 }
 
-/// Returns the faults named in the chains, plus those that enabled a containing mechanism.
+/// Returns the faults named in the cause chains, plus any configuration fault that switched on a
+/// mechanism that contained an error.
 pub fn involved(session: &Session, chains: &[Explained]) -> BTreeSet<FaultId> {
     let held = chains.iter().flat_map(|explained| &explained.chain.containment);
     let held: BTreeSet<&str> = held.map(|containment| containment.by).collect();
@@ -167,7 +174,7 @@ pub fn involved(session: &Session, chains: &[Explained]) -> BTreeSet<FaultId> {
     faults(chains).chain(all.filter(|fault| helps(&fault.spec)).map(|fault| fault.id)).collect()
 }
 
-/// Completes an analysis, and also returns the failures that need a chain of their own.
+/// Runs a cause analysis to completion. Also returns the failures that it leaves unexplained.
 fn explain(mut analysis: CauseAnalysis) -> (Explained, Option<Episode>) {
     let name = display_names::of(analysis.chain().finding.property).violation;
     work(&format!("Finding the cause ({name})"), |events| analysis.work(events));
@@ -185,7 +192,7 @@ fn work(task: &str, mut step: impl FnMut(u64) -> Progress) {
     progress("");
 }
 
-/// Computes the turning points of the first few failures.
+/// Estimates, for the first few failures, how the probability of the failure changed over time.
 pub fn decide(session: &Session, chains: &mut [Explained]) {
     let failed = |explained: &&mut Explained| {
         explained.chain.finding.grade != Severity::Deviation && !explained.chain.faults.is_empty()

@@ -7,17 +7,20 @@ use crate::lab::Session;
 use crate::lab::replay::MOVES_MAX;
 use crate::sim::{Instant, Span};
 
-/// Number of events between two updates of the progress line and of the prediction.
+/// Number of events simulated between updates of the progress line and of the predicted time at
+/// which the event limit is reached.
 const EVENTS_PER_STEP: u64 = 200_000;
-/// How far beyond the limit a prediction must lie for the run to be refused.
+/// Safety factor: a run is rejected early only if it is predicted to need this many times the event
+/// limit.
 const MARGIN: f64 = 1.1;
-/// Number of steps whose paces must agree for a run to count as steady, and within what factor.
+/// A run counts as steady if this many consecutive batches of events have rates within a factor of
+/// `STEADY_FACTOR`.
 const STEADY_STEPS: usize = 3;
 const STEADY_FACTOR: f64 = 1.1;
 const ADVICE: &str = "shorten the run with --until, or lower the request rate or the node count";
 
-/// Advances to `until`. Returns an error message, and leaves the session where it stopped, if it
-/// reaches the limit first.
+/// Advances the session to `until`. If it reaches the event limit first, leaves it there and
+/// returns an error message.
 ///
 /// # Errors
 /// Fails early if the run is in a steady state that will exceed the limit.
@@ -31,7 +34,7 @@ pub(super) fn advance(session: &mut Session, name: &str, until: Instant) -> Resu
             return Ok(None);
         }
         progress(&format!("Simulating: {} of {until}", session.clock()));
-        // The first step includes the start of the cluster, which is not typical.
+        // Skip the first batch of events, because cluster start-up distorts the event rate.
         if (1..=STEADY_STEPS).contains(&(step as usize)) {
             predictions.extend(predicted_end(session, before, until));
         }
@@ -45,16 +48,17 @@ pub(super) fn advance(session: &mut Session, name: &str, until: Instant) -> Resu
     Ok(Some(format!("`{name}` reached {limit} at {}; {ADVICE}", session.clock())))
 }
 
-/// Returns the predicted end if all steps agree on it. A run that is still filling its queues or
-/// its network may slow down later, and stay within the limit.
+/// Returns the latest predicted time of reaching the event limit, if there are enough predictions
+/// and they agree. A run that is still filling its queues may slow down later and stay within the
+/// limit.
 fn agreed(predictions: &[Instant]) -> Option<Instant> {
     let (first, last) = (predictions.iter().min()?, predictions.iter().max()?);
     let is_steady = last.0 as f64 <= first.0 as f64 * STEADY_FACTOR;
     (predictions.len() == STEADY_STEPS && is_steady).then_some(*last)
 }
 
-/// Returns when the run reaches the limit at the pace of the step that began at `since`. Returns
-/// `None` if the run ends before that, or if a fault or a switch may change the pace.
+/// Extrapolates the event rate from `since` to now to predict when the run reaches the event limit.
+/// Returns `None` if the run ends first, or if a fault or switch may change the rate before then.
 fn predicted_end(session: &Session, since: Instant, until: Instant) -> Option<Instant> {
     let per_event = session.clock().since(since).0 as f64 / EVENTS_PER_STEP as f64;
     let end = per_event * MOVES_MAX as f64;

@@ -8,7 +8,7 @@ use clap_mangen::roff::{Roff, bold, roman};
 use super::output::text_layout::{definitions, paragraph};
 use crate::tui::input::action::bindable;
 
-/// The text after the commands, in both the short and the long help.
+/// Text that follows the list of subcommands in both the short and the long help.
 pub const AFTER: &str = "\
 Without a command, faultlab opens the home screen.
 Exit codes: 0 on success, 1 if an expectation fails or an SLO is missed, 2 for invalid input.";

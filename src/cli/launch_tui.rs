@@ -40,7 +40,8 @@ pub struct Look {
 }
 
 impl Look {
-    /// Merges in the options given before the subcommand.
+    /// Merges these options with `before`, the options given before the subcommand. A theme in
+    /// `self` takes precedence.
     pub fn or(self, before: Look) -> Look {
         Look {
             theme: self.theme.or(before.theme),
@@ -169,7 +170,7 @@ fn listing() -> Vec<Listed> {
     driver.into_iter().chain(builtin_entries::scenarios()).chain(kept).collect()
 }
 
-/// Opens the entry selected on the home screen.
+/// Resolves a home screen entry to the lesson or run that it opens.
 fn chosen(room: EntryKind, name: &str) -> std::result::Result<Start, String> {
     let lesson = builtin_entries::lesson(room, name);
     lesson.map_or_else(|| started(name, None, &[]), Ok).map_err(|trouble| trouble.to_string())

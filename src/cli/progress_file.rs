@@ -20,7 +20,7 @@ const LOCK: &str = "progress.lock";
 #[derive(Default)]
 struct Found {
     progress: Progress,
-    /// The files that `progress` was merged from.
+    /// The files that were read and merged into `progress`.
     read: Vec<PathBuf>,
     /// The file to write updates to: the first progress file that is safe to overwrite or does not
     /// exist yet.
@@ -35,7 +35,8 @@ fn find(folder: &Path) -> Found {
     for path in [folder.join(PROGRESS)].into_iter().chain(spares) {
         let (progress, notice) = read(&path);
         found.notice = found.notice.or(notice);
-        // A damaged file has already been moved aside, so its path is free.
+        // Write to the first file that was readable or does not exist. A damaged file counts as
+        // missing, because it has been moved aside.
         if found.free.is_none() && (progress.is_some() || path.try_exists().is_ok_and(|is| !is)) {
             found.free = Some(path.clone());
         }

@@ -23,7 +23,8 @@ use crate::sim::{Instant, Span};
 const UNTIL_MAX: Span = Span::secs(3_600);
 
 impl RunSource {
-    /// Returns the requested seed, or else the incident's default seed.
+    /// Returns the requested seed, or else the incident's default seed. A replay has its own seed,
+    /// so it gets no default.
     pub(super) fn seed(&self, asked: Option<u64>, incident: Option<&Incident>) -> Option<u64> {
         let incident = incident.filter(|_| matches!(self, RunSource::Scenario(..)));
         asked.or(incident.map(|incident| incident.seed))
@@ -60,7 +61,7 @@ pub(super) fn current_or_former<T, E>(
 ) -> std::result::Result<T, E> {
     apply(scenario).or_else(|error| {
         let read = |text| read_scenario(name, text).ok();
-        // A user's file may have the name of a built-in scenario.
+        // Fall back only for a real built-in scenario, not for a user's file with the same name.
         if builtin::find(name).and_then(read).as_ref() != Some(scenario) {
             return Err(error);
         }
@@ -118,7 +119,8 @@ pub fn given(argument: &str) -> Result<RunSource> {
     Ok(read(argument)?.0)
 }
 
-/// Like [`given`], and also returns the incident that the argument names or that its run models.
+/// Like [`given`], but also returns the historical incident that the argument names or that its
+/// scenario models.
 pub fn with_incident(argument: &str) -> Result<(RunSource, Option<&'static Incident>)> {
     let (given, incident) = read(argument)?;
     let incident = incident.or_else(|| match &given {

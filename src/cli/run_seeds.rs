@@ -12,14 +12,15 @@ use crate::lab::{ScenarioFile, Trial};
 use crate::oracles::Severity;
 use crate::sim::{Instant, Span, TraceLevel};
 
-/// How often a run is checked against the limit on the number of events.
+/// Interval of simulated time between checks of the event limit.
 const STRIDE: Span = Span::millis(100);
 
-/// The result with one seed.
+/// The SLO verdicts and expectation results of the run with one seed.
 pub(crate) struct SeedResult {
     pub seed: u64,
     pub slo: Vec<Judgement>,
-    /// Whether each entry of `expect`, and then each of `what_if`, was met.
+    /// Whether each expectation was met: first the scenario's `expect` entries, then its `what_if`
+    /// entries.
     pub expectations: Vec<bool>,
     /// The ids of the guarantees that were violated.
     pub violated: Vec<&'static str>,
@@ -40,7 +41,7 @@ pub(crate) fn run(
     let (first, total) = (*seeds.start(), seeds.end() - seeds.start() + 1);
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     progress(&format!("Running {}", count(total, "seed")));
-    // A run that is too long is so with any seed, and the first one alone finds that out.
+    // Run the first seed alone to fail fast: if it exceeds the event limit, the others will too.
     let mut results = vec![run_one(file, first, end)];
     if results[0].is_some() {
         let rest = |index: usize| run_one(file, first + 1 + index as u64, end);
@@ -56,7 +57,7 @@ pub(crate) fn run(
     })
 }
 
-/// Returns `None` if the run reaches the limit on the number of events.
+/// Runs the scenario with one seed. Returns `None` if the run exceeds the event limit.
 fn run_one(file: &ScenarioFile, seed: u64, end: Instant) -> Option<SeedResult> {
     let ScenarioFile { scenario, what_if } = file;
     let mut trial = Trial::new(scenario, seed, TraceLevel::Milestones);

@@ -1,17 +1,18 @@
-//! Finds the URL of the user's web build, in an option or in `page.txt`.
+//! Finds the URL at which the user hosts faultlab's web build, from `--page` or `page.txt`.
 
 use super::{CliError, Result};
 use crate::cli::files;
 use crate::lab::parse::source_map::{is_blank, is_quote};
 
-/// The file in the configuration directory that holds the URL.
+/// The file in the configuration directory that holds the URL of the web build.
 const FILE: &str = "page.txt";
-/// Maximum size of that file in bytes.
+/// Maximum size of `page.txt` in bytes.
 const FILE_BYTES_MAX: u64 = 64 * 1024;
-/// What a comment line in that file starts with.
+/// Prefixes that start a comment line in `page.txt`.
 const COMMENT_MARKS: [&str; 3] = ["#", "//", ";"];
 
-/// Returns the URL without any fragment: `given`, or else the first one in `page.txt`.
+/// Returns the web build's URL without any fragment: `given` if set, or else the first URL in
+/// `page.txt`.
 pub(super) fn find(given: Option<&str>) -> Result<String> {
     let file = files::config_folder().map(|folder| folder.join(FILE));
     let url = match (given, &file) {

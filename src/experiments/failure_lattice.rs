@@ -65,11 +65,12 @@ impl Model {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Claim {
-    /// Only the faulty node can distinguish the first class from the second.
+    /// The first failure class can simulate the second: only the faulty node can tell them apart.
     Imitates,
-    /// The first class can violate a property that the second violates.
+    /// The first failure class can violate a property that the second also violates.
     Harms,
-    /// The second class violates a property that the first never violates.
+    /// The first failure class cannot simulate the second, which violates a property that the first
+    /// never does.
     CannotImitate,
 }
 
@@ -87,7 +88,7 @@ impl Claim {
 /// An edge of the hierarchy: a claim that one class can or cannot simulate another.
 #[derive(Debug)]
 pub struct Arrow {
-    /// The failure class that is claimed to be able, or unable, to simulate the other.
+    /// The failure class that is claimed to be able, or unable, to simulate the class `of`.
     pub by: Model,
     /// The failure class to be simulated.
     pub of: Model,
@@ -101,33 +102,34 @@ pub struct Arrow {
 /// How a claim is tested.
 #[derive(Debug)]
 enum Proof {
-    /// Both fault sets are run with the same seeds, and must be indistinguishable to all but the
-    /// faulty node.
+    /// Runs the faults of both classes with the same seeds. The runs must be indistinguishable to
+    /// all but the faulty node.
     Alike {
-        /// Faults of the simulated class, in scenario syntax.
+        /// Faults of the failure class to be simulated, in scenario file syntax.
         of: &'static str,
-        /// Faults of the simulating class.
+        /// Faults of the failure class that simulates the other, in scenario file syntax.
         by: &'static str,
         /// Whether the scenario includes clients. It must not if the fault affects only traffic
         /// between nodes, because a client could then tell the two faults apart.
         clients: bool,
     },
-    /// A scenario violates a property that random faults of the other class do not.
+    /// A scenario of one failure class violates a property, and random faults of the other class
+    /// never do.
     Apart {
-        /// A scenario with a fault of the class that cannot be simulated.
+        /// Name of a built-in scenario with a fault of the class that cannot be simulated.
         scenario: &'static str,
-        /// The property that it violates.
+        /// The property that `scenario` violates.
         property: &'static str,
-        /// The class of the random faults.
+        /// The failure class of the random faults that must not violate `property`.
         storms: &'static str,
     },
     /// A scenario of each class violates the same property.
     Harms {
-        /// The scenario of the simulated class.
+        /// Name of a built-in scenario with a fault of the weaker failure class.
         of: &'static str,
-        /// The scenario of the simulating class.
+        /// Name of a built-in scenario with a fault of the stronger failure class.
         by: &'static str,
-        /// The property that both violate.
+        /// The property that both scenarios violate.
         property: &'static str,
     },
 }
@@ -155,7 +157,7 @@ const SENDS_LATE: &str = "(id: \"f\", at: \"2s\", fault: SlowLink(from: Node(\"n
 const WITHHOLDS: &str = "(id: \"f\", at: \"2s\", fault: Withhold(nodes: Node(\"n1\"), from: \
     Nodes([\"n2\", \"n3\", \"n4\", \"n5\"])))";
 
-/// All claims, from the bottom of the hierarchy upwards.
+/// All claimed relations between failure classes, from the bottom of the hierarchy upwards.
 pub static ARROWS: &[Arrow] = &[
     Arrow {
         by: Model::Omission,
@@ -289,7 +291,7 @@ pub static ARROWS: &[Arrow] = &[
 /// The result of testing a claim.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Proved {
-    /// The failure class that is claimed to be able, or unable, to simulate the other.
+    /// The failure class that is claimed to be able, or unable, to simulate the class `of`.
     pub by: Model,
     /// The claimed relation between `by` and `of`.
     pub claim: Claim,
@@ -310,7 +312,7 @@ pub struct Proved {
 }
 
 impl Arrow {
-    /// Returns the claimed relation.
+    /// Returns the claimed relation between the failure classes `by` and `of`.
     pub const fn claim(&self) -> Claim {
         match self.proof {
             Proof::Alike { .. } => Claim::Imitates,
@@ -458,7 +460,7 @@ fn seen_by_others(scenario: &Scenario, seed: u64) -> Vec<(Instant, Address, Even
 /// The minimum number of nodes that tolerates `t` faults of one kind, under each timing model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Bound {
-    /// The failure model.
+    /// Name of the failure model, such as `omission`.
     pub fault: &'static str,
     /// The minimum number of nodes if message delays and processing times have known bounds.
     pub synchronous: &'static str,

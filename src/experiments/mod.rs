@@ -3,7 +3,7 @@
 //!
 //! This file contains the catalogue; `harness` has the parameters, parallel trials, statistics and
 //! tables. Each trial is an independent simulation with its own seed, and results are collected in
-//! trial order, so the output does not depend on the number of cores. No other module below `main`
+//! trial order, so the output does not depend on the number of cores. No other module below `tui`
 //! uses threads.
 //!
 //! Non-goals: separate models of the protocols. An experiment runs the real implementation and
@@ -52,7 +52,7 @@ pub struct Experiment {
     pub measure: fn(&Settings, &Trials) -> Result<Measured, String>,
 }
 
-/// The results of a measurement.
+/// The result table of an experiment, and any published figures to compare it with.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Measured {
     /// The results, with one row for each combination of parameter values that was tried.

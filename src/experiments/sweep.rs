@@ -62,7 +62,7 @@ pub struct Point {
     pub fails: BTreeMap<&'static str, u64>,
 }
 
-/// The result of one run.
+/// The request counts, latencies and violated properties of one run in a sweep.
 #[derive(Clone, Debug, Default)]
 struct Run {
     good: u64,
@@ -147,8 +147,8 @@ impl Sweep {
         let seeds = trials.count as usize;
         let runs = spread(values.len() * seeds, trials.threads, |piece| {
             let scenario = self.with(&values[piece / seeds].0);
-            // The first seed matches that of `faultlab run`, so a result can be inspected with that
-            // command.
+            // Use consecutive seeds starting at the given one, so that `faultlab run --seed` can
+            // reproduce a result.
             let seed = trials.seed + (piece % seeds) as u64;
             scenario.map_or_else(|_| Run::default(), |scenario| Run::of(&scenario, seed))
         });

@@ -14,7 +14,7 @@ pub struct Args {
     shell: Shell,
 }
 
-/// Prints the completion script.
+/// Prints the completion script for the chosen shell.
 pub fn run(args: &Args) -> Result<ExitCode> {
     let mut script = Vec::new();
     clap_complete::generate(args.shell, &mut Cli::command(), "faultlab", &mut script);

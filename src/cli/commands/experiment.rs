@@ -104,7 +104,7 @@ fn standard(name: &str) -> Option<&'static str> {
     })
 }
 
-/// Writes a cell, with thousands separators if it is a number: `1,234.6`.
+/// Formats a table cell, with thousands separators if it is a number: `1,234.6`.
 fn with_separators(cell: &Cell) -> String {
     match *cell {
         Cell::Whole(number) => thousands(number),

@@ -15,7 +15,7 @@ use crate::tui::widgets::paragraphs::wrapped;
 const WIDTH: usize = 100;
 /// Maximum number of terms suggested for an unknown one.
 const SUGGESTIONS_MAX: usize = 6;
-/// The start of the Markdown page.
+/// The header and introduction of the Markdown glossary.
 const PAGE_HEAD: &str = "\
 <!-- Generated from assets/glossary.ron by `faultlab glossary --markdown`. -->
 

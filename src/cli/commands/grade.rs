@@ -41,7 +41,7 @@ const HEAD: [&str; 5] = ["name", "solved", "faults", "how", "what broke, or what
 /// Maximum width of the name column. A longer name gets a line of its own.
 const NAME_WIDTH_MAX: usize = 32;
 
-/// The value of the `solved` column.
+/// The outcome of grading a submission, as shown in the `solved` column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Solved {
     Yes,
@@ -61,7 +61,7 @@ impl Solved {
     }
 }
 
-/// The result for one entry of the list.
+/// The grading result for one student's submission.
 #[derive(Debug)]
 struct Row<'a> {
     entry: &'a Entry,
@@ -70,8 +70,8 @@ struct Row<'a> {
     sentences: Vec<String>,
 }
 
-/// What two submissions must share to be the same run: the seed, the actions and the scenario. The
-/// time at which the token was saved does not matter.
+/// Key for detecting duplicate submissions: the seed, the user commands and the scenario. The time
+/// at which the replay token was saved is ignored.
 type Identity = (u64, Vec<(Instant, RunCommand)>, Scenario);
 
 /// Grades each submission. Exits with 1 if any is wrong, missing or unreadable.

@@ -13,10 +13,10 @@ use crate::tui::app::talk_rehearsal::Pace;
 use crate::tui::app::{talk_diagram, talk_rehearsal};
 use crate::tui::export::svg::{Paper, svg};
 
-/// Starts a new printed page. Markdown has no syntax for that.
+/// HTML that starts a new printed page, since Markdown has no page break syntax.
 const PAGE_BREAK: &str =
     "\n<div style=\"break-before: page; page-break-before: always\"></div>\n\n";
-/// The picture file of the diagram on the question sheet.
+/// File name of the system diagram that appears on the question sheet.
 const DIAGRAM_FILE: &str = "system.svg";
 
 /// The arguments of `handout`.
@@ -42,7 +42,7 @@ pub struct Args {
     pictures: Option<PathBuf>,
 }
 
-/// Writes the handout.
+/// Prints the requested sheets, or writes them and their images to the `--pictures` directory.
 pub fn run(args: &Args) -> Result<ExitCode> {
     let (_, talk) = present::talk(&args.talk)?;
     let needs_screens = !args.questions || args.pictures.is_some();
@@ -54,7 +54,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     let picture = svg(&system, &Paper::LIGHT);
     let links_screens = args.pictures.is_some();
     let diagram = match (args.html, links_screens) {
-        // A blank line would end the block of HTML.
+        // Strip newlines from the SVG, because a blank line ends an HTML block in Markdown.
         (true, _) => format!("<div>{}</div>", picture.replace('\n', "")),
         (false, true) => format!("![The system at the start of the talk]({DIAGRAM_FILE})"),
         (false, false) => format!("````text\n{}````", talk_rehearsal::text_of(&system)),

@@ -24,7 +24,7 @@ pub struct Args {
     json: bool,
 }
 
-/// Tests every claim of the hierarchy and prints the results.
+/// Tests each claimed relation between failure models by simulation, and prints the results.
 pub fn run(args: &Args) -> Result<ExitCode> {
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     let trials = Trials { count: args.trials, seed: args.seed, threads };

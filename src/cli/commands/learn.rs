@@ -29,7 +29,8 @@ pub struct Args {
     pub look: launch_tui::Look,
 }
 
-/// Validates the lesson directory, if one is given. Fails if it contains no lessons.
+/// Returns the user's lesson directory as a list of zero or one paths. Fails if the directory
+/// contains no lessons.
 pub fn folders(named: Option<PathBuf>) -> Result<Vec<PathBuf>> {
     let folders: Vec<PathBuf> = named.into_iter().collect();
     for folder in &folders {

@@ -1,4 +1,5 @@
-//! `faultlab experiments`, `lessons`, `faults` and `scenarios`: lists from the catalogues.
+//! `faultlab experiments`, `lessons`, `faults` and `scenarios`: the subcommands that list built-in
+//! content.
 
 use std::process::ExitCode;
 
@@ -25,7 +26,7 @@ pub struct Args {
 struct Line {
     name: String,
     says: String,
-    /// Sub-entries, each with its description.
+    /// Nested items, such as an experiment's parameters, as pairs of name and description.
     parts: Vec<(String, String)>,
     all: Value,
 }

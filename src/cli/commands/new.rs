@@ -31,7 +31,7 @@ pub struct Args {
     file: Option<PathBuf>,
 }
 
-/// Creates the file and prints the command that opens it.
+/// Creates a file from the chosen template, and prints the command that opens it.
 pub fn run(args: &Args) -> Result<ExitCode> {
     let (name, text, how) = match args.what {
         Template::Mesh => ("mesh.ron", builtin::START, "Run it with: faultlab run"),

@@ -21,9 +21,9 @@ use crate::tui::screen::startup_options::Start;
 use crate::tui::talk::presenter::Presenter;
 use crate::{lessons, talks};
 
-/// The file in the data directory that stores the talk's position.
+/// The file in the data directory that stores how far the current talk has advanced.
 const FILE: &str = "talk.ron";
-/// Maximum size of a command from the notes window, in bytes.
+/// Maximum size in bytes of a command that the speaker notes window sends to the talk.
 const COMMAND_BYTES_MAX: u64 = 200;
 /// An interrupted talk is resumed if it is reopened within this many seconds of its last step.
 /// After that, it is assumed to be a new lecture.
@@ -139,7 +139,8 @@ pub fn kept() -> Option<Kept> {
 
 /// Saves a talk's position.
 pub fn keep(kept: &Kept) -> std::result::Result<(), String> {
-    // Without a data directory the notes window cannot follow, but the talk still works.
+    // Without a data directory, skip saving. The talk still works, but `faultlab notes` cannot
+    // follow it.
     let Some(path) = path() else { return Ok(()) };
     let before = self::kept().filter(|before| before.talk == kept.talk && !before.is_over);
     let now = now();
@@ -150,7 +151,7 @@ pub fn keep(kept: &Kept) -> std::result::Result<(), String> {
 }
 
 /// Sends a command to the talk running in another window. Returns `false` if it cannot be sent yet,
-/// because the talk has not taken the previous command.
+/// because the talk has not read the previous command.
 pub fn ask(what: &str) -> Result<bool> {
     let Some(path) = command_path() else { return Ok(true) };
     if path.exists() {
@@ -160,7 +161,7 @@ pub fn ask(what: &str) -> Result<bool> {
     Ok(true)
 }
 
-/// Takes the pending command from the notes window, if any.
+/// Reads and removes the pending command from the speaker notes window, if any.
 pub fn asked() -> Option<String> {
     let path = command_path()?;
     let asked = files::read_if_there(&path, COMMAND_BYTES_MAX).ok().flatten()?;

@@ -200,8 +200,8 @@ fn judged(entry: &Entry) -> impl Iterator<Item = &'static Kind> {
     properties.filter_map(|id| oracles::find(id)).filter(move |kind| seen.insert(kind.property))
 }
 
-/// Returns the name that the lab shows for a message, or the name of its kind if the lab's name
-/// depends on the contents, as `vote granted` does.
+/// Returns the label that the UI shows for a message type. Falls back to the type's name if the
+/// label depends on the message's contents, as `vote granted` does.
 fn message_title(kind: &'static MessageKind) -> String {
     let [one, other] =
         [0, 1].map(|value| message_label::word(&MessageSummary::new(kind, [value; 4]), None));

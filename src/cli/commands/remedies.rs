@@ -13,7 +13,7 @@ use crate::faults::{CATALOGUE_CAPTION, FAULTS};
 use crate::lab::parse::name_lookup;
 use crate::mechanisms::switch_title;
 
-/// The width of a column of counts.
+/// Width in characters of the table columns that count failed and slow requests.
 const COLUMN: usize = 17;
 
 /// The arguments of `remedies`.
@@ -33,7 +33,7 @@ pub struct Args {
     json: bool,
 }
 
-/// Performs the runs and prints the results.
+/// Runs the protocol with and without each mechanism, and prints the comparison.
 pub fn run(args: &Args) -> Result<ExitCode> {
     let protocol = name_lookup::protocol(&args.protocol)?;
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
@@ -109,7 +109,7 @@ impl Results {
         text + "\n`faultlab mechanisms NAME` describes a mechanism. --json has all counts.\n"
     }
 
-    /// Writes the findings for one failure class.
+    /// Formats the table rows for one failure class, listing the mechanisms that made a difference.
     fn class(&self, class: usize, width: usize) -> String {
         let variants = self.runs.variants(&self.played, class);
         let variants: Vec<&str> = variants.iter().map(|variant| variant.title()).collect();

@@ -19,7 +19,7 @@ use crate::tui::views::pane_layout::{HEIGHT_MIN, WIDTH_MIN};
 use crate::tui::widgets::theme::{THEMES, Theme};
 use crate::tui::{overview, views};
 
-/// Maximum size in columns and rows, larger than any real screen.
+/// Maximum size of the rendered frame in columns and rows, larger than any real screen.
 const SIZE_MAX: (u16, u16) = (500, 300);
 
 /// The arguments of `render`.

@@ -34,9 +34,10 @@ const TOKEN_CHARS_MAX: usize = 200;
 
 const SEEDS_MAX: u64 = 10_000;
 
-/// Explaining takes about this many reruns, plus one for each fault.
+/// Approximate number of reruns that cause analysis needs, in addition to one per fault.
 const RERUNS_MIN: u64 = 30;
-/// The most events that all those reruns may take for the report to be printed in one piece.
+/// Estimated number of rerun events above which cause analysis counts as slow, so that the verdict
+/// is printed before it starts.
 const QUICK_EVENTS_MAX: u64 = 4_000_000;
 
 /// The arguments of `run`.
@@ -179,7 +180,8 @@ fn unmet_slo(session: &Session) -> Vec<Judgement> {
     judged.into_iter().filter(|judgement| !judgement.is_met()).collect()
 }
 
-/// Runs the scenario with `count` seeds from `first` on, and prints how each objective fared.
+/// Runs the scenario with `count` consecutive seeds starting at `first`, and prints how often each
+/// SLO and expectation was met.
 fn run_with_seeds(
     args: &Args,
     given: RunSource,
@@ -239,8 +241,8 @@ fn print_json(
     })
 }
 
-/// Prints the report. If explaining will take a while, the verdict is printed before it starts, and
-/// so without its cause.
+/// Prints the text report. If cause analysis will be slow, prints the verdict first, without its
+/// cause.
 fn print_report(args: &Args, unexplained: &Source) -> Result<()> {
     let session = unexplained.session;
     let reruns = session.faults().len() as u64 + RERUNS_MIN;
@@ -277,7 +279,7 @@ fn print_unfinished(name: &str, session: &Session) -> Result<()> {
     say(format_args!("{}{report}\n", report.head()))
 }
 
-/// Prints the warnings for a scenario as `--set` has changed it.
+/// Prints validation warnings for the scenario with the `--set` overrides applied.
 fn warn(args: &Args, given: &RunSource) {
     let RunSource::Scenario(_, overridden) = given else { return };
     let text = run_argument::text(&args.what).unwrap_or_default();
@@ -302,7 +304,8 @@ fn warn(args: &Args, given: &RunSource) {
     }
 }
 
-/// Returns the replay token, or a hint if it would fill a terminal with noise.
+/// Formats the run's replay token for the report. On a terminal, a long token is replaced by a hint
+/// unless `share` is set.
 fn token(session: &Session, share: bool) -> String {
     let token = Replay::of(session).to_token();
     if token.len() > TOKEN_CHARS_MAX && !share && io::stdout().is_terminal() {

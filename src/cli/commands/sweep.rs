@@ -16,7 +16,7 @@ use crate::oracles::display_names;
 use crate::oracles::finding::exact;
 use crate::sim::Span;
 
-/// Width of a full bar, in columns.
+/// Width in columns of the success rate bar at 100%.
 const BAR: usize = 20;
 
 /// The arguments of `sweep`.
@@ -100,7 +100,7 @@ fn as_text(title: &str, Swept { setting, seeds, points, cliff }: &Swept) -> Stri
     text + &paragraph(&safe_values(points))
 }
 
-/// Says with which values no run violated a guarantee.
+/// Describes the values of the swept setting for which no run violated a guarantee.
 fn safe_values(points: &[Point]) -> String {
     let stretches = points.split(|point| !point.fails.is_empty());
     let stretches = stretches.filter_map(|stretch| match stretch {

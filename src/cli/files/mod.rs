@@ -35,7 +35,7 @@ pub struct FileError {
     pub path: PathBuf,
     /// The operation that failed, such as `read` or `write`.
     pub doing: &'static str,
-    /// Description of the cause.
+    /// The reason for the failure, such as the operating system's error message.
     pub why: String,
 }
 
@@ -82,7 +82,7 @@ pub fn read(path: &Path, bytes_max: u64) -> Result<String, FileError> {
     text(&bytes, bytes_max).map_err(|why| FileError { path: path.to_owned(), doing: "read", why })
 }
 
-/// Checks the size limit and decodes the bytes.
+/// Decodes a file's bytes as text. Fails if there are more than `bytes_max`.
 fn text(bytes: &[u8], bytes_max: u64) -> Result<String, String> {
     if bytes.len() as u64 > bytes_max {
         return Err(format!("it is larger than {bytes_max} bytes"));

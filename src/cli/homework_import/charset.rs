@@ -1,4 +1,4 @@
-//! Decodes the bytes of a list.
+//! Detects the character encoding of a list of homework submissions, and decodes it.
 //!
 //! Unlike our own file formats, a list may be in a legacy code page, because that is what Excel
 //! writes. Tokens are ASCII, so a wrong guess can affect only the spelling of a name.
@@ -8,7 +8,8 @@ use encoding_rs::{Encoding, MACINTOSH, UTF_8};
 
 use crate::lab::parse::encoding::decode_any_size;
 
-/// The first bytes of documents that must be exported before they can be read.
+/// Magic bytes of document formats that must be exported as text first, each with a description for
+/// the error message.
 const DOCUMENTS: [(&[u8], &str); 4] = [
     (b"PK\x03\x04", "a workbook or ZIP archive (such as .xlsx, .ods or .numbers)"),
     (b"\xd0\xcf\x11\xe0", "a Microsoft Office document (such as .xls)"),
@@ -53,7 +54,7 @@ fn decode_legacy(bytes: &[u8]) -> (String, Option<&'static str>) {
     let lines = || bytes.split_inclusive(|byte| b"\r\n".contains(byte));
     let (valid, invalid): (Vec<&[u8]>, Vec<&[u8]>) =
         lines().filter(|line| !line.is_ascii()).partition(|line| str::from_utf8(line).is_ok());
-    // A list that was pasted together can mix UTF-8 with a code page.
+    // A file pasted together from several sources can mix UTF-8 lines with a legacy code page.
     let is_mixed = valid.len() >= invalid.len();
     let encoding = if bytes.contains(&b'\n') || !bytes.contains(&b'\r') {
         let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);

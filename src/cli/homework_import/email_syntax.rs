@@ -5,13 +5,14 @@ use std::ops::RangeInclusive;
 use encoding_rs::WINDOWS_1252;
 use percent_encoding::percent_decode_str;
 
-/// The length of a line that ends in a soft line break. RFC 2045 allows at most 76 characters.
+/// Typical lengths of a quoted-printable line that ends in a soft line break. RFC 2045 allows at
+/// most 76 characters.
 const FULL_LINE: RangeInclusive<usize> = 70..=76;
 /// The name of the sender field, as mail programs show it in several languages.
 const SENDER_FIELDS: [&str; 7] = ["from", "von", "de", "da", "van", "od", "från"];
 
-/// Decodes the text if it is quoted-printable. Empty lines replace the joined ones, so that line
-/// numbers stay the same.
+/// Decodes the text if it is quoted-printable. Adds an empty line for each soft line break removed,
+/// so that line numbers stay the same.
 pub(super) fn decode_quoted_printable(text: &str) -> String {
     let is_evidence = |line: &str| {
         line.eq_ignore_ascii_case("Content-Transfer-Encoding: quoted-printable")

@@ -4,10 +4,10 @@
 //! The stages are:
 //!
 //! 1. `charset` decodes the bytes.
-//! 2. `tokens` cuts the replay tokens out of the text and leaves a mark for each. A token has a
-//!    length and a checksum, so it can be reassembled without knowing the layout of the file.
+//! 2. `tokens` replaces each replay token in the text with a placeholder. A token has a length and
+//!    a checksum, so it can be reassembled without knowing the layout of the file.
 //! 3. `split_rows` splits the rest into rows and cells.
-//! 4. `student_columns` or `plain_text` finds the name that belongs to each row.
+//! 4. `student_columns` or `plain_text` finds the student's name for each row.
 //!
 //! Every token becomes an entry. A row without a token becomes one too, unless it is recognisably a
 //! header, a title or prose.
@@ -28,26 +28,27 @@ use split_rows::Row;
 /// One submission, or one student who submitted nothing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Entry {
-    /// The line of the file, starting at 1.
+    /// The 1-based line number of the submission in the input file.
     pub(crate) line: usize,
-    /// The student's name, or the line number if the list has no name.
+    /// The student's name. Falls back to the ID, or else the line number.
     pub(crate) name: String,
-    /// The student's email address or ID. Empty if the list has neither.
+    /// The student's email address or ID. Empty if the file gives neither.
     id: String,
     /// The replay token, which may be damaged.
     pub(crate) token: Option<String>,
 }
 
-/// The contents of a list.
+/// A parsed list of homework submissions.
 #[derive(Debug, Default)]
 pub(crate) struct List {
     pub(crate) entries: Vec<Entry>,
-    /// What the reader guessed or skipped, for the teacher to check.
+    /// Notes on what the parser guessed or skipped, for the teacher to check.
     pub(crate) notes: Vec<String>,
 }
 
 impl List {
-    /// Adds an entry for each token in the row, or a single entry if it has none.
+    /// Adds a submission for each replay token in the row, or one missing submission if it has
+    /// none.
     fn add(&mut self, row: &Row, name: &str, id: &str) {
         if row.tokens.is_empty() {
             self.add_entry(row.line, name, id, None);
@@ -63,7 +64,7 @@ impl List {
         self.entries.push(Entry { line, name, id: id.to_owned(), token: token.map(str::to_owned) });
     }
 
-    /// Reports a row that is not a student.
+    /// Records a note that a row was skipped because it does not name a student.
     fn skip(&mut self, row: &Row) {
         self.notes.push(format!("skipped line {}: {}", row.line, row.text()));
     }
@@ -82,7 +83,8 @@ impl List {
     }
 }
 
-/// Reads a list. Fails with the cause if the file is not text, has no token or is ambiguous.
+/// Parses a file of homework submissions. Fails with a message if the file is not text, has no
+/// replay token or is ambiguous.
 pub(crate) fn read(bytes: &[u8]) -> Result<List, String> {
     let mut list = List::default();
     let (text, guessed) = charset::decode(bytes)?;

@@ -24,7 +24,8 @@ fn sender(line: &Row) -> Option<&str> {
     email_syntax::sender(&line.cells[0]).filter(|_| line.tokens.is_empty())
 }
 
-/// Reads an email. It is the sender's submission, unless it contains a list of names and tokens.
+/// Reads one email. Its replay tokens are credited to the sender, unless the body is itself a list
+/// of names and tokens.
 fn read_message(lines: &[&Row], sender: &str, list: &mut List) {
     let submitted: Vec<&Row> = lines.iter().copied().filter(|it| !it.tokens.is_empty()).collect();
     let has_name = |line: &&Row| words::is_name(&name(line));
@@ -54,10 +55,10 @@ fn read_lines(lines: &[&Row], list: &mut List) {
             && !is_other_text(line)
             && !words::is_title(&name(line), line.line < first, names_have_digits)
     };
-    // Names are on lines of their own, either each above its token or each below.
+    // Detect the layout in which each student's name is on the line below their token.
     let is_name_below = lines.chunks(2).all(|it| matches!(it, [a, b] if is_bare(a) && is_label(b)));
     let mut rest = lines;
-    // An empty line sets a title apart from a list that has none between its students.
+    // Skip the first line as a title if a blank line follows it but none separates the students.
     if let [title, a, b, ..] = lines
         && title.tokens.is_empty()
         && title.cells[0].contains(' ')
@@ -89,7 +90,8 @@ fn read_lines(lines: &[&Row], list: &mut List) {
     }
 }
 
-/// Adds the tokens of a line. A name in front of a later token starts another student.
+/// Adds a submission for each replay token on a line. A name between two tokens starts another
+/// student.
 fn add_line(line: &Row, list: &mut List) {
     let (mut name, mut id) = (name(line), id(line));
     let parts: Vec<&str> = line.cells[0].split(MARK).collect();
@@ -102,7 +104,7 @@ fn add_line(line: &Row, list: &mut List) {
     }
 }
 
-/// Returns the name in front of the token, or else the one after it.
+/// Returns the student's name on a line: the text before the replay token, or else after it.
 fn name(line: &Row) -> String {
     let is_name = |name: &String| {
         words::has_content(name) && vocabulary::column(name) != Some(vocabulary::Column::Token)

@@ -1,13 +1,14 @@
-//! Splits a list into rows and cells, and decides whether it is a table.
+//! Splits a list of homework submissions into rows and cells, and decides whether it is a table.
 
 use super::tokens::{MARK, Token};
 use super::vocabulary::{self, Column};
 use super::{email_syntax, words};
 use crate::lab::replay::token::{VERSION, is_token_char};
 
-/// The separators of a table, in order of preference.
+/// Candidate column separators, in order of preference.
 const SEPARATORS: [u8; 4] = [b'\t', b';', b'|', b','];
-/// Minimum length of a word that is taken for a token that has lost its start.
+/// Minimum length of a random-looking word that is treated as a replay token with its prefix
+/// missing.
 const FRAGMENT_CHARS_MIN: usize = 40;
 
 /// A line of text or a record of a table.
@@ -15,24 +16,25 @@ const FRAGMENT_CHARS_MIN: usize = 40;
 pub(super) struct Row {
     /// The line on which the row starts.
     pub(super) line: usize,
-    /// The cells without markup, and with `MARK` in place of each token.
+    /// The cells without markup, and with the placeholder `TOKEN_MARK` in place of each replay
+    /// token.
     pub(super) cells: Vec<String>,
-    /// The distinct tokens in the row.
+    /// The distinct replay tokens in the row.
     pub(super) tokens: Vec<Placed>,
 }
 
-/// A token and its position in a row.
+/// A replay token and its position in a row.
 #[derive(Debug)]
 pub(super) struct Placed {
     pub(super) text: String,
-    /// Index of the cell.
+    /// Index of the cell that contains the token.
     pub(super) cell: usize,
-    /// Number of marks before this token's mark in the cell.
+    /// Number of other token placeholders that precede this token in its cell.
     pub(super) mark: usize,
 }
 
 impl Row {
-    /// Builds a row, taking one of `tokens` for each mark in `cells`.
+    /// Builds a row, consuming one of `tokens` for each token placeholder in `cells`.
     fn new<'a, 'b>(
         line: usize,
         cells: impl Iterator<Item = &'a str>,
@@ -42,7 +44,8 @@ impl Row {
         for (cell, raw) in cells.enumerate() {
             let found: Vec<&Token> = tokens.by_ref().take(raw.matches(MARK).count()).collect();
             for (mark, token) in found.iter().enumerate() {
-                // A link has its token twice, and the visible one may be shortened.
+                // Skip truncated duplicates: a hyperlink has the token in both its URL and its
+                // text, which may be shortened.
                 let is_shortened = !token.is_intact
                     && found.iter().any(|it| it.is_intact && it.text.starts_with(&token.text));
                 if !is_shortened && row.tokens.iter().all(|known| known.text != token.text) {
@@ -101,8 +104,8 @@ impl Row {
         })
     }
 
-    /// Returns whether the row could be a header: it has two known headings, a heading for names,
-    /// or another one and no name. `Eve,link` and `Link,Tom` are students.
+    /// Returns whether the row could be a header: it has two known headings, a name heading, or one
+    /// other heading and no person's name. So `Eve,link` and `Link,Tom` are student rows.
     pub(super) fn is_header(&self) -> bool {
         let columns: Vec<Column> = self.filled().filter_map(vocabulary::column).collect();
         let is_header = match columns[..] {
@@ -119,7 +122,7 @@ impl Row {
         self.is_header() && self.filled().all(|cell| vocabulary::column(cell).is_some())
     }
 
-    /// Returns whether the first token has a cell of its own, apart from the name.
+    /// Returns whether the row's first replay token is in a different cell from the student's name.
     fn is_separated(&self) -> bool {
         self.tokens.first().is_some_and(|token| {
             let before = self.cells[token.cell].split(MARK).next().unwrap_or_default();
@@ -140,7 +143,7 @@ pub(super) fn table(text: &str, tokens: &[Token]) -> Option<Vec<Row>> {
     if text.trim_start().starts_with('<') && text.to_ascii_lowercase().contains("<td") {
         return Some(html_table(text, tokens));
     }
-    // Excel's way to declare the separator.
+    // Honour a first line such as `sep=;`, with which Excel declares the separator.
     let first = text.lines().next().unwrap_or_default().trim_matches('"').to_ascii_lowercase();
     if let [b's', b'e', b'p', b'=', separator @ 0..0x80, ..] = first.as_bytes() {
         return Some(records(text, *separator, tokens).into_iter().skip(1).collect());

@@ -1,5 +1,5 @@
-//! Finds the students in a table. The header says which columns hold names; without one, their
-//! contents do.
+//! Finds the students in a table of submissions. The columns that hold names are taken from the
+//! header, or inferred from the cells if there is none.
 
 use super::split_rows::Row;
 use super::tokens::MARK;
@@ -12,15 +12,15 @@ const ID_DIGITS_MIN: usize = 4;
 /// The columns that identify a student.
 #[derive(Debug, Default)]
 struct Layout {
-    /// The alternatives for the name, best first. Each is one or two columns and the text that
-    /// joins them.
+    /// Candidate sources of the student's name, best first. Each is one or two column indices and
+    /// the separator that joins their cells.
     names: Vec<(Vec<usize>, &'static str)>,
     /// The columns with an email address or an ID, best first.
     ids: Vec<usize>,
 }
 
 impl Layout {
-    /// Follows the header, and infers from the rows what the header does not say.
+    /// Takes the name and ID columns from the header, and infers any missing ones from `rows`.
     fn new(rows: &[&Row], header: Option<&Row>) -> Layout {
         let mut layout = header.map(Layout::from_header).unwrap_or_default();
         let inferred = Layout::from_contents(rows, header);
@@ -38,7 +38,8 @@ impl Layout {
         };
         let [first, last, name] =
             [Column::FirstName, Column::LastName, Column::Name].map(|column| all(column).next());
-        // Beside a first name, a plain `Name` is the last name, and vice versa.
+        // If there is also a first name column, a plain `Name` column is the last name, and vice
+        // versa.
         let parts = match (first, last) {
             (Some(first), last) => Some(first).zip(last.or(name)),
             (None, last) => name.zip(last),
@@ -51,7 +52,8 @@ impl Layout {
         Layout { names: parts.into_iter().chain(whole).collect(), ids }
     }
 
-    /// Infers the layout from rows of the same shape, ignoring the columns that `header` explains.
+    /// Infers the name and ID columns from the cells of `rows`, ignoring columns with a known
+    /// heading.
     fn from_contents(rows: &[&Row], header: Option<&Row>) -> Layout {
         let width = rows.iter().map(|row| row.cells.len()).max().unwrap_or(0);
         let mostly = |column: usize, test: &dyn Fn(&str) -> bool| {
@@ -75,7 +77,8 @@ impl Layout {
             columns().filter(|at| mostly(*at, &words::could_be_name)).collect();
         // Under an unknown heading, lower-case text is more likely a comment than a name.
         names.retain(|at| header.is_none() || mostly(*at, &words::is_name));
-        // A column with the same text in every row is more likely the course than a name.
+        // Rank constant columns last: the same text in every row is more likely a course title than
+        // a name.
         names.sort_by_key(|at| (is_constant(*at), !mostly(*at, &words::is_name)));
         let is_one_word = |at: usize| mostly(at, &|cell| !cell.contains(' '));
         let is_pair = |at: &usize| {
@@ -111,7 +114,7 @@ fn is_value(cell: &str) -> bool {
     words::has_content(cell) && !cell.contains(MARK) && cell != "anonymous"
 }
 
-/// The rows that have the most common number of cells among those with a token.
+/// Returns the rows that have a replay token and the most common number of cells.
 fn typical(rows: &[Row]) -> Vec<&Row> {
     let mut submitted: Vec<&Row> = rows.iter().filter(|row| !row.tokens.is_empty()).collect();
     submitted.sort_by_key(|row| row.cells.len());
@@ -119,8 +122,8 @@ fn typical(rows: &[Row]) -> Vec<&Row> {
     groups.rev().max_by_key(|group| group.len()).unwrap_or_default().to_vec()
 }
 
-/// Recognises a header in an unknown language: it has words above the tokens and above a column
-/// that otherwise holds only numbers or addresses.
+/// Returns whether `row` looks like a header in an unknown language: it has words above the replay
+/// tokens, and above a column that otherwise holds only numbers or email addresses.
 fn is_foreign_header(row: &Row, typical: &[&Row]) -> bool {
     let is_data = |cell: &str| words::has_digit(cell) || cell.contains('@');
     let is_heading = |column: usize| words::could_be_name(row.cell(column));
@@ -129,10 +132,10 @@ fn is_foreign_header(row: &Row, typical: &[&Row]) -> bool {
         && (0..row.cells.len()).any(over_data)
 }
 
-/// The structure of a table.
+/// A table of submissions, with its detected header and column layout.
 struct Table<'a> {
     rows: &'a [Row],
-    /// Index of the first row with a token.
+    /// Index of the first row with a replay token.
     first: usize,
     /// Index of the header that applies to the current row.
     header: Option<usize>,
@@ -156,7 +159,7 @@ impl<'a> Table<'a> {
         table
     }
 
-    /// Returns the name and the ID in a row. Either may be empty.
+    /// Returns the student's name and ID from a row. Either may be empty.
     fn identify(&self, row: &'a Row) -> (String, &'a str) {
         let usual = self.typical.first().copied();
         let width = self.header.map(|at| &self.rows[at]).or(usual).map(|row| row.cells.len());
@@ -176,7 +179,8 @@ impl<'a> Table<'a> {
         }
         let is_alone = self.rows[index].filled().count() == 1;
         let is_above = self.header.is_none() && index < self.first && is_alone;
-        // An empty row sets a title apart, unless empty rows also separate the students.
+        // Treat a row as a title if an empty row follows it, unless empty rows also separate the
+        // students.
         let is_spacer = |row: &Row| row.is_blank() && row.cells.len() > 1;
         let next = self.rows.get(index + 1).unwrap_or(&self.rows[index]);
         let is_set_apart = is_above
@@ -185,7 +189,7 @@ impl<'a> Table<'a> {
             && self.rows.get(self.first + 1).is_none_or(|second| {
                 !is_spacer(second) && second.line == self.rows[self.first].line + 1
             });
-        // A greeting around the table has no separators.
+        // Single-cell rows may be prose around the table, such as an email greeting.
         let is_loose = self.rows[index].cells.len() == 1 || is_above;
         let is_other_text = name.is_empty()
             || is_set_apart
@@ -207,7 +211,7 @@ pub(super) fn read(rows: &[Row], list: &mut List) -> Result<(), String> {
         let is_repeated = table.header.is_some_and(|at| rows[at].cells == row.cells);
         let is_new_header = row.has_only_headings() && row.filled().count() > 1;
         if is_repeated || is_new_header {
-            // Several exports were concatenated.
+            // Switch to the new header, which appears when several exports are concatenated.
             (table.header, table.layout) = (Some(index), Layout::new(&table.typical, Some(row)));
             continue;
         }
@@ -216,7 +220,7 @@ pub(super) fn read(rows: &[Row], list: &mut List) -> Result<(), String> {
         let above = list.entries.last_mut().filter(|it| it.line + 1 == row.line);
         match (&row.tokens[..], above) {
             ([], _) if !table.is_student(index, &name, id) => list.skip(row),
-            // A long link was moved to a line of its own.
+            // A token alone on a line belongs to the student above, whose long link was wrapped.
             ([token], Some(above)) if is_bare && row.cells.len() == 1 && above.token.is_none() => {
                 (above.line, above.token) = (row.line, Some(token.text.clone()));
             }
@@ -235,20 +239,23 @@ pub(super) fn read(rows: &[Row], list: &mut List) -> Result<(), String> {
     Ok(())
 }
 
-/// Returns whether a row has no name, and each of its tokens has one above it.
+/// Returns whether the table has one student per column: `row` has no names, and each of its tokens
+/// has a name in the cell above.
 fn is_transposed(row: &Row, above: &Row) -> bool {
     row.filled().all(|cell| cell.contains(MARK) || vocabulary::column(cell).is_some())
         && row.tokens.iter().all(|token| words::is_name(above.cell(token.cell)))
 }
 
-/// Finds a name in a row that does not fit the layout.
+/// Returns the first name-like text in any cell, as a fallback for rows that do not fit the table's
+/// columns.
 fn any_name(row: &Row) -> String {
     let cells = row.filled().filter(|cell| !vocabulary::is_remark(cell));
     let mut names = cells.map(|cell| words::name_in(cell.split(MARK).next().unwrap_or_default()));
     names.find(|name| !name.is_empty()).unwrap_or_default()
 }
 
-/// Adds a row with several tokens. A name in front of a later token starts another student.
+/// Adds a submission for each of the replay tokens in a row. A name between two tokens starts
+/// another student.
 fn add_side_by_side(row: &Row, name: &str, id: &str, list: &mut List) {
     let is_name_first = row.tokens[0].cell > 0;
     let (mut name, mut id) = (name, id);

@@ -8,13 +8,15 @@ use super::words::is_random;
 use crate::lab::parse::source_map::{is_blank, plain};
 use crate::lab::replay::token::{self, BadToken, LENGTH_PREFIX_CHARS, is_token_char};
 
-/// Replaces a token in the text. It is Unicode's object replacement character.
+/// Placeholder for a replay token that was cut out of the text: Unicode's object replacement
+/// character.
 pub(super) const MARK: char = '\u{fffc}';
-/// The start of every token under 4 KiB. It also ends a token that is glued to the next one.
+/// The prefix of every replay token under 4 KiB. Used to split two tokens that have no separator
+/// between them.
 const USUAL_START: &str = "FL3-AA";
-/// Length of `FL3-`.
+/// Length of the replay token's version prefix, `FL3-`.
 const PREFIX_CHARS: usize = 4;
-/// Maximum number of bytes between two pieces of a token.
+/// Maximum number of bytes between two pieces of a line-wrapped replay token.
 const GAP_BYTES_MAX: usize = 400;
 /// How URLs, Markdown and HTML escape the two punctuation marks that occur in tokens.
 const ESCAPES: [(&str, &str); 10] = [
@@ -29,20 +31,21 @@ const ESCAPES: [(&str, &str); 10] = [
     ("&ndash;", "-"),
     ("&mdash;", "--"),
 ];
-/// The ways in which a program may have rewritten hyphens. The first leaves ASCII text unchanged.
+/// Sets of substitutions that undo a program's rewriting of hyphens, such as autocorrect turning
+/// `--` into a dash. They are tried in order, starting with none.
 const REWRITES: [&[(&str, &str)]; 5] = [
     &[],
     &[("—", "--")],
     &[("–", "--"), ("—", "--")],
     &[("–", "--"), ("—", "---")],
-    // Proofpoint's link protection.
+    // Proofpoint's URL rewriting escapes `-` and `_` this way.
     &[("-2D", "-"), ("-5F", "_")],
 ];
 /// The HTML tags and entities that an editor puts between the lines of a wrapped token.
 const HTML_BREAKS: [&str; 9] =
     ["<br", "<wbr", "<p", "</p", "<div", "</div", "<span", "</span", "&nbsp"];
 
-/// A replay token from the list.
+/// A replay token found in the file of submissions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Token {
     pub(super) text: String,
@@ -56,8 +59,8 @@ struct Found {
     spans: Vec<Range<usize>>,
 }
 
-/// Replaces each token with `MARK`, and returns the tokens in order. Empty lines replace the lines
-/// that were joined, so that line numbers stay the same.
+/// Replaces each replay token with `TOKEN_MARK`, and returns the new text and the tokens in order.
+/// Adds an empty line for each line break inside a token, so that line numbers stay the same.
 pub(super) fn cut_out(text: &str) -> (String, Vec<Token>) {
     let text = &text.replace(MARK, "");
     let (mut rest, mut tokens) = (String::new(), Vec::new());
@@ -107,8 +110,8 @@ impl<'a> Cursor<'a> {
         &self.text[self.at..]
     }
 
-    /// Reads an unbroken piece, until the token has `length` characters. Returns whether it read
-    /// anything.
+    /// Appends consecutive token characters from the text, until the token has `length` characters.
+    /// Returns whether any were read.
     fn piece(&mut self, length: usize) -> bool {
         let before = self.token.len();
         while let Some(next) = self.rest().chars().next().filter(|_| self.token.len() < length) {
@@ -131,7 +134,8 @@ impl<'a> Cursor<'a> {
         self.token.len() > before
     }
 
-    /// Skips a line break with its quote marks, soft break, window border or HTML tags.
+    /// Skips the gap between two pieces of a wrapped token: whitespace, email quote marks, soft
+    /// line breaks, window borders and HTML tags.
     fn gap(&mut self) {
         let limit = self.at + GAP_BYTES_MAX;
         while let Some(next) = self.rest().chars().next().filter(|_| self.at < limit) {
@@ -148,7 +152,7 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// Reads pieces and the gaps between them, until the token has `length` characters.
+    /// Reads a token across line breaks, until it has `length` characters.
     fn join_pieces(&mut self, length: usize) {
         self.piece(length);
         while self.token.len() < length {
@@ -194,11 +198,13 @@ impl<'a> Cursor<'a> {
         self.confirm(spans)
     }
 
-    /// Reads a damaged token. It takes only pieces that cannot be the next student's name.
+    /// Reads a token whose checksum fails. Continues across line breaks only if the next piece
+    /// cannot be a student's name.
     fn damaged(mut self) -> Option<Found> {
         let start = self.at;
         self.piece(usize::MAX);
-        // `FL3-B` may be a room, `FL1-intro` a course, and a bare `FL3-` part of an instruction.
+        // Reject lookalikes: `FL3-B` may be a room number, `FL1-intro` a course code, and a bare
+        // `FL3-` part of an instruction.
         let (prefix, data) = self.token.split_at_checked(PREFIX_CHARS)?;
         if !(data.starts_with("AA") || (USUAL_START.starts_with(prefix) && is_random(data))) {
             return None;

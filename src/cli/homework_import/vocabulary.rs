@@ -14,7 +14,8 @@ pub(super) enum Column {
     Name,
 }
 
-/// The words of each heading. The first match wins, so `First name` is not a `Name`.
+/// The keywords that identify each kind of column heading. The first match wins, so `First name` is
+/// not a `Name`.
 const HEADINGS: [(Column, &str); 7] = [
     (
         Column::FirstName,
@@ -56,11 +57,11 @@ const HEADINGS: [(Column, &str); 7] = [
          alumno estudiante studente aluno фио студент 姓名 名字 氏名 名前 이름 성명",
     ),
 ];
-/// Words that may accompany those of a heading.
+/// Filler words that are ignored when a column heading is classified.
 const FILLERS: &str = "full display preferred your my the of and what is s please enter paste \
                        here address e in de di del y et und i dein ihr vollständiger adresse \
                        complet completo votre tu dirección indirizzo endereço";
-/// Words of a status or remark.
+/// Words that start a submission status or remark, such as `late`.
 const REMARKS: &str = "submitted late missing absent excused sick none nothing not no yes did \
                        didn't has n/a na null true false ok done draft graded pending complete \
                        completed finished returned turned handed viewed anonymous abgegeben \
@@ -84,7 +85,8 @@ fn split(text: &str) -> impl Iterator<Item = String> {
     text.split(|c: char| !c.is_alphanumeric()).filter(|it| !it.is_empty()).map(str::to_lowercase)
 }
 
-/// Classifies a heading. All of its words must be known, apart from a remark in parentheses.
+/// Classifies a column heading. Returns `None` if it has an unknown word, apart from a remark in
+/// parentheses.
 pub(super) fn column(heading: &str) -> Option<Column> {
     let heading = heading.split('(').next().unwrap_or_default();
     let mut first: Option<usize> = None;
@@ -122,7 +124,7 @@ pub(super) fn is_title(text: &str) -> bool {
 
 /// Returns whether a text starts like a greeting or a sentence.
 pub(super) fn is_prose(text: &str) -> bool {
-    // `Lieber, Anna` is a name.
+    // Treat `Last, First` as a name even if it starts with a greeting word, as `Lieber, Anna` does.
     if text
         .split_once(", ")
         .is_some_and(|(last, first)| !last.contains(' ') && first.starts_with(char::is_uppercase))

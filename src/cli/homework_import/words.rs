@@ -1,4 +1,4 @@
-//! Tells names from the other text in a list: markup, links, dates, addresses and remarks.
+//! Heuristics that distinguish student names from markup, links, dates, addresses and remarks.
 
 use super::tokens::MARK;
 use super::vocabulary;
@@ -10,7 +10,8 @@ const TAG_BYTES_MAX: usize = 2_000;
 /// Punctuation around a name that is not part of it.
 const DECORATION: &str = ",;:|\"“”„*`";
 
-/// Removes HTML, links and repeated whitespace from a cell. The marks of tokens are kept.
+/// Removes HTML, links and repeated whitespace from a cell, but keeps the replay token
+/// placeholders.
 pub(super) fn clean(cell: &str) -> String {
     let text = without_tags(cell);
     let text = html_escape::decode_html_entities(&text).into_owned();
@@ -120,8 +121,8 @@ pub(super) fn is_name(text: &str) -> bool {
         && vocabulary::column(text).is_none()
 }
 
-/// Returns whether the text of a row without a token is a title or a summary, such as `Homework 1`
-/// or `Total`. Above the first submission, less evidence is needed.
+/// Returns whether a text is a title or a summary row, such as `Homework 1` or `Total`. The test is
+/// looser if `is_above` says that the row precedes the first submission.
 pub(super) fn is_title(text: &str, is_above: bool, names_have_digits: bool) -> bool {
     let is_numbered = has_digit(text) && text.contains(' ') && !names_have_digits;
     let has_keyword = vocabulary::is_title(text);

@@ -1,4 +1,5 @@
-//! JSON output for one causal chain: its cause, its remedies and when the failure became likely.
+//! JSON output for one causal chain: its faults, errors, failures and remedies, and when the
+//! failure became likely.
 
 use serde::Serialize;
 
@@ -30,7 +31,7 @@ pub struct OfChain {
     told: Vec<String>,
     /// Names of the latent conditions without which the failure would not have happened.
     dormant: Vec<String>,
-    /// The result of rerunning with each single change, best first.
+    /// The result of rerunning with each candidate fix, best first.
     remedies: Vec<OfRemedy>,
     /// A summary of `remedies` in at most three sentences.
     helps: Vec<String>,
@@ -41,11 +42,12 @@ pub struct OfChain {
 #[derive(Debug, Serialize)]
 struct OfRemedy {
     change: String,
-    /// The name of the switch, if the change toggles one. `on` is its new state.
+    /// The name of the mechanism switch, if the remedy toggles one. `on` is its new state.
     switch: Option<&'static str>,
     on: Option<bool>,
     outcome: &'static str,
-    /// Number of failures of this kind that remain after the change. `of` is the original number.
+    /// Number of the chain's failures that remain with this remedy, out of the original number
+    /// `of`.
     left: u32,
     of: u32,
     /// Guarantees that held in the original run but are violated in the rerun with this change.
@@ -53,7 +55,7 @@ struct OfRemedy {
     /// Total cost of the failures in the rerun with this change. An unanswered request counts as
     /// four failures.
     price: u32,
-    /// Replay token of the changed run.
+    /// Replay token of the rerun with this remedy applied.
     token: String,
 }
 
@@ -97,7 +99,7 @@ struct Container {
 }
 
 impl OfChain {
-    /// Iterates over the descriptive texts, as opposed to the ids.
+    /// Iterates over the human-readable strings of the chain, skipping ID fields.
     pub(super) fn texts(&mut self) -> impl Iterator<Item = &mut String> {
         let errors = self.errors.iter_mut().map(|error| &mut error.finding);
         let findings = [&mut self.finding].into_iter().chain(errors).chain(&mut self.failures);
@@ -135,7 +137,7 @@ impl OfDecided {
 }
 
 impl OfChain {
-    /// Builds the JSON object for an explained chain.
+    /// Builds the JSON object for a causal chain and its remedies.
     pub fn of(explained: &Explained, session: &Session, remedies: Option<&Remedies>) -> OfChain {
         let (chain, known) = (&explained.chain, session.faults());
         let causes = chain.faults.iter().map(|named| {

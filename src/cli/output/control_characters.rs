@@ -15,7 +15,7 @@ pub(crate) fn printable(text: &str) -> String {
     text.char_indices().map(show).collect()
 }
 
-/// Makes a text fit for one line or table cell. Tabs and line endings become spaces.
+/// Sanitises text for a single line or table cell. Tabs and line endings become spaces.
 pub(crate) fn single_line(text: &str) -> String {
     printable(&text.replace(['\t', '\n', '\r'], " "))
 }

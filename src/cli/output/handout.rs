@@ -11,13 +11,13 @@ use crate::talks::{Beat, Phase, Question, Talk};
 use crate::tui::app::talk_rehearsal::Shown;
 use crate::tui::overview::slide::Page;
 
-/// The number of writing lines that are shared among the questions. They fill about half a page.
+/// Total number of blank answer lines, divided among the questions. They fill about half a page.
 const LINES: usize = 14;
-/// The number of writing lines that the table of an incident displaces.
+/// Number of blank answer lines to omit to make room for an incident's timeline table.
 const LINES_OF_CASCADE: usize = 5;
-/// Maximum number of writing lines for one question.
+/// Maximum number of blank answer lines per question.
 const LINES_MAX: usize = 4;
-/// Length of a writing line in Markdown, in characters.
+/// Length of a blank answer line in Markdown, in characters.
 const LINE_WIDTH: usize = 76;
 /// Maximum number of terms taken from the glossary for a talk that defines none.
 const GLOSSARY_TERMS_MAX: usize = 8;
@@ -29,19 +29,19 @@ pub(crate) struct Handout<'a> {
     pub(crate) screens: &'a [Shown],
     /// The diagram of the system, as Markdown.
     pub(crate) diagram: String,
-    /// Whether the Markdown will be converted to a page with our style sheet.
+    /// Whether the Markdown will be converted to HTML with the handout style sheet.
     pub(crate) is_html: bool,
-    /// Whether the answers link to picture files of the screens.
+    /// Whether the answer sheet links to SVG screenshots of the talk.
     pub(crate) links_screens: bool,
 }
 
-/// Returns the name of the picture file for the screen at an index.
+/// Returns the file name of the talk's screenshot with the given 0-based index.
 pub(crate) fn screen_file(index: usize) -> String {
     format!("screen-{}.svg", index + 1)
 }
 
 impl Handout<'_> {
-    /// Writes the sheet that can be handed out before the talk.
+    /// Returns the question sheet, which can be handed out before the talk.
     pub(crate) fn questions(&self) -> String {
         let talk = self.talk;
         let mut blocks =
@@ -77,7 +77,7 @@ impl Handout<'_> {
         blocks.join("\n\n") + "\n"
     }
 
-    /// Writes the sheet that is handed out after the talk.
+    /// Returns the answer sheet, which is handed out after the talk.
     pub(crate) fn answers(&self) -> String {
         let mut blocks = vec![format!("## Answers: {}", escape(&self.talk.title))];
         for (number, (place, _, question)) in (1..).zip(self.asked()) {
@@ -112,13 +112,13 @@ impl Handout<'_> {
         blocks.join("\n\n") + "\n"
     }
 
-    /// Returns whether the talk was generated from an incident file. Its questions and captions
-    /// would only repeat the table of the cascade.
+    /// Returns whether the talk was generated from an incident file. If so, its questions and
+    /// captions are omitted, because they repeat the incident's timeline table.
     fn is_generated(&self) -> bool {
         self.talk.runs.iter().any(|run| matches!(run.scenario, World::Incident(_)))
     }
 
-    /// Lists the steps that have a question, each with its index.
+    /// Lists the steps of the talk that ask the audience a question, each with its index.
     fn asked(&self) -> Vec<(usize, &Beat, &Question)> {
         let beats = self.talk.beats.iter().enumerate().filter(|_| !self.is_generated());
         beats.filter_map(|(place, beat)| Some((place, beat, beat.asks.as_ref()?))).collect()
@@ -135,7 +135,8 @@ impl Handout<'_> {
         incidents
     }
 
-    /// Describes the end of a step: its headline and caption, and its comparison table, if any.
+    /// Describes the outcome of one step of the talk: its headline and caption, or its comparison
+    /// table and caption.
     fn result(&self, place: usize) -> String {
         let beat = &self.talk.beats[place];
         let ends = |shown: &Shown| shown.stop.beat == place && shown.stop.phase == Phase::Stands;
@@ -148,11 +149,11 @@ impl Handout<'_> {
             let texts = rows.iter().map(|row| row.iter().map(|(_, text)| text.clone()).collect());
             return format!("{}\n\n{says}", table(&texts.collect::<Vec<_>>()));
         }
-        // The headline of one run would misrepresent a step that shows several.
+        // Omit the verdict if the talk compares several runs here, since it describes only one.
         if beat.beside.is_empty() { format!("*{}*: {says}", escape(&shown.verdict)) } else { says }
     }
 
-    /// Lists the results of the steps that have no question.
+    /// Returns the "Other results" section: the outcomes of the talk's steps that ask no question.
     fn summary(&self) -> Vec<String> {
         let beats = self.talk.beats.iter().enumerate().filter(|_| !self.is_generated());
         let told = beats.filter(|(_, beat)| beat.asks.is_none());
@@ -161,7 +162,8 @@ impl Handout<'_> {
         heading.into_iter().chain(results).collect()
     }
 
-    /// Defines the talk's terms. If it has none, defines the glossary's terms that it uses.
+    /// Returns the "Terms" section: the talk's own definitions, or else the glossary entries for
+    /// terms that it uses.
     fn terms(&self) -> Vec<String> {
         let mut terms = self.talk.words.clone();
         if terms.is_empty() {
@@ -187,22 +189,23 @@ impl Handout<'_> {
     fn lines(&self, label: &str, lines: usize) -> String {
         let line = |k: usize| match (self.is_html, if k == 0 { label } else { "" }) {
             (true, label) => format!("<div class=\"line\">{label}</div>"),
-            // A line of only underscores would become a thin rule with no room above it.
+            // Start with `&nbsp;`, because Markdown renders a line of only underscores as a
+            // horizontal rule.
             (false, "") => format!("&nbsp;{}", "_".repeat(LINE_WIDTH)),
             (false, label) => format!("{label} {}", "_".repeat(LINE_WIDTH - label.len())),
         };
         (0..lines).map(line).collect::<Vec<_>>().join("\n\n")
     }
 
-    /// Joins blocks that should stay on one page.
+    /// Joins Markdown blocks that should stay on one printed page.
     fn together(&self, blocks: &[String]) -> String {
         let blocks = blocks.join("\n\n");
         if self.is_html { format!("<section>\n\n{blocks}\n\n</section>") } else { blocks }
     }
 }
 
-/// Formats the steps of an incident as a table. Their classes and roles are blank unless
-/// `is_solved` is set.
+/// Formats an incident's timeline as a table. The failure class and role columns are left blank for
+/// students unless `is_solved` is set.
 fn cascade(incident: &'static Incident, is_solved: bool) -> String {
     let day = incident.real_day();
     let headers = ["UTC", "Step", "Class", "Role", "Source"];
@@ -218,7 +221,7 @@ fn cascade(incident: &'static Incident, is_solved: bool) -> String {
     let mut rows: Vec<Vec<String>> =
         std::iter::once(headers.map(str::to_owned).to_vec()).chain(rows).collect();
     if !is_solved {
-        // Leave the width to the columns that students fill in.
+        // Drop the `Source` column to leave more room for the columns that students fill in.
         rows.iter_mut().for_each(|row| _ = row.pop());
     }
     table(&rows)

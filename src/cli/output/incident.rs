@@ -12,7 +12,8 @@ use crate::experiments::Outcome;
 use crate::lab::Session;
 use crate::lab::incidents::{Day, Incident, Statistic};
 
-/// Describes a run as an incident, with every time in UTC.
+/// Formats the text report of a simulated incident: its headline, timeline, figures and sources,
+/// with times in UTC.
 pub fn report(incident: &'static Incident, session: &Session) -> String {
     let (day, is_real) = (Day::of(incident, session), incident.is_real_day(session));
     let (clock, seed) = (&incident.clock, session.seed());

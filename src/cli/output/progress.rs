@@ -13,12 +13,13 @@ use super::control_characters::single_line;
 use super::text_layout::{count, thousands};
 use crate::experiments::support::trials::workload;
 
-/// How long a command must run before the line appears.
+/// How long a command must run before the progress line appears.
 const DELAY: Duration = Duration::from_secs(1);
 const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
 /// Moves the cursor to the start of the line and erases the line.
 const ERASE: &str = "\r\x1b[K";
-/// Turn automatic wrapping off and on, so that a long line stays on the row that is erased.
+/// Escape sequences that turn line wrapping off and on, so that a long progress line stays on one
+/// row and can be erased.
 const NO_WRAP: &str = "\x1b[?7l";
 const WRAP: &str = "\x1b[?7h";
 
@@ -62,7 +63,7 @@ fn write(text: &str) {
     let _ = io::stderr().write_all(text.as_bytes());
 }
 
-/// Starts drawing the line, if standard error is a terminal that can erase it.
+/// Starts a thread that draws the progress line, if standard error is a terminal that can erase it.
 pub(crate) fn start() {
     if !io::stderr().is_terminal() || std::env::var_os("TERM").is_some_and(|it| it == "dumb") {
         return;
@@ -80,19 +81,20 @@ pub(crate) fn start() {
     });
 }
 
-/// Erases the line permanently, before the program ends or takes over the terminal.
+/// Erases the progress line and stops redrawing it. Call this before exiting or starting the
+/// terminal UI.
 pub(crate) fn stop() {
     let mut line = line();
     line.is_stopped = true;
     line.erase();
 }
 
-/// Describes the current task. An empty text removes the description.
+/// Sets the task description shown in the progress line. An empty string clears it.
 pub(crate) fn progress(task: &str) {
     line().task = task.replace(char::is_control, " ");
 }
 
-/// Keeps the line off the screen while `print` writes other output.
+/// Hides the progress line while `print` writes other output.
 pub(crate) fn hidden<T>(print: impl FnOnce() -> T) -> T {
     let mut line = line();
     line.erase();

@@ -25,7 +25,7 @@ pub struct Outcome {
     virtual_us: u64,
     verdicts: Vec<OfProperty>,
     faults: Vec<OfFault>,
-    /// Switches toggled by the scenario or by the user.
+    /// Mechanism switches that the scenario or the user toggled during the run.
     switches: Vec<OfSwitch>,
     /// The health of each node as seen by each monitor. Empty if there are no monitors.
     views: Vec<OfView>,
@@ -103,7 +103,7 @@ struct OfChange {
 }
 
 impl Outcome {
-    /// Collects the results of a run up to its current position.
+    /// Collects the results of a run up to the session's current time.
     pub fn of(
         name: &str,
         session: &Session,
@@ -181,8 +181,8 @@ impl Outcome {
     }
 }
 
-/// Returns whether the faults degraded a service graph without violating a guarantee. No rerun has
-/// then shown which of them were harmless.
+/// Returns whether the faults degraded a service graph without violating a guarantee. No cause
+/// analysis runs in that case, so activated faults cannot be reported as harmless.
 fn is_harm_unexplained(session: &Session) -> bool {
     let is_violation = |it: &Verdict| it.grade != Severity::Deviation && it.count > 0;
     session.service_levels().is_some_and(|recorder| {
@@ -191,7 +191,8 @@ fn is_harm_unexplained(session: &Session) -> bool {
     })
 }
 
-/// Lists the time spent in each observability state, for every pair of node and monitor.
+/// Lists, for each node and monitor, the time spent healthy, in a false alarm, in a gray failure
+/// and in a detected failure.
 fn views(session: &Session) -> Vec<OfView> {
     let (truth, now) = (session.panel().truth(), session.clock());
     let of_node = |node: Address| {

@@ -14,21 +14,21 @@ use crate::lab::service_levels::{Judgement, REQUESTS_MIN, Status};
 use crate::lab::text::service_levels::{measured, target};
 use crate::oracles::display_names;
 
-/// The most seeds that a line of text lists.
+/// Maximum number of seeds listed in one line of the text output.
 const LISTED_MAX: usize = 5;
 
 /// The results of one scenario with several seeds.
 pub(crate) struct Summary<'a> {
     pub name: &'a str,
-    /// The command that repeats one run, without its `--seed`.
+    /// The shell command that reproduces a run once `--seed` is appended.
     pub command: String,
-    /// The entries of `expect` and then of `what_if`, as the file spells them.
+    /// The scenario's `expect` entries and then its `what_if` entries, as written in its file.
     pub expectations: Vec<String>,
-    /// At least one result.
+    /// The result for each seed, in order. Never empty.
     pub results: &'a [SeedResult],
 }
 
-/// One objective over all seeds.
+/// The results of one service level objective (SLO) across all seeds.
 struct Objective<'a> {
     worst_seed: u64,
     worst: &'a Judgement,
@@ -124,7 +124,8 @@ impl Summary<'_> {
         }
     }
 
-    /// Counts some seeds and lists the first: `7 of 10 (seeds 1, 2, 4, 5, 6, …)`.
+    /// Formats `seeds` as a share of all runs, and lists the first few: `7 of 10 (seeds 1, 2, 4, 5,
+    /// 6, …)`.
     fn share(&self, seeds: &[u64]) -> String {
         let mut listed: Vec<String> = seeds.iter().take(LISTED_MAX).map(u64::to_string).collect();
         listed.extend((seeds.len() > LISTED_MAX).then(|| "…".to_owned()));

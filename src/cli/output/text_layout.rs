@@ -57,7 +57,7 @@ fn unbreakable(text: &str) -> Vec<String> {
     words
 }
 
-/// Wraps a paragraph.
+/// Wraps a paragraph to `WIDTH` columns.
 pub fn paragraph(text: &str) -> String {
     hanging("", text)
 }
@@ -83,8 +83,8 @@ pub fn definitions(indent: usize, rows: &[(impl AsRef<str>, impl AsRef<str>)]) -
     rows.iter().map(|(term, text)| row((term.as_ref(), text.as_ref()))).collect()
 }
 
-/// Lays out columns of equal length, the first aligned left and the others right. Those that do not
-/// fit continue in another table, which repeats the first and omits the rows that it leaves blank.
+/// Lays out `columns` as a table, the first aligned left and the others right. Columns that exceed
+/// `WIDTH` continue in another table, which repeats the first column and omits blank rows.
 pub fn table(columns: &[Vec<String>]) -> String {
     let width = |column: &[String]| column.iter().map(|cell| cell.width()).max().unwrap_or(0);
     let Some((labels, mut rest)) = columns.split_first() else { return String::new() };
@@ -113,7 +113,7 @@ pub fn table(columns: &[Vec<String>]) -> String {
     tables.join("\n")
 }
 
-/// Writes a number with a noun that has a regular plural: `1 seed`, `2 seeds`.
+/// Formats a number with a noun that has a regular plural: `1 seed`, `2 seeds`.
 pub fn count(number: u64, noun: &str) -> String {
     format!("{} {noun}{}", thousands(number), if number == 1 { "" } else { "s" })
 }

@@ -194,7 +194,7 @@ fn of_protocol_event(note: &ProtocolEvent) -> (&'static str, Map<String, Value>)
     }
 }
 
-/// Returns the stable name of a failure in JSON.
+/// Returns the stable JSON name of the reason that a call between services failed.
 pub(super) const fn failure_id(why: CallFailure) -> &'static str {
     match why {
         CallFailure::Timeout => "timeout",

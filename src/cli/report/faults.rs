@@ -15,7 +15,7 @@ use crate::sim::{Address, CrashDurability, FaultId, Instant};
 /// Maximum number of nodes listed by name. Above this, only their count is shown.
 const LISTED_MAX: usize = 3;
 
-/// A fault of the run, with what is known about its effect.
+/// An injected fault, with the period in which it was active and the nodes that it affected.
 pub struct Injected<'a> {
     session: &'a Session,
     pub fault: Fault,
@@ -30,7 +30,7 @@ impl<'a> Injected<'a> {
         let injected = |(fault, _): (Fault, _)| Injected {
             session,
             activity: run.faults.get(&fault.id).copied(),
-            // A configuration reaches its nodes one by one.
+            // A bad configuration rolls out node by node, so list every node that it has reached.
             nodes: match run.targets.get(&fault.id) {
                 Some(all) if faults::class(&fault.spec).name == CONFIGURATION.name => {
                     Vec::from_iter(all.clone())
@@ -60,7 +60,7 @@ impl<'a> Injected<'a> {
         faults::class(&self.fault.spec).title()
     }
 
-    /// Names the class and the variant: `timing (GC pause)`.
+    /// Formats the fault's failure class and variant: `timing (GC pause)`.
     fn kind(&self) -> String {
         match (self.class(), faults::variant(&self.fault.spec).title()) {
             (class, variant) if variant.split(' ').any(|word| word == class) => variant.to_owned(),

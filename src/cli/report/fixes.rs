@@ -12,7 +12,8 @@ use crate::oracles::harm::Harm;
 /// Maximum number of fixes per incident.
 const FIXES_MAX: usize = 3;
 
-/// Selects the fixes for the incidents of a run, worst first.
+/// Selects the fixes to suggest for each incident of a run. Call it for the worst incident first,
+/// since no fix is suggested twice.
 pub struct FixSelector<'a> {
     remedies: &'a Remedies,
     /// Whether `--set` can change this run. It cannot change a replay.
@@ -31,8 +32,8 @@ impl<'a> FixSelector<'a> {
         let (remedies, scenario) = (self.remedies, self.remedies.scenario());
         let worst = incident.chains.first().filter(|_| incident.is_safety());
         let latent = worst.and_then(|chain| remedies.dormant(chain, &remedies.of(chain)).pop());
-        // Take the best fix of each chain before the second best of any.
-        // Fewer slow requests are no answer to an outage.
+        // Take the best fix of each causal chain before the second best of any. Skip chains for
+        // lesser harms, since reducing slow requests does not fix an outage.
         let worst = incident.chains.first().and_then(|chain| Harm::of(&chain.finding));
         let matters = |chain: &&&Chain| {
             Harm::of(&chain.finding).is_some_and(|it| !it.is_counted() || Some(it) == worst)

@@ -21,7 +21,8 @@ use crate::{mechanisms, oracles};
 pub const NAMED_MAX: usize = 3;
 
 impl Context<'_> {
-    /// Lists the notes about the run as a whole.
+    /// Returns the report's closing notes: faults that caused no incident, toggled switches, gray
+    /// failures, internal errors and passed checks.
     pub fn notes(&self, incidents: &[Incident], chains: &[&Chain]) -> Vec<Note> {
         let blamed: BTreeSet<FaultId> = incidents.iter().flat_map(Incident::faults).collect();
         let is_explained = incidents.iter().all(|incident| !incident.chains.is_empty());
@@ -79,7 +80,7 @@ impl Context<'_> {
         Note::new(if is_masked { "masked" } else { "tolerated" }, text)
     }
 
-    /// Lists the switches that the scenario or the user toggled.
+    /// Returns a note that lists the mechanism switches toggled during the run, if any.
     fn switches(&self) -> Option<Note> {
         let past = self.session.journal().iter().filter(|placed| placed.at <= self.run.end);
         let toggles = past.filter_map(|placed| {

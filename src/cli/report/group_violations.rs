@@ -9,7 +9,8 @@ use crate::oracles::display_names::Category;
 use crate::oracles::{Finding, Severity, Subject, display_names};
 use crate::sim::{FaultId, Instant};
 
-/// Safety violations, or liveness violations, that have the same faults behind them.
+/// A group of violations caused by the same faults. They are either all safety or all liveness
+/// violations.
 #[derive(Debug)]
 pub struct Incident<'a> {
     /// The causal chains, starting with the one for the worst impact. Empty if the cause was not
@@ -43,9 +44,9 @@ fn period(chain: &Chain) -> (Instant, Instant) {
     findings(chain).fold((at, at), |(first, last), found| (first.min(found.at), last.max(found.at)))
 }
 
-/// Returns whether `lesser` belongs to the incident of `worst`, a chain of the same category: it
-/// needs no other fault. Safety violations have lasting effects, so that is enough; outages with
-/// different sets of faults must also overlap in time.
+/// Returns whether the causal chain `lesser` belongs to the same incident as `worst`: its faults
+/// are a subset of those of `worst`. For liveness violations, a proper subset must also overlap in
+/// time; safety violations have lasting effects, so they need not.
 fn is_same_incident(lesser: &Chain, worst: &Chain) -> bool {
     let overlap = period(lesser).0 <= period(worst).1 && period(worst).0 <= period(lesser).1;
     let (own, all) = (faults(lesser), faults(worst));
@@ -93,8 +94,8 @@ pub fn incidents<'a>(run: &'a Measured, chains: &[&'a Chain]) -> Vec<Incident<'a
     incidents
 }
 
-/// Assigns each violation to the group whose chains list it. A chain lists failures but not every
-/// violated invariant, so the rest go to the latest group with a chain for the same property.
+/// Assigns each violation to the incident whose causal chains list it. Chains do not list every
+/// violation, so the rest go to the latest incident with a chain for the same property.
 fn assign<'a>(run: &'a Measured, groups: &mut Vec<Group<'a>>) {
     let key = |finding: &Finding| (finding.property, finding.subject, finding.event);
     let listed = |group: &Group| group.chains.iter().flat_map(|c| findings(c)).map(key).collect();
@@ -107,7 +108,8 @@ fn assign<'a>(run: &'a Measured, groups: &mut Vec<Group<'a>>) {
             ranks.max()
         };
         let nearest = || {
-            // A failure that no chain lists has not been analysed, and must not borrow a cause.
+            // Restrict which incidents an unlisted violation may join, so that a failure that was
+            // not analysed is not attributed to another's cause.
             let may_join = |group: &Group| {
                 let is_like = |chain: &&Chain| chain.finding.property == finding.property;
                 finding.grade == Severity::Stall && !run.is_signalled(finding)

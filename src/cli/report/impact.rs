@@ -16,7 +16,7 @@ use crate::oracles::progress::consensus_progress;
 use crate::oracles::{Finding, Severity, Subject, display_names};
 use crate::sim::{Address, Instant, Outcome};
 
-/// The kind of item that an impact counts, ordered from most to least serious.
+/// What a failure's size is measured in, such as lost writes. Ordered from most to least serious.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Unit {
     LostWrite,
@@ -45,17 +45,18 @@ impl Unit {
 pub struct Impact<'a> {
     pub unit: Unit,
     pub count: u64,
-    /// When the first and the last counted item occurred.
+    /// The times of the first and the last counted request, write or violation.
     pub period: (Instant, Instant),
-    /// The first finding.
+    /// The earliest violation of the property.
     pub first: &'a Finding,
     /// How many of the counted requests timed out.
     timed_out: u64,
     rejected: u64,
 }
 
-/// Groups `findings` by property and counts the impact of each group, worst first. Incorrect reads
-/// are counted only up to the end of `period`, and requests in sliding windows from its start.
+/// Groups `findings` by property and counts the impact of each group, worst first. The end of
+/// `period` limits which incorrect reads count, and its start limits which requests count for
+/// sliding-window properties such as success rate.
 pub fn impacts<'a>(
     run: &Measured,
     findings: &[&'a Finding],
@@ -69,8 +70,8 @@ pub fn impacts<'a>(
         these.sort_by_key(|finding| finding.at);
         impacts.extend(of_property(run, &these, period));
     }
-    // Sort by seriousness. Within one unit, put invariant violations after failures that clients
-    // saw, and a general lack of progress after more specific stalls.
+    // Sort by seriousness. Among impacts of the same `Unit`, put invariant violations after
+    // failures that clients saw, and a general lack of progress after more specific stalls.
     impacts.sort_by_key(|impact| {
         let first = impact.first;
         (impact.unit, first.grade == Severity::Breach, impact.is_no_progress(), first.at)
@@ -184,7 +185,8 @@ impl Impact<'_> {
         names.class.map_or_else(unobserved, |class| FailureClass::title(class).to_owned())
     }
 
-    /// Returns the singular name of what is counted; `None` for plain violations.
+    /// Returns the singular noun for what this impact counts, such as `lost write`. Returns `None`
+    /// if it only counts violations.
     pub fn noun(&self) -> Option<&'static str> {
         match self.unit {
             Unit::LostWrite => Some("lost write"),
@@ -210,8 +212,8 @@ impl Impact<'_> {
         }
     }
 
-    /// States the size in a sentence without a full stop. With `total`, requests are given as a
-    /// share of that many.
+    /// Describes the impact in a sentence without a full stop, such as `3 requests failed`. With
+    /// `total`, writes `3 of 50 requests failed`.
     pub fn sentence(&self, total: Option<u64>) -> String {
         let were = if self.count == 1 { "was" } else { "were" };
         let share = |noun: &str| match total {

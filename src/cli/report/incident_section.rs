@@ -22,10 +22,11 @@ use crate::oracles::progress::{convergence, eventual_delivery};
 use crate::oracles::{Finding, Severity, Signal};
 use crate::sim::{FaultId, Op, Outcome};
 
-/// Number of errors up to which the lesser violations of an incident add their own.
+/// Limit on the errors in an incident's timeline. The errors that led to the worst violation are
+/// always listed, even beyond it.
 const ERRORS_MAX: usize = 6;
 
-/// The run that the incidents belong to.
+/// The data about a run that is needed to write the report's sections.
 pub struct Context<'a> {
     pub session: &'a Session,
     pub run: &'a Measured,
@@ -46,8 +47,8 @@ impl Context<'_> {
         };
         let mut steps: Vec<Step> = faults.map(step).collect();
         steps.extend(Context::errors(incident));
-        // The same reads may violate several consistency models, so list each kind of counted item
-        // (such as stale reads) only once.
+        // The same reads may violate several consistency models, so list each kind of harm (such as
+        // stale reads) only once.
         let mut counted = BTreeSet::new();
         let is_new = |impact: &&Impact| impact.noun().is_none() || counted.insert(impact.unit);
         steps.extend(incident.impacts.iter().filter(is_new).map(|impact| self.violation(impact)));
@@ -69,7 +70,8 @@ impl Context<'_> {
                 guarantees.push(guarantee);
             }
         }
-        // Failed requests are the symptom of a more specific stall, such as a blocked transaction.
+        // Title the incident after a specific stall, such as a blocked transaction, if there is
+        // one. Failed requests are only its symptom.
         let is_specific = |impact: &&Impact| {
             impact.unit == Unit::Stall
                 && !impact.is_no_progress()
@@ -83,8 +85,8 @@ impl Context<'_> {
         Block { title: capitalised(&title), steps, notes, fixes: Vec::new() }
     }
 
-    /// Says why a violation led to no failure. Returns `None` if clients may have seen it after
-    /// all: their reads are not checked, or some were wrong.
+    /// Returns a note that no client observed a violation. Returns `None` if one may have: reads
+    /// are not checked, or some were incorrect.
     fn unobserved(&self) -> Option<&'static str> {
         if self.run.total() == 0 {
             return Some("this run has no clients that could observe the violation");
@@ -97,8 +99,8 @@ impl Context<'_> {
         (is_checked && !is_seen).then_some("no client observed this violation during the run")
     }
 
-    /// Lists the errors of the worst violation. Other violations add those of another kind, as long
-    /// as there is room.
+    /// Lists the errors that led to an incident's worst violation, then other kinds of error from
+    /// its lesser violations, up to `ERRORS_MAX` in total.
     fn errors(incident: &Incident) -> Vec<Step> {
         let is_listed = |name| incident.impacts.iter().any(|it| it.names().violation == name);
         let mut errors: Vec<causes::Step> = Vec::new();
@@ -117,7 +119,8 @@ impl Context<'_> {
         errors.into_iter().map(step).collect()
     }
 
-    /// Describes the violations of one property: their class, their size and the first of them.
+    /// Builds the timeline entry for the violations of one property: their failure class, their
+    /// count and the first as an example.
     fn violation(&self, impact: &Impact) -> Step {
         let (first, (began, ended)) = (impact.first, impact.period);
         if impact.noun().is_none() {
@@ -154,7 +157,8 @@ impl Context<'_> {
             step.example = Some(format!("{label}{}", first.text));
             if matches!(impact.unit, Unit::StaleRead | Unit::WrongRead) {
                 step.history = self.witnesses(first);
-                // The checker's proof of a cycle is harder to read than the requests themselves.
+                // Replace the linearizability checker's cycle proof with a lead-in to the list of
+                // requests, which is easier to read.
                 if self.session.evidence(first).bad_read().is_none() && step.history.len() > 2 {
                     step.example = Some(
                         "no single order of these requests explains what they returned:".to_owned(),
@@ -165,7 +169,8 @@ impl Context<'_> {
         step
     }
 
-    /// Lists the requests that prove a finding, with their start and end.
+    /// Lists the requests that are the evidence for a finding, each as its ID, operation and time
+    /// span.
     fn witnesses(&self, finding: &Finding) -> Vec<[String; 3]> {
         let proves = |request: &&Request| finding.evidence.contains(&request.operation.witness());
         let mut requests: Vec<&Request> = self.run.requests.iter().filter(proves).collect();
@@ -202,7 +207,7 @@ impl Context<'_> {
     }
 }
 
-/// Names the mechanisms that limited the damage of some chains.
+/// Lists the fault-tolerance mechanisms that limited the damage in the given causal chains, if any.
 pub fn containers(chains: &[&Chain]) -> Option<String> {
     let names: BTreeSet<&str> = chains.iter().flat_map(|chain| chain.limited_by()).collect();
     (!names.is_empty()).then(|| list(&Vec::from_iter(names), "and"))

@@ -65,13 +65,15 @@ pub struct Measured {
     deadline: Option<Span>,
     /// Each time that a violation ended, with the name of its property.
     recoveries: Vec<(&'static str, Instant)>,
-    /// The acknowledged writes that each failover lost. Findings name only a few of them.
+    /// The acknowledged writes lost in each failover, keyed by the failover's event. Findings name
+    /// only a few of these writes.
     lost_in_failover: BTreeMap<EventId, BTreeSet<(Address, u32)>>,
     /// Elections of a leader that lacked acknowledged writes: time, node and term.
     lossy_elections: BTreeMap<EventId, (Instant, Address, u64)>,
-    /// The requests in the log of the last leader, if some election lost writes.
+    /// The writes in the final leader's log. Collected only if an election lost writes, to detect
+    /// those that were later restored.
     pub survivors: BTreeSet<(Address, u32)>,
-    /// The nodes that each fault hit.
+    /// The nodes that each fault affected.
     pub targets: BTreeMap<FaultId, BTreeSet<Address>>,
     leaders: BTreeMap<Address, Role>,
     /// Calls between services, keyed by the event that caused them: callee and send time.
@@ -193,7 +195,8 @@ impl Measured {
         }
     }
 
-    /// Finds the acknowledged writes that are newer than what a new primary starts with.
+    /// Records the acknowledged writes that a failover lost: those newer than the new primary's
+    /// value for their key.
     fn count_failover_loss(&mut self, record: &Record) {
         let EventKind::Noted(ProtocolEvent::Found(copies)) = &record.what else { return };
         let acknowledged = self.requests.iter().filter(|r| matches!(r.ending(), Ending::Ok(_)));
@@ -228,7 +231,8 @@ impl Measured {
             let lost = missing.filter_map(|(_, decision)| CallId::of_key(decision.entry.value));
             self.lost_in_failover.insert(*event, lost.collect());
         }
-        // A later leader may bring back writes that an earlier one lacked.
+        // Collect the final leader's log, since it may contain writes that an earlier leader
+        // lacked.
         if !self.lossy_elections.is_empty() {
             trial.run(self.end, |_, _| ControlFlow::Continue(()));
             let truth = trial.panel().truth();
@@ -250,7 +254,8 @@ impl Measured {
         self.lost_in_failover.get(&finding.event).into_iter().flatten().copied()
     }
 
-    /// Returns whether an oracle raised a finding during the run, and not only in its verdict.
+    /// Returns whether an oracle reported this property as violated during the run, rather than
+    /// only in its final verdict.
     pub fn is_signalled(&self, finding: &Finding) -> bool {
         self.verdicts.iter().any(|it| it.property == finding.property && it.count > 0)
     }

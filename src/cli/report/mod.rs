@@ -48,7 +48,7 @@ pub struct Report {
     requests: Requests,
     /// `None` unless the scenario is a service graph.
     services: Option<Services>,
-    /// One block per incident, worst first.
+    /// One report section per incident (a group of violations with a common cause), worst first.
     blocks: Vec<Block>,
     notes: Vec<Note>,
     expect: Expectations,
@@ -86,7 +86,7 @@ struct Requests {
     slo: Span,
 }
 
-/// The description of one incident.
+/// The report section for one incident: its title, timeline, notes and suggested fixes.
 #[derive(Debug)]
 struct Block {
     title: String,
@@ -110,18 +110,18 @@ struct Step {
     at: Instant,
     text: String,
     example: Option<String>,
-    /// The requests that prove a failure: id, operation and period.
+    /// The requests that demonstrate a failure, each as its ID, operation and time span.
     history: Vec<[String; 3]>,
 }
 
-/// A labelled line.
+/// A line of the report that starts with a label, such as `masked` or `latent`.
 #[derive(Debug)]
 struct Note {
     label: &'static str,
     text: String,
 }
 
-/// A change that helps, and its measured effect.
+/// A suggested configuration change, and its measured effect on the failures.
 #[derive(Debug)]
 struct Fix {
     label: &'static str,
@@ -183,7 +183,8 @@ impl Report {
     }
 }
 
-/// Explains the oldest overdue request, if no other chain explains a liveness violation.
+/// Builds a causal chain for the oldest overdue request, if no other chain explains a liveness
+/// violation.
 fn pending_chain(source: &Source, run: &Measured) -> Option<Chain> {
     let is_liveness = |chain: &&Chain| {
         chain.finding.grade != Severity::Deviation && !group_violations::is_safety(&chain.finding)

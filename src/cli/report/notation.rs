@@ -25,8 +25,7 @@ fn time(word: &str) -> Option<String> {
 
 fn surge_request(word: &str) -> Option<String> {
     let (client, rest) = word.split_once('#').filter(|(client, _)| !client.is_empty())?;
-    // A transaction id may end in a dot and its attempt number. Split that off, so that the serial
-    // number can be parsed.
+    // Split off the `.attempt` suffix of a transaction ID, so that the serial number can be parsed.
     let (serial, attempt) = rest.split_at(rest.find('.').unwrap_or(rest.len()));
     let number = serial.parse::<u32>().ok()?.checked_sub(CallId::SERIES)?;
     Some(format!("{client}#s{number}{attempt}"))

@@ -48,8 +48,8 @@ impl Context<'_> {
         lines.map(|(label, names)| Note::new(label, names.join(", ")))
     }
 
-    /// Returns whether the property is a loose, built-in service level, and the run was degraded or
-    /// missed an SLO nonetheless. Listing it as passed would contradict the summary.
+    /// Returns whether to omit a lenient built-in property from the passed checks, because the
+    /// service graph was degraded or missed an SLO. Listing it would contradict the summary.
     fn is_superseded(&self, verdict: &Verdict) -> bool {
         let loose = [&success_rate::SERVED, &success_rate::WHOLE, &success_rate::FAST];
         let is_lasting = |it: &Services| it.levels.overall().recovery == Recovery::NotRecovered;

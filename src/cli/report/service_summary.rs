@@ -9,7 +9,7 @@ use crate::lab::text::service_levels as text;
 use crate::oracles::finding::in_millis;
 use crate::sim::Span;
 
-/// The most groups or objectives that a line names.
+/// Maximum number of request groups or SLOs named in one summary line.
 const NAMED_MAX: usize = 3;
 
 /// The service levels of a run and the verdict on its objectives.
@@ -19,7 +19,8 @@ pub struct Services {
     pub slo: Vec<Judgement>,
 }
 
-/// The requests that a sentence counts.
+/// Selects the requests that a summary sentence counts: a period (such as during the fault) and a
+/// symptom (such as failure).
 #[derive(Clone, Copy)]
 struct Scope {
     period: &'static str,
@@ -45,7 +46,7 @@ impl Scope {
 }
 
 impl Services {
-    /// Returns whether a fault made any requests worse than they were before.
+    /// Returns whether a fault caused more failed, partial or slow requests than before it.
     pub fn is_affected(&self) -> bool {
         self.levels.overall().recovery > Recovery::Unaffected
     }
@@ -54,13 +55,15 @@ impl Services {
         self.slo.iter().any(|judgement| judgement.status == Status::Missed)
     }
 
-    /// Returns whether most requests of some group failed while a fault was active.
+    /// Returns whether most requests of any request type or traffic source failed while a fault was
+    /// active.
     pub fn has_outage(&self) -> bool {
         let is_down = |it: &Level| it.during.failed() > it.during.succeeded.max(1);
         self.levels.levels.iter().any(is_down)
     }
 
-    /// Selects the period in which a symptom became more frequent, if it did.
+    /// Returns the period, during or after the faults, in which the requests counted by `bad`
+    /// became more frequent, if any.
     fn rise(&self, bad: fn(&Stats) -> u64) -> Option<Scope> {
         let [during, after] = match self.levels.faults.len() {
             1 => [" during the fault", " after the fault"],
@@ -72,7 +75,8 @@ impl Services {
         let affected =
             || self.levels.levels.iter().filter(|it| it.recovery != Recovery::Unaffected);
         let rose = |scope: &Scope| affected().any(|it| scope.rate(it) > 1.5 * before.rate(it));
-        // A short trigger can have its worst effect after it has ended.
+        // Prefer the period after the fault if it is much worse, since a short fault can trigger a
+        // lasting outage.
         let worst = |scope: Scope| affected().map(|it| scope.rate(it)).fold(0.0, f64::max);
         let all = self.levels.overall();
         let is_worse_after =
@@ -100,7 +104,8 @@ impl Services {
         candidates.into_iter().find_map(|(applies, unit)| unit.filter(|_| applies))
     }
 
-    /// Lists ways to state a symptom, longest first. It is empty if there are no figures for it.
+    /// Returns alternative sentences that quantify a symptom, longest first. Empty if the symptom
+    /// is not measured.
     pub fn effects(&self, symptom: Unit) -> Vec<String> {
         let (scope, verb) = match symptom {
             Unit::FailedRequest => (self.scope(Stats::failed), "failed"),
@@ -117,8 +122,8 @@ impl Services {
         ]
     }
 
-    /// Returns the group that has nearly all the bad requests at a much higher rate than the rest,
-    /// or else all requests.
+    /// Returns the request type or traffic source that accounts for nearly all affected requests,
+    /// at a much higher rate than average. Falls back to all requests.
     fn worst_affected(&self, scope: Scope) -> &Level {
         let all = self.levels.overall();
         let stands_out = |level: &&Level| {
@@ -129,7 +134,8 @@ impl Services {
         groups.max_by(|a, b| scope.rate(a).total_cmp(&scope.rate(b))).unwrap_or(all)
     }
 
-    /// States the rise in latency of all requests, or of one group if most requests were spared.
+    /// Returns alternative sentences about the rise in latency, longest first. They describe the
+    /// worst-hit request group if the overall median did not double.
     fn slowdown(&self) -> Option<Vec<String>> {
         let factor = |before: Option<Span>, during: Option<Span>| {
             before.zip(during).map_or(0, |(before, during)| during.0 * 100 / before.0.max(1))
@@ -152,8 +158,8 @@ impl Services {
         Some(none_failed.into_iter().chain([full, short]).collect())
     }
 
-    /// Lists the lines that follow the first: who else failed, a late recovery, and the objectives
-    /// that were not met.
+    /// Returns the summary's detail lines: failure rates per request group, a late recovery, and
+    /// unmet SLOs.
     pub fn details(&self) -> Vec<String> {
         let has_ended = self.levels.faults.last().is_some_and(|period| period.end.is_some());
         let recovery = match self.levels.overall().recovery {
@@ -174,7 +180,8 @@ impl Services {
         [self.failure_rates(), recovery, unmet].into_iter().flatten().collect()
     }
 
-    /// Gives the failure rate of each group, if the first line is about all requests.
+    /// Lists the failure rate of each request type and traffic source, unless the summary line
+    /// already singles one out.
     fn failure_rates(&self) -> Option<String> {
         let scope =
             self.rise(Stats::failed).filter(|it| self.worst_affected(*it).group == Group::All)?;

@@ -106,7 +106,7 @@ impl Context<'_> {
         lines.iter().find(fits).or(lines.last()).cloned().unwrap_or_default()
     }
 
-    /// Lists ways to state the worst impact, longest first.
+    /// Returns alternative sentences that describe the worst impact, longest first.
     fn effects(&self, worst: &Impact) -> Vec<String> {
         let (full, short) = (worst.sentence(Some(self.run.total())), worst.sentence(None));
         // If the worst impact is only slow requests, also mention rejected ones. Rejections violate
@@ -134,7 +134,7 @@ impl Context<'_> {
         (rejected > 0).then(|| format!("{} {were} rejected", count(rejected, "request")))
     }
 
-    /// Lists ways to state the cause of the worst impact, longest first.
+    /// Returns alternative sentences that name the cause of the worst impact, longest first.
     fn causes(&self, incidents: &[Incident], worst: &Impact) -> Vec<String> {
         // The impact is counted over the whole run, so the cause must cover every incident that
         // contributes to it.
@@ -189,8 +189,8 @@ impl Context<'_> {
         })
     }
 
-    /// Counts the slow requests of a run with a gray failure. A service graph has no latency SLO,
-    /// but slow responses still count as a gray failure of its instances.
+    /// Counts the slow requests if the run had a gray failure, and otherwise returns 0. This covers
+    /// service graphs, where slow responses violate no latency guarantee.
     fn slow(&self) -> u64 {
         if !self.has_gray_failure() {
             return 0;

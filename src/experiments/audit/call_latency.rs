@@ -12,10 +12,10 @@ pub(super) struct Latency {
     pub max: Span,
 }
 
-/// Latencies by the service indices of caller and callee.
+/// Call latencies, keyed by the service indices of caller and callee.
 pub(super) type Latencies = BTreeMap<(usize, usize), Latency>;
 
-/// Pairs the requests in a full trace with their responses.
+/// Measures call latencies by pairing the requests in a full trace with their responses.
 #[derive(Debug, Default)]
 pub(super) struct CallTimer {
     /// When each unanswered call was sent, by caller, callee and call number.

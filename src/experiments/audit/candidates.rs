@@ -10,17 +10,17 @@ use super::setting::{CallValue, Edge, ServiceValue, Setting};
 use crate::protocols::mesh::{Kind, Layout, NeedSpec, Part};
 use crate::sim::{Rate, Span};
 
-/// The settings that make up one change.
+/// A candidate fix: the settings that are changed together.
 pub(super) type Change = Vec<Setting>;
 
-/// Lower bounds of derived timeouts. The model has no scheduling or garbage collection pauses,
-/// which would trip shorter ones in production.
+/// Lower bounds for the timeouts that a fix proposes. Shorter ones would trip in production on
+/// scheduling and GC pauses, which are not simulated.
 const TIMEOUT_MIN: Span = Span::millis(50);
 const TIGHT_TIMEOUT_MIN: Span = Span::millis(10);
 const RETRY_BUDGET: Rate = Rate::ppm(100_000);
 const CHECK_INTERVAL: Span = Span::secs(1);
 const SHORT_QUEUE: u32 = 10;
-/// The factors by which pools and workers are enlarged.
+/// The factors by which a fix may multiply a connection pool's size or a service's worker count.
 const GROWTH: [u32; 3] = [2, 5, 20];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,7 +40,8 @@ enum Remedy {
 }
 
 impl Remedy {
-    /// All remedies, in order of size: the caller's settings, the service's, then capacity.
+    /// All remedies, least invasive first: the caller's settings, then the service's settings, then
+    /// added capacity.
     const ALL: [Remedy; 12] = [
         Remedy::ShorterTimeout,
         Remedy::LongerTimeout,
@@ -72,7 +73,7 @@ impl Remedy {
     }
 }
 
-/// Lists the changes for one fault.
+/// Generates the candidate fixes for one fault.
 pub(super) struct Candidates<'a> {
     pub layout: &'a Layout,
     pub latencies: &'a Latencies,
@@ -80,12 +81,14 @@ pub(super) struct Candidates<'a> {
 }
 
 impl Candidates<'_> {
-    /// Lists the changes in order of size: one remedy, two, then a timeout, a retry and a third.
-    /// Those that make the dependency optional come last, because they change the product.
+    /// Lists the candidate fixes, smallest first: single remedies, pairs, then a timeout and a
+    /// retry plus one more. Fixes that make the dependency optional come last, because they change
+    /// what users get.
     pub fn list(&self) -> Vec<Change> {
         let is_loss = self.fault.kind == FaultKind::ReplicaLoss;
         let is_alone = is_loss && self.service().min_instances == 1;
-        // An only instance needs a second one before any other remedy can help.
+        // For a single-instance service, leave out `OneMoreReplica` here: it is added to every
+        // candidate below, since nothing else helps without it.
         let is_tried = |remedy: &Remedy| {
             remedy.suits(self.fault.kind) && !(is_alone && *remedy == Remedy::OneMoreReplica)
         };
@@ -114,7 +117,8 @@ impl Candidates<'_> {
         changes
     }
 
-    /// Returns `base` together with each combination of the variants of each recipe's remedies.
+    /// Expands each recipe (a list of remedies) into every combination of its remedies' concrete
+    /// settings, each appended to `base`.
     fn combine(&self, base: &[Setting], recipes: &[Vec<Remedy>]) -> Vec<Change> {
         let add = |changes: Vec<Change>, remedy: &Remedy| {
             let variants = self.variants(*remedy);
@@ -181,8 +185,9 @@ impl Candidates<'_> {
 
     fn shorter_timeouts(&self, derive: impl Fn(Latency) -> Span) -> Change {
         self.on_callers(|edge, need| {
-            // How long users wait is not the operator's to choose, but their load balancer may give
-            // up on one instance and try another.
+            // Leave the timeouts of end users alone, since operators do not control them. The
+            // exception is a lost replica, which their load balancer can time out and retry
+            // elsewhere.
             let is_allowed =
                 !self.caller(edge).is_outside() || self.fault.kind == FaultKind::ReplicaLoss;
             let timeout = derive(self.latency(edge)?);
@@ -190,7 +195,8 @@ impl Candidates<'_> {
         })
     }
 
-    /// Raises the timeouts that leave no room for `calls` slow calls.
+    /// Raises each timeout on the paths to the slow service that is too short for `calls` slowed
+    /// calls in sequence.
     fn longer_timeouts(&self, calls: u64) -> Change {
         let FaultKind::Slowdown(by) = self.fault.kind else { return Vec::new() };
         let raise = |edge: Edge| {
@@ -231,8 +237,8 @@ impl Candidates<'_> {
         self.on_affected(|part| Some(ServiceValue::Workers(part.spec.workers * factor)))
     }
 
-    /// Makes the faulty service optional for its callers. A caller without another dependency would
-    /// have nothing left to respond with.
+    /// Makes the faulty service an optional dependency of its callers. Skips callers with no other
+    /// dependency, which would have nothing to respond with.
     fn optional(&self) -> Change {
         self.on_callers(|edge, need| {
             let caller = self.caller(edge);
@@ -291,8 +297,8 @@ impl Candidates<'_> {
         value.map(|value| Setting::Service(self.fault.service, value)).into_iter().collect()
     }
 
-    /// Sets a value on the services whose load the fault may change: the faulty one, those that
-    /// wait for it, its own dependencies, and its fallbacks.
+    /// Applies `value` to each service whose load the fault may change: the faulty service, its
+    /// direct and indirect callers, its dependencies, and fallbacks.
     fn on_affected(&self, value: impl Fn(&Part) -> Option<ServiceValue>) -> Change {
         let fallbacks: Vec<&String> =
             self.paths().filter_map(|edge| self.need(edge).fallback.as_ref()).collect();

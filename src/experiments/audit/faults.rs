@@ -4,10 +4,10 @@ use crate::faults::{FaultSpec, Target};
 use crate::protocols::mesh::{Kind, Layout, Part};
 use crate::sim::{Rate, Span};
 
-/// The least delay that a slowdown adds to each request.
+/// Lower bound of the default delay that a slowdown adds to each request.
 const SLOWDOWN_MIN: Span = Span::millis(500);
-/// The fraction of requests that fail with an error, unless the user chooses another. With 10%,
-/// retries would land exactly on the usual targets of 99% and 99.9%, and chance would decide.
+/// Default fraction of requests that fail with an error. At 10%, the success rate with retries
+/// would fall exactly on the usual SLOs of 99% and 99.9%, making the verdict random.
 const ERROR_RATE: Rate = Rate::ppm(150_000);
 
 /// A way in which a service fails.
@@ -26,7 +26,8 @@ pub(crate) enum FaultKind {
 }
 
 impl FaultKind {
-    /// Returns the name in `--open`, in JSON and in the scenario.
+    /// Returns the identifier used in `--open`, in JSON output and as the fault's ID in the
+    /// scenario.
     pub const fn id(self) -> &'static str {
         match self {
             FaultKind::Crash => "crash",
@@ -38,7 +39,7 @@ impl FaultKind {
     }
 }
 
-/// The user's choice of how severe the partial faults are.
+/// User overrides for the delay of a slowdown and the rate of errors.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Severity {
     pub slowdown: Option<Span>,
@@ -48,13 +49,14 @@ pub(crate) struct Severity {
 /// One fault of one service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Fault {
-    /// Index of the service.
+    /// Index of the target service in the service graph.
     pub service: usize,
     pub kind: FaultKind,
 }
 
 impl Fault {
-    /// Lists the faults of every service, in file order. Traffic sources and operators have none.
+    /// Lists the faults to inject into each service, in file order. Skips traffic sources and the
+    /// nodes that model human operators.
     pub fn all(layout: &Layout, severity: Severity) -> Vec<Fault> {
         let mut faults = Vec::new();
         for (service, part) in layout.parts.iter().enumerate() {
@@ -68,15 +70,16 @@ impl Fault {
                 FaultKind::Slowdown(slowdown),
                 FaultKind::Errors(severity.error_rate.unwrap_or(ERROR_RATE)),
             ];
-            // To its callers, the silent loss of an only instance is the same as a hang.
+            // Skip replica loss for a single-instance service, where callers cannot distinguish it
+            // from a hang.
             let loss = (part.min_instances > 1).then_some(FaultKind::ReplicaLoss);
             faults.extend(kinds.into_iter().chain(loss).map(|kind| Fault { service, kind }));
         }
         faults
     }
 
-    /// Returns the fault as a scenario schedules it. Its target is a name, which stays valid if a
-    /// change adds instances to other services.
+    /// Converts the fault to a scenario's `FaultSpec`. The target is given by name, so that it
+    /// stays valid if a fix adds instances to other services.
     pub fn spec(self, layout: &Layout) -> FaultSpec {
         let part = &layout.parts[self.service];
         let is_one_of_several = self.kind == FaultKind::ReplicaLoss && part.spec.copies > 1;
@@ -92,7 +95,7 @@ impl Fault {
     }
 }
 
-/// Returns a delay that at least doubles the service time.
+/// Returns the default slowdown for a service: a delay that at least doubles its service time.
 fn slowdown(part: &Part) -> Span {
     super::round_up(part.takes(Kind::default())).max(SLOWDOWN_MIN)
 }

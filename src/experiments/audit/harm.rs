@@ -3,18 +3,19 @@
 use crate::lab::service_levels::{Level, ServiceLevels, Stats};
 use crate::sim::Span;
 
-/// The fewest extra failures that count as a loss.
+/// Minimum number of failed requests above the baseline for a fault to count as losing requests.
 const LOSS_MIN: f64 = 3.0;
 
 /// The harm that a fault does. Fields are in order of importance, and greater is worse.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Harm {
-    /// The share of all requests that is lost plus that of the hardest-hit kind or source, in
-    /// thousandths. The second term keeps the outage of a rare kind from vanishing in the total.
+    /// The fraction of all requests that failed, plus that of the worst-hit request type or traffic
+    /// source, in thousandths. The second term keeps an outage of a rare type from vanishing in the
+    /// total.
     lost: u64,
-    /// The same for partial responses.
+    /// The score for partial responses, computed in the same way as `lost`.
     partial: u64,
-    /// The largest rise in the p99 latency of any group.
+    /// The largest rise in p99 latency of any request type or traffic source.
     latency: Span,
 }
 
@@ -34,8 +35,8 @@ impl Harm {
     }
 }
 
-/// Returns the excess of `count` as a fraction of the requests during the fault. It is above 1 if
-/// an outage outlasts the fault.
+/// Returns how far `count` exceeds the fault-free baseline, as a fraction of the requests during
+/// the fault. It can exceed 1 if an outage outlasts the fault.
 fn share(faulty: &Level, healthy: &Level, count: fn(&Stats) -> u64) -> f64 {
     let excess = |stats: &Stats| excess(stats, &healthy.whole_run, count);
     (excess(&faulty.during) + excess(&faulty.after)) / faulty.during.requests.max(1) as f64
@@ -45,11 +46,12 @@ fn share(faulty: &Level, healthy: &Level, count: fn(&Stats) -> u64) -> f64 {
 fn excess(stats: &Stats, usual: &Stats, count: fn(&Stats) -> u64) -> f64 {
     let expected = (count(usual) * stats.requests) as f64 / usual.requests.max(1) as f64;
     let excess = count(stats) as f64 - expected;
-    // Three standard deviations of a Poisson count.
+    // Treat an excess within three standard deviations of a Poisson count as noise.
     if excess > 3.0 * libm::sqrt(expected) { excess } else { 0.0 }
 }
 
-/// Returns whether a group lost clearly more requests during the fault than it usually does.
+/// Returns whether significantly more requests of a group failed during the fault than in the
+/// fault-free baseline.
 pub(super) fn loses_requests(faulty: &Level, healthy: &Level) -> bool {
     excess(&faulty.during, &healthy.whole_run, Stats::failed) >= LOSS_MIN
 }

@@ -37,12 +37,13 @@ use crate::lab::service_levels::{Group, Judgement, Level, REQUESTS_MIN, ServiceL
 use crate::protocols::mesh::Layout;
 use crate::sim::{Span, TraceLevel};
 
-/// The limits of the run that measures how many events a simulated second takes.
+/// Time and event limits of the pilot run, which measures the number of events per simulated
+/// second.
 const PILOT_TIME: Span = Span::secs(20);
 const PILOT_EVENTS_MAX: u64 = 500_000;
-/// The most events that the runs of all faults may take together.
+/// Maximum total number of events in the runs of all faults.
 const FAULT_EVENTS_MAX: u64 = 1_000_000_000;
-/// The number of events after which one search gives up, and that all searches share.
+/// Event budgets for fix searches: for one fault, and for all faults together.
 const SEARCH_EVENTS_MAX: u64 = 50_000_000;
 const ALL_SEARCH_EVENTS_MAX: u64 = 2_000_000_000;
 
@@ -51,7 +52,7 @@ const ALL_SEARCH_EVENTS_MAX: u64 = 2_000_000_000;
 pub(crate) enum AuditError {
     NotServiceGraph,
     NoTraffic,
-    /// One run would take this many events, which is more than a replay may have.
+    /// A single run would take this many events, which exceeds the limit for a replayable run.
     RunTooLong(u64),
     /// The runs of all faults would take more events than the limit.
     TooManyEvents {
@@ -60,10 +61,11 @@ pub(crate) enum AuditError {
     },
 }
 
-/// A service graph that is prepared for an audit, with its behaviour without a fault.
+/// A service graph prepared for an audit, with its fault-free baseline measurements.
 #[derive(Debug)]
 pub(crate) struct Audit {
-    /// The graph without its own faults, and with the SLO and the length of the audit's runs.
+    /// The audited scenario, with its own faults removed and its SLO and end time set for the
+    /// audit.
     pub scenario: Scenario,
     pub layout: Layout,
     pub seed: u64,
@@ -77,7 +79,7 @@ pub(crate) struct Audit {
     latencies: Latencies,
 }
 
-/// The effects of one fault.
+/// The audit's result for one fault: its effect on service levels, and any fix found.
 #[derive(Debug)]
 pub(crate) struct Row {
     pub fault: Fault,
@@ -86,21 +88,24 @@ pub(crate) struct Row {
     /// The service level of each request kind and traffic source, if there are several.
     pub groups: Vec<Level>,
     pub missed: Vec<Judgement>,
-    /// The optional dependencies that should have contained the fault, but requests were lost.
+    /// The optional dependencies that should have contained the fault but did not: requests failed
+    /// anyway.
     pub failed_optional: BTreeSet<Edge>,
     /// Whether the run reached the limit on events before its end.
     pub is_cut_short: bool,
-    /// `None` if no fix was searched for.
+    /// The result of the search for a fix, or `None` if there was no search.
     pub search: Option<Search>,
-    /// For the hang of an only instance, a change that adds a replica and survives the loss of one.
+    /// If the fault hangs a single-instance service, a fix that adds a replica and tolerates the
+    /// loss of one.
     pub replica_fix: Option<Fix>,
-    /// The number of events that the run and the searches took.
+    /// Total number of events simulated for this fault, including the searches for a fix.
     pub events: u64,
     harm: Harm,
 }
 
 impl Audit {
-    /// Chooses the timeline and the SLO, and runs the graph without a fault.
+    /// Chooses the fault schedule and the SLO, and runs the service graph without faults as a
+    /// baseline.
     pub fn new(given: &Scenario, seed: u64, duration: Option<Span>) -> Result<Audit, AuditError> {
         let layout = given.service_graph().ok_or(AuditError::NotServiceGraph)?;
         traffic::streams(&layout).next().ok_or(AuditError::NoTraffic)?;
@@ -150,7 +155,8 @@ impl Audit {
         groups.filter(|(group, _)| is_rare(*group)).map(|(_, name)| name).collect()
     }
 
-    /// Returns the audited graph, or a changed copy of it, with a fault scheduled.
+    /// Returns a copy of `graph`, which is the audited scenario or a modified one, with `fault`
+    /// scheduled.
     pub fn with_fault(&self, graph: &Scenario, fault: Fault) -> Scenario {
         let layout = graph.service_graph().expect("only service graphs are audited");
         let (id, service) = (fault.kind.id(), &layout.parts[fault.service].name);
@@ -193,8 +199,8 @@ impl Audit {
         }
     }
 
-    /// Searches for a fix for each row that misses the SLO. Does nothing if the graph misses it
-    /// without a fault, since no remedy for a fault addresses that.
+    /// Searches for a fix for each fault that makes the graph miss its SLO. Does nothing if the SLO
+    /// is missed even without a fault.
     pub fn find_fixes(&self, rows: &mut [Row], threads: usize) {
         let is_fixable = |row: &&mut Row| self.missed.is_empty() && !row.missed.is_empty();
         let rows: Vec<&mut Row> = rows.iter_mut().filter(is_fixable).collect();
@@ -202,7 +208,8 @@ impl Audit {
         let results = spread(rows.len(), threads, |index| {
             let fault = rows[index].fault;
             let (found, events) = search::search(self, fault, events_max);
-            // This row also stands for the loss of an only instance, which a second one may fix.
+            // Hanging a single-instance service is equivalent to losing that instance, so also
+            // search for a fix that adds a replica.
             let is_single_point = fault.kind == FaultKind::Hang
                 && self.layout.parts[fault.service].min_instances == 1
                 && found.fix().is_none_or(Fix::is_product_decision);

@@ -13,17 +13,18 @@ use crate::sim::{Rate, Span};
 
 const DEFAULT_SUCCESS: Rate = Rate::ppm(990_000);
 const DEFAULT_P99_MIN: Span = Span::secs(1);
-/// The default p99 is this many times the healthy one, if that is above the minimum.
+/// The default p99 objective is this multiple of the fault-free p99, but at least
+/// `DEFAULT_P99_MIN`.
 const DEFAULT_P99_FACTOR: u64 = 3;
 pub(super) const DEFAULT_RECOVERY: Span = Span::secs(30);
 
-/// Returns the SLO of a scenario that has none. It covers all requests, and each kind and source
-/// that makes enough of them during a fault.
+/// Returns the default SLO for a scenario that declares none. It covers all requests, and each
+/// request type and traffic source with enough requests during a fault.
 pub(super) fn default_slo(layout: &Layout, healthy: &ServiceLevels, duration: Span) -> Slo {
     let is_frequent = |level: &&Level| {
         time_for(layout, level.group, REQUESTS_MIN).is_some_and(|time| time <= duration)
     };
-    // An SLO cannot refer to a name that both a kind and a source have.
+    // Skip names shared by a request type and a traffic source, which would be ambiguous in an SLO.
     let is_unique =
         |level: &&Level| healthy.levels.iter().filter(|it| it.name == level.name).count() == 1;
     let levels = std::iter::once(healthy.overall()).chain(healthy.breakdown().filter(is_frequent));
@@ -40,8 +41,8 @@ pub(super) fn default_slo(layout: &Layout, healthy: &ServiceLevels, duration: Sp
     Named(levels.filter(is_unique).map(entry).collect())
 }
 
-/// Lists the objectives that a run missed. A lack of traffic is not the fault's doing and does not
-/// count, but a lack of responses does.
+/// Lists the objectives that a run missed. One with too few samples counts as missed only if enough
+/// requests were sent, so that it was responses that were lacking.
 pub(super) fn missed(levels: &ServiceLevels, slo: &Slo) -> Vec<Judgement> {
     let is_missed = |it: &Judgement| match it.status {
         Status::Met => false,
@@ -53,8 +54,8 @@ pub(super) fn missed(levels: &ServiceLevels, slo: &Slo) -> Vec<Judgement> {
     levels.judge(slo).into_iter().filter(is_missed).collect()
 }
 
-/// Returns whether an unfinished run has already used up an error budget. The `healthy` run tells
-/// how many requests a whole run has, which is more than an objective is ever judged on.
+/// Returns whether an unfinished run has already exhausted an error budget. Budgets are computed
+/// from the request count of the whole `healthy` run, which is an upper bound.
 pub(super) fn has_spent_budget(so_far: &ServiceLevels, healthy: &ServiceLevels, slo: &Slo) -> bool {
     so_far.levels.iter().zip(&healthy.levels).any(|(level, whole)| {
         let Some(objectives) = slo.get(&level.name) else { return false };
@@ -63,7 +64,7 @@ pub(super) fn has_spent_budget(so_far: &ServiceLevels, healthy: &ServiceLevels, 
             let allowed = target.map(|it| u64::from(Rate::ALWAYS.as_ppm() - it.as_ppm()));
             allowed.is_some_and(|ppm| bad * 1_000_000 > ppm * whole.whole_run.started())
         };
-        // An overdue request may still get its response.
+        // Do not count overdue requests as failed yet, since they may still get a response.
         let failed = level.during.failed() - overdue;
         let is_median_slow = objectives.p99.is_some_and(|target| p50 > Some(target));
         exceeds(failed, objectives.success)

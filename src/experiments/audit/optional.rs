@@ -24,7 +24,8 @@ pub(super) fn barriers(layout: &Layout, group: Group, service: usize) -> Vec<Edg
     barriers
 }
 
-/// Iterates over the positions of the dependencies that a request of `kind` calls.
+/// Iterates over the indices in `part.needs` of the dependencies that a request of type `kind`
+/// calls.
 fn calls(part: &Part, kind: Kind) -> impl Iterator<Item = usize> {
     (0..part.needs.len()).filter(move |place| !part.times(*place, kind).is_never())
 }

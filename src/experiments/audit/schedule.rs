@@ -9,33 +9,33 @@ use crate::lab::service_levels::Group;
 use crate::protocols::mesh::{Layout, PartSpec};
 use crate::sim::Span;
 
-/// The number of requests that the rarest kind or source should make during a fault.
+/// Target number of requests for the rarest request type or traffic source during a fault.
 const REQUESTS_WANTED: u64 = 50;
 const WARM_UP_MIN: Span = Span::secs(10);
 const DURATION_MIN: Span = Span::secs(30);
 pub(crate) const DURATION_MAX: Span = Span::secs(1_800);
-/// Upper bound of the time before and of the time after the fault.
+/// Upper bound on both the warm-up before the fault and the recovery period after it.
 const MARGIN_MAX: Span = Span((RUN_MAX.0 - DURATION_MAX.0) / 2);
-/// A longer run is shortened to about this many events.
+/// Event budget per run. A schedule that would exceed it is shortened to fit.
 const RUN_EVENTS: u64 = 2_000_000;
-/// The shortest time before, during and after the fault in a shortened run.
+/// Minimum length of each phase (before, during and after the fault) in a shortened run.
 const PHASE_MIN: Span = Span::secs(5);
 
 /// The timeline that all runs of an audit share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Schedule {
-    /// The time before the fault.
+    /// When the fault begins, which is also the length of the warm-up.
     pub start: Span,
     pub duration: Span,
-    /// The time after the fault.
+    /// How long the run continues after the fault ends.
     pub after: Span,
-    /// The duration that the graph calls for, if the limit on events allows only a shorter one.
+    /// The original duration of the fault, if it was shortened to fit the event budget.
     pub shortened_from: Option<Span>,
 }
 
 impl Schedule {
-    /// Chooses a timeline for a graph that takes `events_per_second` to simulate. The user may have
-    /// `chosen` the duration of the fault.
+    /// Chooses the schedule for a service graph that generates `events_per_second` events per
+    /// simulated second. `chosen` is the user's `--duration`, if any.
     pub(super) fn new(
         scenario: &Scenario,
         layout: &Layout,
@@ -51,7 +51,8 @@ impl Schedule {
         let sampling = groups.filter_map(|(group, _)| time_for(layout, group, REQUESTS_WANTED));
         let needed = sampling.fold(longest(reaction_time) + timeout, Span::max);
         let duration = chosen.unwrap_or(ceil(needed.clamp(DURATION_MIN, DURATION_MAX), 10));
-        // Rare kinds also need requests before and after the fault, to tell when they recover.
+        // Scale the time before and after the fault with its duration, so that rare request types
+        // have enough samples to detect recovery.
         let margin = Span(duration.0 / 4);
         let start = margin.max(WARM_UP_MIN + longest(scaling_time));
         let recovery = scenario.slo.iter().filter_map(|(_, objectives)| objectives.recovery);

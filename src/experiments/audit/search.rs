@@ -14,7 +14,8 @@ use crate::sim::{Span, TraceLevel};
 
 /// The number of seeds with which a change must meet the SLO, so that it does not pass by chance.
 pub(crate) const SEEDS: u64 = 3;
-/// The number of times that a run is checked during the fault for whether it can still pass.
+/// Number of times during the fault that a run's error budget is checked, so that a failing
+/// candidate is abandoned early.
 const CHECKPOINTS: u64 = 16;
 
 /// A change that meets the SLO during a fault, and does not hurt the healthy system.
@@ -27,7 +28,7 @@ pub(crate) struct Fix {
 }
 
 impl Fix {
-    /// Returns whether the fix gives up a dependency that was required.
+    /// Returns whether the fix makes a required dependency optional, which changes what users get.
     pub fn is_product_decision(&self) -> bool {
         self.settings.iter().any(|setting| setting.makes_optional())
     }
@@ -37,7 +38,7 @@ impl Fix {
 #[derive(Clone, Debug)]
 pub(crate) enum Search {
     Found(Fix),
-    /// No candidate meets the SLO.
+    /// Every candidate fix was tried, and none meets the SLO.
     Exhausted,
     /// The search reached its limit on events before it had tried every candidate.
     Unfinished,
@@ -52,8 +53,8 @@ impl Search {
     }
 }
 
-/// Tries the candidates in order, and starts none after `events_max` events. Also returns the
-/// number of events that it took.
+/// Tries the candidate fixes in order until one works or `events_max` events have been simulated.
+/// Also returns the number of events used.
 pub(super) fn search(audit: &Audit, fault: Fault, events_max: u64) -> (Search, u64) {
     let mut searcher = Searcher { audit, fault, events: 0, events_max };
     (searcher.first_fix(), searcher.events)
@@ -80,7 +81,7 @@ impl Searcher<'_> {
         Search::Exhausted
     }
 
-    /// Removes each setting that the fix works without.
+    /// Removes each setting that the fix does not need to meet the SLO.
     fn minimise(&mut self, mut fix: Fix) -> Fix {
         for setting in fix.settings.clone() {
             let rest: Change = fix.settings.iter().copied().filter(|it| *it != setting).collect();
@@ -91,7 +92,8 @@ impl Searcher<'_> {
         fix
     }
 
-    /// Reruns the graph with a change, with the fault and then without it.
+    /// Tests a candidate fix. Returns it if it meets the SLO with the fault on every seed, and
+    /// causes no regression without the fault.
     fn confirm(&mut self, settings: Change) -> Option<Fix> {
         let Audit { scenario, seed, healthy, .. } = self.audit;
         let changed = changed(scenario, &settings)?;
@@ -108,7 +110,8 @@ impl Searcher<'_> {
         })
     }
 
-    /// Returns the service levels of a run if it meets the SLO. Stops as soon as it cannot.
+    /// Runs a scenario and returns its service levels if it meets the SLO. Stops early once an
+    /// error budget is exhausted.
     fn passing_run(&mut self, scenario: &Scenario, seed: u64) -> Option<ServiceLevels> {
         let Audit { schedule, healthy, .. } = self.audit;
         let mut run = Simulation::new(scenario, seed, TraceLevel::Milestones);

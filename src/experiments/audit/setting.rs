@@ -1,7 +1,7 @@
-//! The settings that a fix may change.
+//! The service graph settings that a fix may change.
 //!
-//! A search tries thousands of them, so they are applied to the scenario directly. Only those that
-//! are reported become text.
+//! A search tries thousands of settings, so they are applied to the scenario directly. Only those
+//! in the report are formatted as `--set` text.
 
 use crate::lab::Scenario;
 use crate::lab::scenario::overrides;
@@ -114,7 +114,7 @@ impl Setting {
         }
     }
 
-    /// Returns whether the setting makes the service respond without a dependency.
+    /// Returns whether the setting marks a dependency as optional.
     pub const fn makes_optional(self) -> bool {
         matches!(self, Setting::Call(_, CallValue::Optional))
     }
@@ -124,7 +124,7 @@ impl Setting {
         matches!(self, Setting::Call(_, CallValue::Attempts(2..) | CallValue::Hedge(_)))
     }
 
-    /// Writes the setting in the syntax of `--set`.
+    /// Formats the setting in the syntax of `--set`.
     pub fn text(self, scenario: &Scenario) -> String {
         let ProtocolSpec::Mesh(spec) = &scenario.protocol else { return String::new() };
         match self {
@@ -135,7 +135,8 @@ impl Setting {
                 let (caller, part) = &spec.parts.0[caller];
                 let (callee, value) = (&part.needs.0[place].0, value.text());
                 let short = format!("{caller}.{callee}.{value}");
-                // A dependency may have the name of a field, such as `queue`.
+                // Use the explicit `depends_on` path if the dependency's name clashes with a field,
+                // such as `queue`.
                 if overrides::set(scenario, &short).ok() == changed(scenario, &[self]) {
                     short
                 } else {

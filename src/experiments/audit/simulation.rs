@@ -21,7 +21,8 @@ impl Simulation {
         Simulation { driver, sink, recorder, clock: Instant::ZERO }
     }
 
-    /// Runs to `until`, unless the run has `events_max` events first. Returns whether it got there.
+    /// Runs to the time `until`, or stops early at a total of `events_max` events. Returns whether
+    /// it reached `until`.
     pub fn advance(
         &mut self,
         until: Span,

@@ -1,4 +1,4 @@
-//! Tests of the audit on small graphs whose right results follow from their settings.
+//! Tests of the audit on small service graphs whose expected results can be derived by hand.
 
 use super::candidates::Candidates;
 use super::*;
@@ -34,7 +34,8 @@ fn fix_of(audit: &Audit, row: &Row) -> String {
     text(audit, row.search.as_ref().and_then(Search::fix))
 }
 
-/// One request in ten is an order, and only orders call `billing` and `mail`.
+/// A shop's service graph. One request in ten is an order, and only orders call `billing` and
+/// `mail`.
 const SHOP: &str = r#"
     "users": (rate: "10/s", mix: {"order": 0.1}, depends_on: {"web": (timeout: "3s")}),
     "web": (
@@ -116,7 +117,8 @@ fn optional_is_a_product_decision_and_respects_a_completeness_objective() {
 
 #[test]
 fn a_change_that_hurts_the_healthy_system_is_rejected() {
-    // Only a timeout below the SLO's 500 ms can help, and it would cut off the healthy reports.
+    // Only a timeout below the SLO's 500 ms can help, but it would fail `report` requests, which
+    // normally take 2 s.
     let services = r#"
         "users": (rate: "20/s", mix: {"report": 0.005}, depends_on: ["web"]),
         "web": (depends_on: {"search": (optional: true)}),
@@ -145,7 +147,7 @@ fn a_fix_leaves_out_the_callers_that_do_not_need_it() {
 
 #[test]
 fn every_setting_reads_back_as_what_was_tried() {
-    // The dependencies have the names of fields.
+    // Name the dependencies after fields, such as `queue`, to test ambiguous setting paths.
     let services = r#"
         "users": (rate: "5/s", depends_on: ["web"]),
         "web": (
@@ -183,9 +185,10 @@ fn the_schedule_suits_rare_kinds_slow_checks_and_heavy_graphs() {
         let layout = scenario.service_graph().expect("it is one");
         Schedule::new(&scenario, &layout, None, events_per_second)
     };
-    // 50 requests at 0.25 a second.
+    // The rare request type arrives at 0.25 per second, so 50 requests take 200 s.
     assert_eq!(schedule(r#"rate: "25/s", mix: {"rare": 0.01}"#, "", 100).duration, Span::secs(200));
-    // Three checks of 30 s, their timeout, and the user's.
+    // The fault must outlast three 30 s health checks, their timeout and the user's timeout: 100 s
+    // when rounded up.
     let slow_check = r#"health_check: (interval: "30s")"#;
     assert_eq!(schedule(r#"rate: "25/s""#, slow_check, 100).duration, Span::secs(100));
     let heavy = schedule(r#"rate: "25/s""#, slow_check, 40_000);

@@ -4,7 +4,7 @@ use crate::lab::service_levels::Group;
 use crate::protocols::mesh::{Kind, Layout};
 use crate::sim::{Rate, Span};
 
-/// The requests of one kind from one traffic source.
+/// The requests of one type from one traffic source, and their configured rate.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Stream {
     pub source: usize,
@@ -12,7 +12,7 @@ pub(super) struct Stream {
     per_second: f64,
 }
 
-/// Iterates over the streams that have any requests.
+/// Iterates over the pairs of traffic source and request type that have a non-zero rate.
 pub(super) fn streams(layout: &Layout) -> impl Iterator<Item = Stream> {
     let sources = layout.parts.iter().enumerate();
     let sources = sources.filter_map(|(index, it)| Some((index, &it.spec.asks, it.spec.calls?)));
@@ -27,7 +27,8 @@ pub(super) fn streams(layout: &Layout) -> impl Iterator<Item = Stream> {
     })
 }
 
-/// Returns the mean time in which a group makes this many requests, or `None` if it makes none.
+/// Returns the mean time that a request type or traffic source takes to make `requests` requests,
+/// or `None` if it makes none.
 pub(super) fn time_for(layout: &Layout, group: Group, requests: u64) -> Option<Span> {
     let own = streams(layout).filter(|it| group.contains(it.source, it.kind));
     let per_second: f64 = own.map(|it| it.per_second).sum();

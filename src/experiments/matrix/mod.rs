@@ -42,11 +42,12 @@ pub struct Cell {
     pub protocol: &'static str,
     /// Name of the failure class that the scenario injects.
     pub class: String,
-    /// The id, unique within the protocol: `S1`, `V2`.
+    /// The cell's ID within its protocol, such as `S1` (must survive the faults) or `V2` (must
+    /// violate a property).
     pub id: String,
     /// Name of the scenario.
     pub name: String,
-    /// The scenario to run.
+    /// The scenario that injects the faults and states the expected outcome.
     pub scenario: Scenario,
 }
 
@@ -68,7 +69,8 @@ impl Cell {
         Some(Cell { protocol, class: place.class, id: place.id, name: name.to_owned(), scenario })
     }
 
-    /// Returns the expected outcome.
+    /// Returns whether the protocol must tolerate the cell's faults or must fail, according to the
+    /// cell's ID.
     pub fn demand(&self) -> Demand {
         if self.id.starts_with('S') { Demand::Survive } else { Demand::Break }
     }

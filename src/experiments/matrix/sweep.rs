@@ -45,12 +45,14 @@ pub struct Telling {
     pub token: String,
 }
 
-/// Runs `trials.count` variations of a cell.
+/// Runs `trials.count` randomised variations of a matrix cell's scenario, and summarises the
+/// verdicts.
 pub fn sweep(cell: &Cell, trials: &Trials) -> Sweep {
     Sweep::of(cell, &trials.run(|seed| variation(cell, seed)))
 }
 
-/// Runs the variation of a cell for one seed.
+/// Runs a matrix cell's scenario with its faults randomised by `seed`, and returns the seed and the
+/// verdict.
 pub(super) fn variation(cell: &Cell, seed: u64) -> (u64, Judgement) {
     (seed, judge_soon(&vary(&cell.scenario, seed), seed))
 }
@@ -89,7 +91,7 @@ fn representative_failure(cell: &Cell, found: &[(u64, Judgement)]) -> Option<Tel
 }
 
 impl Sweep {
-    /// Summarises the verdicts of a cell's variations, each paired with its seed.
+    /// Summarises the verdicts of a matrix cell's randomised runs, each paired with its seed.
     pub(super) fn of(cell: &Cell, found: &[(u64, Judgement)]) -> Sweep {
         let count = |state| found.iter().filter(|(_, found)| found.state == state).count() as u64;
         let mut properties = BTreeMap::new();

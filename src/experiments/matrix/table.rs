@@ -18,7 +18,7 @@ pub struct Line {
     pub protocol: &'static str,
     /// Name of the failure class.
     pub class: String,
-    /// The cell id, unique within the protocol.
+    /// The matrix cell's ID within its protocol, such as `S1` or `V2`.
     pub id: String,
     /// Name of the scenario.
     pub scenario: String,
@@ -34,7 +34,8 @@ pub struct Line {
     pub as_expected: bool,
     /// Results of rerunning the scenario with other seeds, if that was requested.
     pub sweep: Option<Swept>,
-    /// Replay token of the scripted run, or of a variation if the sweep had an unexpected outcome.
+    /// Replay token of the scenario as written, or of a failing randomised run if those had an
+    /// unexpected outcome.
     pub token: String,
 }
 
@@ -51,7 +52,8 @@ pub struct Swept {
     pub stalled: u64,
     /// Number of failing runs, by property name.
     pub properties: BTreeMap<&'static str, u64>,
-    /// Whether the sweep had the expected outcome.
+    /// Whether the runs had the expected outcome: all held if the protocol must tolerate the
+    /// faults, or else at least one failed, and only on expected properties.
     pub as_demanded: bool,
     /// Seed of the failing run that is reported as an example.
     pub telling_seed: Option<u64>,
@@ -65,7 +67,8 @@ pub struct Swept {
 }
 
 impl Line {
-    /// Builds the result of a cell from its scripted run and its sweep.
+    /// Builds the result of a matrix cell from the verdict of its scenario as written and from its
+    /// randomised runs, if any.
     pub fn of(cell: &Cell, scripted: &Judgement, sweep: Option<&Sweep>) -> Line {
         Line::new(cell, scripted, sweep, best_token(cell, sweep))
     }
@@ -95,12 +98,13 @@ impl Line {
         }
     }
 
-    /// Returns whether both the scripted run and the sweep had the expected outcome.
+    /// Returns whether both the scenario as written and its randomised runs had the expected
+    /// outcome.
     pub fn is_right(&self) -> bool {
         self.as_expected && self.sweep.as_ref().is_none_or(|sweep| sweep.as_demanded)
     }
 
-    /// Returns the symbol for the verdict of the scripted run.
+    /// Returns the symbol for the verdict of the scenario as written: `✓`, `✗` or `…`.
     pub fn mark(&self) -> char {
         let states = [State::Held, State::Violated, State::Stalled];
         let state = states.into_iter().find(|state| state.word() == self.verdict);

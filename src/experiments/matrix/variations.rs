@@ -1,4 +1,4 @@
-//! Variations of a matrix cell.
+//! Randomised variations of a scenario in the matrix of protocols and failure classes.
 //!
 //! A variation runs the same fault script with another seed and a random delay, unless the script
 //! starts at time zero. If the cell requests it, random faults of its class are added.
@@ -12,11 +12,12 @@ use crate::sim::{Address, Span};
 
 /// Upper bound on the random delay that a variation adds to all of the scenario's faults.
 const DELAY_MAX: Span = Span::millis(500);
-/// Random faults occur only in the first this many tenths of a run, so that liveness can be checked
-/// in the remainder.
+/// The part of a run, in tenths, to which random faults are confined, so that liveness can be
+/// checked in the remainder.
 const RANDOM_FAULT_TENTHS: u64 = 5;
 
-/// Returns the variation of a cell's scenario for one seed.
+/// Returns a copy of `scenario` randomised by `seed`: its faults are delayed, and random faults are
+/// added if its `cell` field asks for them.
 pub fn vary(scenario: &Scenario, seed: u64) -> Scenario {
     let mut varied = scenario.clone();
     // Faults at time zero set up the initial state, so such a script cannot be delayed.

@@ -1,4 +1,5 @@
-//! The verdict of one run of a cell (held, violated or stalled) and the property that decides it.
+//! The verdict of one run of a matrix scenario (held, violated or stalled), and the property that
+//! decides it.
 
 use std::ops::ControlFlow;
 
@@ -22,16 +23,16 @@ pub struct Judgement {
     /// The most severe property that did not hold. Ties go to a property that the scenario expects
     /// to fail.
     pub property: Option<&'static str>,
-    /// When the property first failed.
+    /// When `property` first failed.
     pub at: Option<Instant>,
     /// Whether all of the scenario's expectations were met.
     pub as_expected: bool,
 }
 
-/// A completed run.
+/// A completed run: its verdict, and the data needed to build its replay token.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Played {
-    /// The outcome of the run.
+    /// The overall verdict, and whether the scenario's expectations were met.
     pub judgement: Judgement,
     seed: u64,
     end: Position,
@@ -153,9 +154,9 @@ pub(super) fn breaking(scenario: &Scenario, property: &str) -> bool {
     })
 }
 
-/// Returns whether the scenario is one that must fail (its id starts with `V`) and expects
-/// `property` not to hold, without expecting any violation or stall. A mere deviation in that
-/// property then counts as its failure.
+/// Returns whether a mere deviation (an error that violates no guarantee) in `property` counts as
+/// the run's failure. It does if the scenario must fail (its ID starts with `V`), expects this
+/// deviation, and expects no violation or stall.
 fn breaks_by_deviation(scenario: &Scenario, property: &str) -> bool {
     let must_break = scenario.cell.as_ref().is_some_and(|cell| cell.id.starts_with('V'));
     let graver = scenario

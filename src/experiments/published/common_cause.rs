@@ -31,7 +31,8 @@ pub fn stated(servers: u16, unavailable: f64, beta: f64) -> Option<Row> {
     ]))
 }
 
-/// Returns the fraction of time for which no majority is up.
+/// Returns the fraction of time for which no majority is up, if each server is down for a fraction
+/// `unavailable` of the time and a share `beta` of that has a common cause.
 pub fn unavailability(servers: u16, unavailable: f64, beta: f64) -> f64 {
     let (common, own) = (unavailable * beta, unavailable * (1.0 - beta));
     let lost = u64::from(servers / 2 + 1);

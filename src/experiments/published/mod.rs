@@ -16,7 +16,7 @@ use super::support::table::Row;
 /// Published figures to compare a measurement with.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Published {
-    /// The citation.
+    /// Citation of the paper that the figures come from.
     pub source: &'static str,
     /// The figures, with the same column names as the measurement.
     pub rows: Vec<Row>,

@@ -30,7 +30,7 @@ const LINES: [(Bounds, [f64; 9]); 7] = [
     ((12.0, 24.0), [15.0, 20.0, 24.0, 30.0, 35.0, 42.0, 53.0, 87.0, 152.0]),
 ];
 
-/// Returns the published values for a range of election timeouts, if there are any.
+/// Returns the Raft paper's measurements for a range of election timeouts, if it has any.
 pub fn line(timeout_ms: Bounds) -> Option<Row> {
     let (_, numbers) = LINES.iter().find(|(range, _)| *range == timeout_ms)?;
     let range = format!("{}..{}", timeout_ms.0, timeout_ms.1);

@@ -27,7 +27,8 @@ const BLIND_COIN: Lines = [
     (0.008, 4.9, 32.0),
 ];
 
-/// Returns the paper's table row for a push variant, if there is one.
+/// Returns the row of Demers et al.'s tables for push rumour mongering with these parameters, if
+/// there is one.
 pub fn line(feedback: bool, counter: bool, k: u64) -> Option<Row> {
     let lines = match (feedback, counter) {
         (true, true) => FEEDBACK_COUNTER,

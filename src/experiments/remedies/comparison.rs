@@ -80,21 +80,21 @@ pub(crate) enum Trend {
 /// The same fault and seed, run with and without a mechanism.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Pair {
-    /// The index of the fault's variant within its class.
+    /// Index of the injected kind of fault in its failure class's `variants`.
     pub variant: usize,
     pub with: Run,
     pub without: Run,
 }
 
-/// One metric, summed over all pairs.
+/// The totals of one metric with and without a mechanism, over all pairs of runs.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub(crate) struct Difference {
     pub(crate) metric: Metric,
     pub(crate) without: u64,
     pub(crate) with: u64,
-    /// The number of pairs in which the mechanism lowered the metric.
+    /// The number of pairs of runs in which the mechanism lowered the metric.
     pub(crate) better: usize,
-    /// The number of pairs in which the mechanism raised the metric.
+    /// The number of pairs of runs in which the mechanism raised the metric.
     pub(crate) worse: usize,
     pub(crate) trend: Trend,
 }
@@ -135,7 +135,7 @@ impl Difference {
         Difference { metric, without, with, better, worse, trend }
     }
 
-    /// Returns whether enough pairs agree to report the difference.
+    /// Returns whether enough pairs of runs agree on the mechanism's effect to report it.
     pub(crate) const fn is_finding(&self) -> bool {
         matches!(self.trend, Trend::Better | Trend::Worse)
     }
@@ -146,7 +146,7 @@ impl Difference {
 pub(crate) struct Comparison {
     /// The number of pairs of runs. Zero means not tested.
     pub(crate) pairs: usize,
-    /// One entry for each of [`Metric::ALL`].
+    /// The difference in each metric, in the order of [`Metric::ALL`].
     pub(crate) differences: [Difference; 4],
 }
 
@@ -192,7 +192,8 @@ mod tests {
     use super::*;
     use crate::experiments::support::request_counts::Losses;
 
-    /// Compares pairs given as (variant, slow requests without, slow requests with).
+    /// Returns the trend for pairs of runs, each given as (fault variant, slow requests without the
+    /// mechanism, slow requests with it).
     fn trend(pairs: &[(usize, u64, u64)]) -> Trend {
         let run = |slow| Run { losses: Losses { failed: 0, slow }, ..Run::default() };
         let pair =

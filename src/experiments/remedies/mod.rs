@@ -28,11 +28,11 @@ use crate::oracles::{History, Severity, State, Verdict, display_names};
 use crate::protocols::{self, Entry};
 use crate::sim::{Address, Instant, Span, TraceLevel};
 
-/// When the fault is injected.
+/// Simulated time at which each run's fault is injected.
 const INJECT_AT: Span = Span::secs(4);
 /// When the fault is healed, unless it has already ended.
 const HEAL_AT: Span = Span::secs(9);
-/// When a run ends.
+/// Simulated duration of each run.
 const RUN_LENGTH: Span = Span::secs(14);
 /// Service time per request in overload runs.
 const SERVICE_TIME: Span = Span::millis(10);
@@ -85,7 +85,7 @@ pub struct Line {
     pub time_percent: i64,
 }
 
-/// The result of one run.
+/// The measurements of one run, used to compare runs with and without a mechanism.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Run {
     weight: u64,
@@ -99,12 +99,12 @@ pub struct Run {
 /// The status of one of the runs needed to compute the table of mechanisms.
 #[derive(Clone, Copy, Debug, Default)]
 pub enum Played {
-    /// Not run yet.
+    /// The run has not finished yet.
     #[default]
     NotYet,
     /// Skipped, because the fault does not apply to the protocol.
     Never,
-    /// Completed.
+    /// The run finished, with these measurements.
     Done(Run),
 }
 
@@ -127,7 +127,7 @@ impl Played {
 pub struct Runs {
     base: Scenario,
     target: Target,
-    /// Each mechanism's switch and its default state.
+    /// The switch of each mechanism to compare, with its default state.
     turned: Vec<(&'static str, bool)>,
     trials: Trials,
 }
@@ -216,8 +216,8 @@ impl Runs {
         Some(Playing { trial, toll, history, losses, end, on_time })
     }
 
-    /// Finds the finished pair in which a mechanism made the largest difference for a class.
-    /// Returns the scenario without the mechanism, and its seed.
+    /// Finds the seed for which toggling a mechanism made the largest difference under a failure
+    /// class, among the finished runs. Returns the scenario without the mechanism, and that seed.
     pub fn without(
         &self,
         (mechanism, class): (usize, usize),
@@ -247,7 +247,8 @@ impl Runs {
         self.group(group).find(|number| runs.get(*number).is_none_or(|run| !run.is_over()))
     }
 
-    /// Returns the number of seeds for which all runs of a class are finished.
+    /// Returns the number of seeds for which all runs of the failure class at index `class` are
+    /// finished.
     pub fn seeds(&self, runs: &[Played], class: usize) -> usize {
         self.groups(runs, class + 1).count()
     }
@@ -281,12 +282,12 @@ impl Runs {
         self.groups(runs, column).filter_map(pair).collect()
     }
 
-    /// Compares the finished runs of a class with and without a mechanism.
+    /// Compares the finished runs of a failure class with and without a mechanism.
     pub(crate) fn compare(&self, runs: &[Played], mechanism: usize, class: usize) -> Comparison {
         Comparison::of(&self.pairs(runs, mechanism, class + 1))
     }
 
-    /// Lists the variants of a class that the finished runs injected.
+    /// Lists the kinds of fault within a failure class that the finished runs injected.
     pub(crate) fn variants(&self, runs: &[Played], class: usize) -> Vec<&'static Variant> {
         let all = FAULTS[class].variants;
         let done = |group: &usize| runs[group * self.runs_per_group()].run().is_some();
@@ -303,7 +304,7 @@ impl Runs {
         !self.pairs(runs, mechanism, 0).is_empty()
     }
 
-    /// Performs all runs.
+    /// Runs every combination of seed, failure class and toggled mechanism, in parallel.
     pub(crate) fn play_all(&self) -> Vec<Played> {
         spread(self.count(), self.trials.threads, |number| {
             let run = self.begin(number).and_then(|mut playing| playing.work(RUN_LENGTH));
@@ -339,7 +340,8 @@ impl Runs {
     }
 }
 
-/// An unfinished run for the table of mechanisms, which can be advanced in slices.
+/// A run in progress for the mechanism comparison. It advances incrementally, so that the UI stays
+/// responsive.
 #[derive(Debug)]
 pub struct Playing {
     trial: Trial,
@@ -384,17 +386,14 @@ impl Playing {
     }
 }
 
-/// Computes the table for one protocol.
-///
-/// # Errors
-/// Fails if the protocol's scenario is invalid.
+/// Computes the table of each mechanism's effect on each failure class, for one protocol.
 pub fn compute(protocol: &Entry, trials: &Trials) -> Result<Vec<Line>, Report> {
     let runs = Runs::new(protocol, *trials)?;
     Ok(runs.lines(&runs.play_all()))
 }
 
-/// Adds a fault of `class` to the base scenario; the seed selects the variant. Returns `None` if
-/// the fault does not apply to the protocol.
+/// Adds a fault of `class` to the base scenario. The seed selects which kind of fault within the
+/// class. Returns `None` if the fault does not apply to the protocol.
 fn with_fault(base: &Scenario, class: &Class, seed: usize, target: &Target) -> Option<Scenario> {
     let variant: &Variant = &class.variants[seed % class.variants.len()];
     let fault = (variant.make)(target, base.nodes);

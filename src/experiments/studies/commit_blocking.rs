@@ -28,7 +28,7 @@ use crate::sim::{
 use crate::workloads::WorkloadSpec;
 use crate::workloads::register::RegisterSpec;
 
-/// The `commit-blocking` experiment.
+/// The definition of `faultlab experiment commit-blocking`.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "commit-blocking",
     title: "how long participants block when the coordinator crashes, in 2PC and 3PC",
@@ -70,7 +70,7 @@ struct Hold {
     until: Option<Instant>,
 }
 
-/// The measurements of one run.
+/// Counts of blocked transactions and lock hold times in one run.
 #[derive(Clone, Debug, Default)]
 struct Tally {
     /// Transactions with a participant in doubt at the coordinator's crash or restart.
@@ -81,7 +81,8 @@ struct Tally {
     all_in_doubt: u64,
     /// Hold times of the locks that were released before the crash.
     usual: Vec<Span>,
-    /// For locks still held at the restart, the time from the restart to their release.
+    /// For locks still held when the coordinator restarted, the time from the restart to their
+    /// release.
     beyond: Vec<Span>,
 }
 

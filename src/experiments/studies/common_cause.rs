@@ -18,7 +18,7 @@ use crate::protocols::raft::RaftSpec;
 use crate::sim::rng::{Identity, KeyedRng, Purpose};
 use crate::sim::{Address, ClientReport, EventKind, Instant, Rate, Span, TraceLevel};
 
-/// The `common-cause` experiment.
+/// The definition of `faultlab experiment common-cause`.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "common-cause",
     title: "how correlated failures limit the availability gained by adding servers",
@@ -50,8 +50,8 @@ const PARAMETERS: &[Parameter] = &[
 
 /// Deadline for the first response. Long enough for several elections.
 const UNTIL: Span = Span::secs(10);
-/// A number above every server number. The random draw for the common-cause failure uses it as its
-/// key, so that it is independent of each server's own draw.
+/// Key for the random draw of the common-cause failure. It exceeds every server number, so that the
+/// draw is independent of each server's own.
 const SERVERS_MAX: u64 = 64;
 
 #[expect(clippy::unnecessary_wraps, reason = "what every experiment returns")]

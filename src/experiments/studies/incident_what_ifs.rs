@@ -7,7 +7,7 @@ use crate::experiments::{Experiment, Measured, Trials};
 use crate::lab::incidents::{Day, Incident, Rerun, Statistic};
 use crate::lab::{Scenario, incidents};
 
-/// The experiment for the built-in incident.
+/// The experiment that runs the built-in incident and each of its what-if scenarios.
 pub const EXPERIMENT: Experiment = Experiment {
     name: SCENARIO,
     title: "the impact of an outage and of its what-ifs, as medians over many seeds",
@@ -42,7 +42,7 @@ impl Course {
     }
 }
 
-/// Runs every variation of an incident with the same seeds.
+/// Runs an incident as it happened and with each of its what-if changes, all with the same seeds.
 pub(crate) fn measure(incident: &'static Incident, trials: &Trials) -> Result<Measured, String> {
     let mut variations = incident.variations();
     variations.insert(0, (UNCHANGED.to_owned(), Vec::new()));

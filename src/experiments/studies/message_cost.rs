@@ -30,7 +30,7 @@ use crate::sim::{
 use crate::workloads::WorkloadSpec;
 use crate::workloads::register::RegisterSpec;
 
-/// The `messages` experiment.
+/// The definition of `faultlab experiment messages`.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "messages",
     title: "messages and message delays per request, without faults",
@@ -110,7 +110,7 @@ fn variants(entry: &Entry) -> Vec<(&'static str, ProtocolSpec)> {
         }),
         ProtocolSpec::Generals(spec) => {
             // Use the shortest rounds that this network allows. Sixteen generals need fifteen
-            // rounds, and with longer ones the client would retry before the last had ended.
+            // rounds, and longer rounds would make the client retry before the last one ends.
             let spec = GeneralsSpec { round: SpanRange::millis(12, 12), ..spec };
             let signed = GeneralsSpec { signatures: true, ..spec.clone() };
             vec![
@@ -129,7 +129,8 @@ fn variants(entry: &Entry) -> Vec<(&'static str, ProtocolSpec)> {
     }
 }
 
-/// Returns the configurations without and with acknowledgements of the outcome.
+/// Returns two labelled configurations of a commit protocol: without and with acknowledgements of
+/// the decision.
 fn acknowledged(make: impl Fn(bool) -> ProtocolSpec) -> Vec<(&'static str, ProtocolSpec)> {
     vec![("without acknowledgements", make(false)), ("with acknowledgements", make(true))]
 }

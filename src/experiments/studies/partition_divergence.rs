@@ -21,7 +21,7 @@ use crate::sim::{
 };
 use crate::workloads::{RegisterSpec, WorkloadSpec};
 
-/// The `divergence` experiment.
+/// The definition of `faultlab experiment divergence`.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "divergence",
     title: "how far the two sides of a partition diverge, in an available and in a consistent \
@@ -127,7 +127,7 @@ fn scenario(settings: &Settings, spec: QuorumSpec, cut: Span) -> Scenario {
     }
 }
 
-/// The status of one write.
+/// Whether a write was acknowledged, and which sides of the partition have stored it.
 #[derive(Clone, Copy, Debug, Default)]
 struct WriteStatus {
     /// Whether the write was acknowledged to its client.

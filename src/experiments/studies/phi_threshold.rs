@@ -23,7 +23,7 @@ use crate::sim::{
 };
 use crate::workloads::WorkloadSpec;
 
-/// The `phi` experiment.
+/// The definition of `faultlab experiment phi`.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "phi",
     title: "false suspicions and detection time of three phi accrual detectors and a fixed \
@@ -96,7 +96,7 @@ const PARAMETERS: &[Parameter] = &[
     },
 ];
 
-/// The φ variants to compare.
+/// The φ accrual detector implementations to compare, each with its label in the results.
 const FORMS: [(&str, Detector); 3] =
     [("normal", Detector::Normal), ("akka", Detector::Akka), ("cassandra", Detector::Cassandra)];
 /// Warm-up time in which the sampling window fills and false suspicions are not counted.
@@ -109,7 +109,7 @@ const INTERVALS_MAX: u64 = 1_000;
 const WATCHER: Address = Address::Node(1);
 const WATCHED: Address = Address::Node(2);
 
-/// The result of one trial.
+/// The result of one trial: the number of false suspicions, and the time taken to detect the crash.
 #[derive(Clone, Copy, Debug, Default)]
 struct Detection {
     mistakes: u64,

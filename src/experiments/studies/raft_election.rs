@@ -26,7 +26,7 @@ use crate::sim::{
     Topology, TraceLevel, TraceSink, World,
 };
 
-/// The `raft-election` experiment.
+/// The definition of `faultlab experiment raft-election`.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "raft-election",
     title: "time to elect a new Raft leader after a leader crash",
@@ -86,7 +86,7 @@ const PARAMETERS: &[Parameter] = &[
     },
 ];
 
-/// The configuration of a trial.
+/// The Raft cluster's size, timeouts and latencies for a trial.
 #[derive(Clone, Debug)]
 struct Cluster {
     servers: u16,
@@ -196,7 +196,7 @@ impl Cluster {
     }
 }
 
-/// A trial in progress.
+/// One leader failover trial in progress.
 struct Trial<'a> {
     cluster: &'a Cluster,
     world: World<Raft, Silent>,

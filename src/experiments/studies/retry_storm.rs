@@ -25,7 +25,7 @@ use crate::sim::{
     Span, StartCondition, TimerKind, Topology, TraceLevel, TraceSink, World,
 };
 
-/// The `retry-storm` experiment.
+/// The definition of `faultlab experiment retry-storm`.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "retry-storm",
     title: "whether a service recovers from a burst, or retries cause a metastable failure",
@@ -96,7 +96,7 @@ enum Policy {
     Backoff,
 }
 
-/// The configuration of a trial.
+/// The parameters of a retry storm trial.
 #[derive(Clone, Copy, Debug)]
 struct Storm {
     servers: u16,
@@ -290,7 +290,8 @@ impl Client for Server {
     }
 }
 
-/// The service. It responds to every request that reaches the head of its queue.
+/// The service that all servers depend on. It responds to every request that reaches the head of
+/// its queue.
 #[derive(Clone, Copy, Debug)]
 struct Responder;
 

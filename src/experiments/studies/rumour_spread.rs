@@ -18,7 +18,7 @@ use crate::sim::{
     Op, Service, Setup, Sim, Span, Topology, TraceLevel, TraceSink, World,
 };
 
-/// The `rumour` experiment.
+/// The definition of `faultlab experiment rumour`.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "rumour",
     title: "how far and how fast an update spreads by rumour mongering or anti-entropy",
@@ -87,14 +87,14 @@ const CYCLES_MAX: u64 = 500;
 /// The key of the one data item whose update is spread.
 const KEY: u64 = 1;
 
-/// The configuration of a trial.
+/// The number of sites and the gossip settings for a trial.
 #[derive(Clone, Debug)]
 struct Epidemic {
     sites: u16,
     spec: GossipSpec,
 }
 
-/// The result of one trial.
+/// How far and how fast the update spread in one trial.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Tally {
     /// Number of sites that never received the update.

@@ -22,7 +22,7 @@ use crate::sim::{
     Topology, TraceLevel, TraceSink, World,
 };
 
-/// The `split-vote` experiment.
+/// The definition of `faultlab experiment split-vote`.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "split-vote",
     title: "how often a Raft election ends in a split vote",
@@ -60,7 +60,7 @@ const TIMEOUT_RANGE: Span = Span::secs(1_000);
 /// first election, which takes at most the width of the timeout range plus two latencies.
 const TIMEOUT_MIN: Span = Span(10 * TIMEOUT_RANGE.0);
 
-/// The configuration of a trial.
+/// The cluster size, number of crashed servers and latency range for one election trial.
 #[derive(Clone, Copy, Debug)]
 struct Vote {
     servers: u16,

@@ -17,7 +17,7 @@ use crate::sim::{
     TraceLevel, TraceSink, World,
 };
 
-/// The `swim` experiment.
+/// The definition of `faultlab experiment swim`.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "swim",
     title: "detection time, message load and false suspicions in SWIM",
@@ -66,7 +66,7 @@ const LATENCY: Span = Span::millis(5);
 /// Maximum number of periods to wait for detection: two passes over the largest member list.
 const PERIODS_MAX: u64 = 2_000;
 
-/// The configuration of a trial.
+/// The SWIM group's size, protocol settings and message loss rate for a trial.
 #[derive(Clone, Debug)]
 struct Group {
     members: u16,
@@ -75,7 +75,7 @@ struct Group {
     periods: u64,
 }
 
-/// The result of one trial.
+/// The message counts and detection times of one trial.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Tally {
     /// Number of probes of live members. `unanswered` counts those that got no ack.

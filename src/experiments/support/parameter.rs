@@ -9,9 +9,9 @@ pub const ROWS_MAX: usize = 32;
 /// A configurable parameter of an experiment.
 #[derive(Debug)]
 pub struct Parameter {
-    /// The name, ending in the unit if there is one.
+    /// The parameter's name, ending in its unit if it has one, such as `timeout_ms`.
     pub name: &'static str,
-    /// A one-line description.
+    /// A one-line description of the parameter, shown by `faultlab experiments`.
     pub about: &'static str,
     /// The default value, written as a user would type it after `name=`.
     pub default: &'static str,

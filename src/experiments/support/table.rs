@@ -7,11 +7,11 @@ use serde::ser::{Serialize, SerializeMap, Serializer};
 /// A value in a table.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Cell {
-    /// An integer.
+    /// A non-negative integer, such as a count.
     Whole(u64),
-    /// A floating-point number.
+    /// A floating-point number. In text it has three decimals if below 10, and otherwise one.
     Number(f64),
-    /// A string.
+    /// A label, such as a protocol name.
     Text(String),
     /// A missing value: `null` in JSON, a dash in text.
     Unknown,

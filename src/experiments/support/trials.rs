@@ -6,7 +6,7 @@ use std::thread::ScopedJoinHandle;
 
 use crate::sim::rng::mix;
 
-/// The jobs that this process has queued and completed, for showing progress.
+/// Counters of the parallel jobs that this process has queued and completed, for the progress line.
 static QUEUED: AtomicU64 = AtomicU64::new(0);
 static COMPLETED: AtomicU64 = AtomicU64::new(0);
 

@@ -7,7 +7,7 @@ use super::text::{losses, outcome, share};
 use crate::cli::output::text_layout::{WIDTH, hanging, list, paragraph};
 use crate::experiments::audit::{Audit, Edge, Fault, Fix, Row, SEEDS, Search};
 
-/// A row and its number in the table.
+/// A row of the audit table (one fault's result), with its 1-based row number.
 type Numbered<'a> = (usize, &'a Row);
 
 pub(super) fn sections(audit: &Audit, rows: &[Row]) -> Vec<String> {
@@ -68,7 +68,7 @@ pub(super) fn ends(audit: &Audit, Edge { caller, place }: Edge) -> (&str, &str) 
     (&caller.name, &audit.layout.parts[caller.needs[place]].name)
 }
 
-/// Writes the settings of a fix in the syntax of `--set`.
+/// Formats the settings of a fix in the syntax of `--set`.
 pub(super) fn settings(audit: &Audit, fix: &Fix) -> Vec<String> {
     fix.settings.iter().map(|setting| setting.text(&audit.scenario)).collect()
 }
@@ -92,7 +92,8 @@ fn failed_optional(audit: &Audit, rows: &[Numbered]) -> String {
     rows.iter().filter(|(_, row)| !row.failed_optional.is_empty()).map(finding).collect()
 }
 
-/// Lists each distinct change once with the rows that it fixes, those that fix the most first.
+/// Lists each distinct fix once, with the faults that it addresses. Fixes for the most faults come
+/// first.
 fn changes(audit: &Audit, rows: &[Numbered], select: fn(&Row) -> Option<&Fix>) -> String {
     let mut changes: Vec<(&Fix, Vec<String>)> = Vec::new();
     for (row, fix) in rows.iter().filter_map(|row| Some((*row, select(row.1)?))) {
@@ -111,7 +112,7 @@ fn changes(audit: &Audit, rows: &[Numbered], select: fn(&Row) -> Option<&Fix>) -
     changes.iter().map(entry).collect()
 }
 
-/// Writes settings as flags that can be pasted into a shell.
+/// Formats settings as `--set` flags that can be pasted into a shell.
 fn flags(settings: &[String]) -> String {
     let line = format!("  --set \"{}\"\n", settings.join(", "));
     if line.len() <= WIDTH {

@@ -39,7 +39,7 @@ fn row(audit: &Audit, row: &Row, rank: usize) -> Value {
         Search::Exhausted => "exhausted",
         Search::Unfinished => "unfinished",
     });
-    // A token that is saved at time zero stands for the whole run.
+    // Leave the session at time zero, because a replay token saved there replays the whole run.
     let session = Session::new(audit.with_fault(&audit.scenario, row.fault), audit.seed);
     let mut object = json!({
         "row": rank,

@@ -75,7 +75,7 @@ fn error_rate(text: &str) -> std::result::Result<Rate, String> {
     rate.filter(|rate| *rate > Rate::NEVER).ok_or_else(|| expected.to_owned())
 }
 
-/// Audits the graph and prints the result.
+/// Injects each single fault into the service graph, searches for fixes and prints the report.
 pub fn run(args: &Args) -> Result<ExitCode> {
     let (name, audit, faults) = prepare(args)?;
     let mut rows = rank(args, &audit, &faults)?;
@@ -92,8 +92,8 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     Ok(if is_met { ExitCode::SUCCESS } else { ExitCode::from(NOT_AS_EXPECTED) })
 }
 
-/// Resolves `--open` to a new run with the row's fault scheduled. Only a row's number requires the
-/// faults to be run, since it is the row's rank.
+/// Builds the run that `--open` selects: the graph with the fault of one report row. If `row` is a
+/// number, all faults are run first, because rows are numbered by harm.
 pub fn start(args: &Args, row: &str) -> Result<Start> {
     let (name, audit, faults) = prepare(args)?;
     let fault = match row.parse::<usize>() {
@@ -115,7 +115,8 @@ pub fn start(args: &Args, row: &str) -> Result<Start> {
     Ok(Start::lab(audit.with_fault(&audit.scenario, fault), audit.seed, name))
 }
 
-/// Reads the graph, runs it without a fault, and lists the faults of the selected services.
+/// Reads the service graph, runs it once without faults as a baseline, and lists the faults to
+/// inject into the selected services.
 fn prepare(args: &Args) -> Result<(String, Audit, Vec<Fault>)> {
     let RunSource::Scenario(name, file) = run_argument::given(&args.what)?.set(&args.set)? else {
         return Err(CliError::from("expected a service graph, found a replay".to_owned()));
@@ -183,7 +184,7 @@ fn service(audit: &Audit, fault: Fault) -> &str {
     &audit.layout.parts[fault.service].name
 }
 
-/// Returns the name of a row that `--open` accepts: `db:hang`.
+/// Returns the ID by which `--open` selects a fault, such as `db:hang`.
 fn id(audit: &Audit, fault: Fault) -> String {
     format!("{}:{}", service(audit, fault), fault.kind.id())
 }

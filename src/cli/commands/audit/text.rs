@@ -14,7 +14,7 @@ use crate::lab::text::service_levels::{judgement, percent, recovery};
 use crate::oracles::finding::{exact, in_millis, over};
 use crate::sim::{Rate, Span};
 
-/// The most request kinds and traffic sources that are named for one row.
+/// Maximum number of request types and traffic sources to name in one row of the audit table.
 const GROUPS_MAX: usize = 6;
 const HEADINGS: [&str; 7] = ["#", "service", "fault", "lost", "partial", "p99", "SLO"];
 const IS_NUMERIC: [bool; 7] = [true, false, false, true, true, true, false];
@@ -141,7 +141,7 @@ fn cells(audit: &Audit, row: &Row, rank: usize) -> [String; 7] {
         FaultKind::Errors(rate) => format!("{rate} errors"),
         kind => kind.id().replace('-', " "),
     };
-    // A latency that is just over a limit needs enough digits to show it.
+    // Format the p99 with enough digits to distinguish it from an SLO limit that it just exceeds.
     let latency = |p99: Span| {
         let limits = audit.scenario.slo.iter().filter_map(|(_, objectives)| objectives.p99);
         over(p99, limits.filter(|limit| *limit < p99).max().unwrap_or_default())
@@ -158,7 +158,8 @@ fn cells(audit: &Audit, row: &Row, rank: usize) -> [String; 7] {
     ]
 }
 
-/// Says what the figures for all requests hide: kinds that are hit harder, and a late recovery.
+/// Returns the notes for a table row: what the overall figures hide, such as request types with
+/// uneven losses, or a late recovery.
 fn notes(row: &Row) -> String {
     let mut notes = Vec::new();
     let overall = &row.overall.during;
@@ -168,7 +169,7 @@ fn notes(row: &Row) -> String {
     {
         notes.push(format!("lost: {}", losses(row)));
     }
-    // The table may not show why the SLO is missed, if the reason is not a loss during the fault.
+    // Name the missed objective if the table's `lost` column does not already show it.
     let is_hidden = |it: &&Judgement| match it.indicator {
         Indicator::Success => overall.failed() == 0,
         Indicator::Complete | Indicator::P50 | Indicator::P99 => true,
@@ -183,7 +184,8 @@ fn notes(row: &Row) -> String {
     notes.join("; ")
 }
 
-/// Lists the kinds and sources that lost requests, hardest hit first: `checkout 100%, cart 12%`.
+/// Lists the request types and traffic sources with failed requests, worst first: `checkout 100%,
+/// cart 12%`.
 pub(super) fn losses(row: &Row) -> String {
     let mut losers: Vec<&Level> = row.groups.iter().filter(|it| it.during.failed() > 0).collect();
     losers.sort_by_key(|level| Reverse(ppm(level.during.failed(), &level.during)));
@@ -195,7 +197,8 @@ pub(super) fn losses(row: &Row) -> String {
     parts.join(", ")
 }
 
-/// Returns the missed objective that matters most: the worst result of the first indicator.
+/// Returns the most important missed objective: the first in the order of `Indicator`, with ties
+/// broken by the highest measured value.
 fn worst_miss(row: &Row) -> Option<&Judgement> {
     row.missed.iter().min_by_key(|it| (it.indicator as u8, Reverse(it.measured)))
 }

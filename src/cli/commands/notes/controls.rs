@@ -13,10 +13,10 @@ use crate::tui::input::keymap::Keymap;
 use crate::tui::input::{Code, Event, Held, Key};
 use crate::tui::talk::presenter_commands;
 
-/// Commands are dropped if the talk takes none for this long, so that they do not move a talk that
-/// is restarted later.
+/// How long to wait for the talk to read a command. After that, queued commands are dropped, so
+/// that they do not advance a talk that is restarted later.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// Maximum length of the typed counts, in characters.
+/// Maximum length of the audience vote counts that the presenter types, in characters.
 const COUNTS_MAX: usize = 60;
 
 /// The keyboard state of the notes window.
@@ -24,11 +24,11 @@ pub(super) struct Controls {
     keymap: Keymap,
     /// The vote counts typed so far, while they are being entered.
     counts: Option<String>,
-    /// Why the counts were refused.
+    /// The validation error for the typed vote counts, if any.
     refusal: Option<String>,
     /// Commands that have not been sent yet.
     pending: VecDeque<String>,
-    /// When no command was last waiting for the talk.
+    /// The last time that a command was sent to the talk or the queue was empty.
     last_sent: Instant,
     pub(super) quit: bool,
     pub(super) suspend: bool,
@@ -63,7 +63,8 @@ impl Controls {
             Arrival::Event(Event::Paste(text)) if answers > 0 => return self.paste(&text),
             Arrival::Burst(text) if answers > 0 => {
                 self.paste(&text);
-                // A script types the counts and Enter at once.
+                // Submit on a trailing newline, because a script sends the vote counts and Enter in
+                // one burst.
                 if text.ends_with('\n') {
                     self.submit(answers);
                 }
@@ -78,7 +79,7 @@ impl Controls {
         }
     }
 
-    /// Applies a key to the counts. Returns whether it was consumed.
+    /// Applies a key to the vote counts being typed. Returns whether the key was consumed.
     fn edit(&mut self, key: Key, answers: usize) -> bool {
         match (key.code, &mut self.counts) {
             (Code::Char(c @ ('0'..='9' | ' ' | ',')), Some(_)) => self.write(c),
@@ -97,7 +98,7 @@ impl Controls {
         true
     }
 
-    /// Adds pasted text to the counts.
+    /// Appends pasted text to the vote counts being typed.
     fn paste(&mut self, text: &str) {
         text.split_whitespace().collect::<Vec<_>>().join(" ").chars().for_each(|c| self.write(c));
     }
@@ -108,7 +109,7 @@ impl Controls {
         self.refusal = None;
     }
 
-    /// Handles a key that does not edit the counts.
+    /// Handles a key other than those that edit vote counts: talk navigation, quit or suspend.
     fn command(&mut self, notes: Option<&Notes>, key: Key, answers: usize) {
         let is_asking = notes.is_some_and(|notes| notes.stop().phase == Phase::Begins);
         let bound = self.keymap.talk_action(key).filter(|a| is_asking || *a != TalkAction::Vote);
@@ -126,8 +127,8 @@ impl Controls {
         }
     }
 
-    /// Sends an action to the talk, after any counts that have been typed. Invalid counts stop the
-    /// action once, as they do in the talk's window.
+    /// Queues an action for the talk, after any typed vote counts. Invalid counts block the action
+    /// once, as they do in the talk's own window.
     fn perform(&mut self, action: TalkAction, answers: usize) {
         let Some(command) = presenter_commands::of(action) else {
             self.counts.get_or_insert_default();
@@ -147,7 +148,8 @@ impl Controls {
         self.queue(command.to_owned());
     }
 
-    /// Sends the counts to the talk if they are valid, so that errors stay off the projector.
+    /// Queues the typed vote counts for the talk. They are validated here, so that errors do not
+    /// appear on the projector.
     fn submit(&mut self, answers: usize) {
         let Some(counts) = self.counts.take() else { return };
         self.refusal = Votes::default().count(&counts, answers).err();
@@ -161,7 +163,7 @@ impl Controls {
         self.pending.push_back(command);
     }
 
-    /// Sends the next command, if the talk has taken the previous one.
+    /// Sends the next queued command, if the talk has read the previous one.
     pub(super) fn send(&mut self) -> Result<()> {
         if self.pending.front().map_or(Ok(true), |command| present::ask(command))? {
             self.pending.pop_front();
@@ -172,7 +174,7 @@ impl Controls {
         Ok(())
     }
 
-    /// Returns the lines below the notes: the prompt for the counts, or the key hints.
+    /// Returns the lines below the notes: the prompt for vote counts, or the key hints.
     pub(super) fn footer(&self, notes: Option<&Notes>) -> Vec<String> {
         let question = notes.and_then(Notes::question);
         if let Some((counts, question)) = self.counts.as_ref().zip(question) {

@@ -53,7 +53,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     }
     let mut keymap = Keymap::default();
     if let Some((file, text)) = launch_tui::options(Vec::new(), launch_tui::Look::default()).keys {
-        // The talk's own window reports invalid bindings.
+        // Ignore invalid key bindings here, since the talk's own window reports them.
         keymap.take(&file, &text);
     }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
@@ -65,11 +65,12 @@ fn terminal(error: io::Error) -> CliError {
     CliError::Terminal(error.into())
 }
 
-/// Follows the talk until the user quits, and returns the exit code.
+/// Runs the event loop that keeps the notes in sync with the talk. Returns the exit code when the
+/// user quits.
 async fn follow(mut controls: Controls) -> Result<u8> {
     let mut signals = Signals::listen().map_err(terminal)?;
     take(false).map_err(terminal)?;
-    // Dropping ratatui's terminal panics if the window has been closed.
+    // Never drop ratatui's terminal, because that panics if the window has been closed.
     let screen = Terminal::new(CrosstermBackend::new(io::stdout()));
     let mut screen = ManuallyDrop::new(screen.map_err(terminal)?);
     let has_keys = io::stdin().is_terminal();
@@ -138,8 +139,8 @@ fn piped_lines() -> mpsc::Receiver<String> {
     lines
 }
 
-/// Draws the notes, with the keys or the counts being typed at the bottom. Notes that do not fit
-/// use the full width, and then lose their empty rows.
+/// Draws the notes above a footer with key hints or the vote counts being typed. If the notes do
+/// not fit, uses the full width, then drops blank lines, then truncates.
 fn draw(notes: Option<&Notes>, controls: &Controls, frame: &mut Frame<'_>) {
     let area = frame.area();
     let width = usize::from(area.width);

@@ -37,12 +37,12 @@ impl Notes {
         &self.talk.beats[self.stop().beat]
     }
 
-    /// Returns the question of the current step.
+    /// Returns the audience question at the talk's current position, if any.
     pub(super) fn question(&self) -> Option<&Question> {
         self.beat().asks.as_ref().filter(|_| self.stop().phase != Phase::Opens)
     }
 
-    /// Returns the votes on the current step's question.
+    /// Returns the audience's votes on the current question, if any were entered.
     pub(super) fn votes(&self) -> Option<&Votes> {
         self.kept.votes.get(&self.beat().name)
     }
@@ -78,7 +78,8 @@ impl Notes {
         parts.join(&String::new())
     }
 
-    /// Describes the progress of the talk, and of the current step, against the plan.
+    /// Returns two status lines that compare the elapsed time with the schedule: one for the whole
+    /// talk, one for its current step.
     fn progress(&self) -> [String; 2] {
         let (talk, beat, index) = (&self.talk, self.beat(), self.stop().beat);
         let elapsed = Span::secs(present::now().saturating_sub(self.kept.began));

@@ -13,13 +13,14 @@ use crate::sim::{Instant, Rate, Span};
 
 const COLUMNS_MAX: u64 = 45;
 const COLUMNS_PER_TICK: usize = 10;
-/// A longer label has a line of its own.
+/// Maximum width of a chart's label. A longer label is printed on its own line.
 const LABEL_WIDTH_MAX: usize = 20;
-/// The bars from zero to the maximum.
+/// Bar characters in increasing height, from zero to the maximum.
 const BARS: [char; 9] = ['_', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 const NO_DATA: char = '·';
 
-/// Draws the success rate of each group with its recovery, and the p99 of all requests.
+/// Charts the success rate over time of each request type and traffic source, and the p99 latency
+/// of all requests.
 pub(crate) fn chart(levels: &ServiceLevels) -> String {
     let step = step(levels.now);
     let series = |group| levels.series(group, Instant::ZERO, step);
@@ -55,7 +56,8 @@ pub(crate) fn chart(levels: &ServiceLevels) -> String {
     lay_out(&lines)
 }
 
-/// Describes a group's recovery, and from what if its success rate does not show that.
+/// Describes how a group of requests recovered from the faults. If none failed, also names the
+/// symptom: slow or partial responses.
 fn outcome(level: &Level) -> String {
     let is_hidden = level.recovery > Recovery::Unaffected && level.whole_run.failed() == 0;
     let symptom = match level.during.partial {
@@ -82,7 +84,8 @@ fn lay_out(lines: &[(String, String, String)]) -> String {
     text
 }
 
-/// Returns the shortest round duration per column with which a run fits.
+/// Returns the shortest round duration per column (1, 2 or 5 times a power of ten) that fits the
+/// run into `COLUMNS_MAX` columns.
 fn step(end: Instant) -> Span {
     let mut steps = (3..).flat_map(|power| [1, 2, 5].map(|digit| digit * 10_u64.pow(power)));
     Span(steps.find(|step| end.0.div_ceil(*step) <= COLUMNS_MAX).expect("the steps are unbounded"))

@@ -11,13 +11,13 @@ use crate::lab::service_levels::{
 use crate::protocols::mesh::Kind;
 use crate::sim::{Instant, Span};
 
-/// The most points in a time series. A point covers a whole number of seconds.
+/// Maximum number of points in a time series. Each point covers a whole number of seconds.
 const POINTS_MAX: u64 = 300;
 
-/// The fields that the service levels add to the result of a run.
+/// The service level fields that `run --json` adds for a service graph.
 #[derive(Debug, Serialize)]
 pub(crate) struct Levels {
-    /// Totals by request kind, if there are several kinds.
+    /// Totals per request type (such as `checkout`). Empty unless there are several types.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     kinds: Vec<Json>,
     fault_periods: Vec<Json>,

@@ -8,18 +8,21 @@ use crate::lab::service_levels::{
 use crate::lab::text::service_levels::{measured, percent, target};
 use crate::oracles::finding::in_millis;
 
-/// The width of one phase's figure, such as `99.97%` or `250 ms`.
+/// Width of one number in the table, such as `99.97%` or `250 ms`.
 const FIGURE_WIDTH: usize = 7;
 
-/// A phase's heading, and its requests.
+/// A period relative to the faults (before, during or after): its column heading, and a getter for
+/// its request statistics.
 type Phase = (&'static str, fn(&Level) -> Stats);
 
-/// Lists the groups that have a row.
+/// Iterates over the table's rows: all requests, then the breakdown by request type and traffic
+/// source.
 pub(super) fn rows(levels: &ServiceLevels) -> impl Iterator<Item = &Level> {
     std::iter::once(levels.overall()).chain(levels.breakdown())
 }
 
-/// Names a row. The prefix tells a traffic source from a request kind.
+/// Returns a row's label. Traffic sources get the prefix `from` to distinguish them from request
+/// types.
 pub(super) fn label(level: &Level) -> String {
     match level.group {
         Group::Source(_) => format!("from {}", level.name),
@@ -27,7 +30,8 @@ pub(super) fn label(level: &Level) -> String {
     }
 }
 
-/// Lays out the success rate and latency of each group in each phase that had requests.
+/// Formats a table of success rate and latency before, during and after the faults. Periods without
+/// requests are omitted.
 pub(crate) fn phases(levels: &ServiceLevels) -> String {
     let all: [Phase; 3] =
         [("before", |it| it.before), ("during", |it| it.during), ("after", |it| it.after)];
@@ -36,7 +40,7 @@ pub(crate) fn phases(levels: &ServiceLevels) -> String {
         _ => all.into_iter().filter(|(_, of)| of(levels.overall()).requests > 0).collect(),
     };
     let column = |heading: [String; 2], cell: &dyn Fn(&Level) -> String| {
-        // Without a fault there are no phases to name.
+        // Without faults, omit the second heading line (before, during, after).
         let heading = heading.into_iter().take(if levels.faults.is_empty() { 1 } else { 2 });
         heading.chain(rows(levels).map(cell)).collect::<Vec<_>>()
     };
@@ -74,12 +78,12 @@ pub(crate) fn phases(levels: &ServiceLevels) -> String {
     format!("\n{}{note}", table(&columns))
 }
 
-/// Names an objective as `--set slo.…` does: `checkout.p99`.
+/// Returns an SLO's name as it is written after `--set slo.`, such as `checkout.p99`.
 pub(crate) fn objective(judgement: &Judgement) -> String {
     format!("{}.{}", single_line(&judgement.name), judgement.indicator.field())
 }
 
-/// Lays out each objective with its measured value.
+/// Formats a table of the SLOs with their targets, measured values and results.
 pub(crate) fn objectives(levels: &ServiceLevels, judgements: &[Judgement]) -> String {
     if judgements.is_empty() {
         return String::new();

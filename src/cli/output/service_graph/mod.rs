@@ -16,7 +16,8 @@ use traffic::Traffic;
 use crate::lab::Session;
 use crate::sim::TraceLevel;
 
-/// What happened inside a service graph. Empty for any other scenario.
+/// Statistics on calls, message queues, restarts and autoscaling in a service graph. Empty for
+/// other scenarios.
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Internals {
     calls: Traffic,
@@ -25,7 +26,8 @@ pub(crate) struct Internals {
 }
 
 impl Internals {
-    /// Reruns the session, which keeps only its newest trace records.
+    /// Collects the statistics by rerunning the session, because a session keeps only its newest
+    /// trace records.
     pub(crate) fn of(session: &Session) -> Internals {
         let Some(layout) = session.scenario().service_graph() else { return Internals::default() };
         let mut calls = traffic::Counter::new(&layout);

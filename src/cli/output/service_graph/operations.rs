@@ -13,9 +13,9 @@ use crate::sim::{
     Address, CallEvent, EventKind, InstanceEvent, Instant, ProtocolEvent, Record, Span,
 };
 
-/// The most changes of an autoscaler that the text lists.
+/// Maximum number of scaling events per service that the text report lists.
 const SCALINGS_MAX: usize = 8;
-/// Changes of an autoscaler this close together are one decision.
+/// Scaling events within this interval are merged and reported as one.
 const DECISION: Span = Span::secs(1);
 
 #[derive(Debug, Default, Serialize)]
@@ -26,9 +26,9 @@ struct Queue {
     dead_letters: u64,
     peak_backlog: u64,
     peak_at_us: u64,
-    /// The first time since the peak at which no message was left.
+    /// When the queue first became empty after its peak backlog.
     drained_at_us: Option<u64>,
-    /// Unacknowledged messages at the end.
+    /// Number of unacknowledged messages at the end of the run.
     backlog: u64,
     /// Time from enqueueing to acknowledgement.
     age_p50_us: Option<u64>,
@@ -51,12 +51,13 @@ struct Scaling {
     replicas: usize,
 }
 
-/// Each map is keyed by service name, and has only the services to which it applies.
+/// Statistics on message queues, restarts, autoscaling and expired requests. Each map is keyed by
+/// service name, and omits services with nothing to report.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Operations {
     queues: BTreeMap<String, Queue>,
     restarts: BTreeMap<String, Vec<Restart>>,
-    /// The number of replicas that the autoscaler asked for, from the start of the run.
+    /// The history of the autoscaler's desired replica count, from the start of the run.
     autoscaling: BTreeMap<String, Vec<Scaling>>,
     /// Requests that were dropped because their deadline had passed.
     expired: BTreeMap<String, u64>,

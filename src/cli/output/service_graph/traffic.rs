@@ -17,7 +17,7 @@ use crate::sim::{CallEvent, CallFailure, EventKind, Instant, MessageClass, Recor
 const WINDOW: Span = Span::secs(10);
 const SECOND: Span = Span::secs(1);
 
-/// The calls from one service to another.
+/// Statistics on the calls from one service to one of its dependencies.
 #[derive(Debug, Default, Serialize)]
 struct Dependency {
     from: String,
@@ -48,15 +48,15 @@ fn by_id<S: Serializer>(counts: &BTreeMap<CallFailure, u64>, to: S) -> Result<S:
     to.collect_map(counts.iter().map(|(why, count)| (failure_id(*why), count)))
 }
 
-/// The calls between all services of a run.
+/// Call statistics for every caller and callee pair in a run.
 #[derive(Debug, Default, Serialize)]
 #[serde(transparent)]
 pub(super) struct Traffic(Vec<Dependency>);
 
-/// Counts the calls in a full trace.
+/// Accumulates call statistics from the records of a full trace.
 pub(super) struct Counter<'a> {
     layout: &'a Layout,
-    /// By the service indices of caller and callee.
+    /// Call statistics, keyed by the service indices of caller and callee.
     dependencies: BTreeMap<(usize, usize), Dependency>,
     first_fault: Option<Instant>,
 }
@@ -120,7 +120,7 @@ impl Counter<'_> {
     }
 }
 
-/// Returns the two lines of the heading of a failure's column.
+/// Returns the two-line column heading for a cause of failed calls.
 const fn heading(why: CallFailure) -> [&'static str; 2] {
     match why {
         CallFailure::Timeout => ["", "timeouts"],

@@ -4,7 +4,7 @@
 use super::stepped_cluster::{Move, SteppedCluster, SteppedProtocol};
 use crate::sim::rng::{Identity, KeyedRng, Purpose};
 
-/// Chooses the next step of a cluster.
+/// A scheduler: chooses which message to deliver or which timer to fire next.
 pub(super) trait Schedule<P: SteppedProtocol> {
     /// Picks a delivery or a timer. Returns `None` if neither is pending.
     fn next(&mut self, board: &SteppedCluster<P>) -> Option<Move<P::Timer>>;

@@ -24,7 +24,7 @@ use crate::experiments::{Experiment, Measured, Trials};
 use crate::protocols::paxos::single::{Paxos, PaxosSpec};
 use crate::protocols::raft::{Raft, RaftSpec};
 
-/// The `flp` experiment.
+/// The definition of `faultlab experiment flp`.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "flp",
     title: "how long an adversarial scheduler can prevent a decision (FLP impossibility)",
@@ -49,10 +49,10 @@ const PARAMETERS: &[Parameter] = &[
     },
 ];
 
-/// The result of one run.
+/// The result of running the protocol under one scheduler.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Run {
-    /// The step at which a node first decided.
+    /// The scheduler step (delivery or timer) at which a node first decided, if any did.
     decided: Option<u64>,
     /// The longest delay of any message, in steps.
     longest_wait: u64,

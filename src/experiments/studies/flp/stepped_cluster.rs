@@ -34,11 +34,11 @@ pub(super) struct InFlight<M> {
     pub from: u16,
     pub to: u16,
     pub msg: M,
-    /// The step in which it was sent.
+    /// The scheduler step in which the message was sent.
     sent: u64,
 }
 
-/// One step of the cluster.
+/// One scheduler step: a message delivery or a timer expiry.
 #[derive(Clone, Debug)]
 pub(super) enum Move<T> {
     /// Deliver the in-flight message at this index.
@@ -90,22 +90,21 @@ impl<P: SteppedProtocol> SteppedCluster<P> {
         board
     }
 
-    /// Returns a node's state.
     pub fn state(&self, node: u16) -> &P::State {
         &self.states[usize::from(node) - 1]
     }
 
-    /// Returns the nodes with their states.
+    /// Iterates over the node numbers, from 1, with each node's state.
     pub fn states(&self) -> impl Iterator<Item = (u16, &P::State)> {
         (1..).zip(&self.states)
     }
 
-    /// Returns the number of steps taken.
+    /// Returns the number of deliveries and timer expiries so far.
     pub fn steps(&self) -> u64 {
         self.steps
     }
 
-    /// Returns the step at which a node first decided.
+    /// Returns the scheduler step at which a node first decided, if any has.
     pub fn decided(&self) -> Option<u64> {
         self.first_decided
     }
@@ -121,7 +120,7 @@ impl<P: SteppedProtocol> SteppedCluster<P> {
         self.disagreements
     }
 
-    /// Executes one step.
+    /// Executes the delivery or timer expiry that the scheduler chose.
     pub fn make(&mut self, next: Move<P::Timer>) {
         self.steps += 1;
         match next {
@@ -183,7 +182,7 @@ impl<P: SteppedProtocol> SteppedCluster<P> {
 impl SteppedProtocol for Paxos {
     const NAME: &'static str = "paxos";
 
-    /// Two nodes propose competing values.
+    /// Sends requests to nodes 1 and 2, so that they propose competing values.
     fn asked(_: u16) -> Vec<u16> {
         vec![1, 2]
     }
@@ -206,8 +205,8 @@ impl SteppedProtocol for Paxos {
 impl SteppedProtocol for Raft {
     const NAME: &'static str = "raft";
 
-    /// Raft needs no client request to attempt a decision: a new leader commits an entry of its
-    /// own. There is also no leader yet to accept one.
+    /// Sends no client requests: a new Raft leader commits an entry of its own, which counts as a
+    /// decision.
     fn asked(_: u16) -> Vec<u16> {
         Vec::new()
     }

@@ -23,7 +23,7 @@ const CHANGE_INTERVAL: Span = Span::millis(500);
 /// Delay between the start of a partition and the membership change that follows it.
 const CHANGE_DELAY: Span = Span::millis(50);
 
-/// How membership changes are performed.
+/// Options for how Raft performs membership changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Way {
     /// Whether to use joint consensus, which can change several members at once.

@@ -32,7 +32,7 @@ use crate::sim::{Instant, Rate, Span, TraceLevel};
 use crate::workloads::WorkloadSpec;
 use crate::workloads::register::RegisterSpec;
 
-/// The `raft-storm` experiment.
+/// The definition of `faultlab experiment raft-storm`.
 pub const EXPERIMENT: Experiment = Experiment {
     name: "raft-storm",
     title: "whether Raft stays safe under random non-Byzantine faults, and recovers afterwards",
@@ -73,7 +73,7 @@ const PARAMETERS: &[Parameter] = &[
 /// clients.
 const RECOVERY_TIME: Span = Span::secs(4);
 
-/// The result of one trial.
+/// The violation counts of one trial, and whether the cluster recovered.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Outcome {
     seed: u64,
