@@ -36,7 +36,7 @@ fn measure(name: &str, text: &str) {
     println!("{name:<30} {:>6} ms {} {}", run.as_millis(), cell(cause), cell(fixes));
 }
 
-/// Writes a three-minute Raft scenario in which the leader crashes `count` times.
+/// Returns the text of a three-minute Raft scenario in which the leader crashes `count` times.
 fn outages(count: u32) -> String {
     let mut faults = String::new();
     for index in 0..count {

@@ -1,4 +1,4 @@
-//! The cost of an incident: simulating its whole day, seeking in it and drawing it.
+//! Benchmarks the replay of a real outage: simulating all of it, seeking in it and drawing it.
 //!
 //! `cargo bench --bench incident` prints each time, and its ratio to that of the whole day.
 
@@ -21,12 +21,12 @@ fn timed(work: impl FnOnce()) -> Duration {
 fn main() {
     let start = builtin_entries::named("facebook-2021").expect("it is built in");
     let mut state = State::new(start, Options::default()).expect("the default keys are valid");
-    // With no deadline, one tick simulates to the end of the day.
+    // The closure never reports that time is up, so a single tick simulates the whole incident.
     let day = timed(|| app::tick(&mut state, 0, &mut || false));
     println!("{:<16} {day:>9.2?}", "the whole day");
     let mut buffer = Buffer::empty(Rect::new(0, 0, 200, 60));
     let (mut seeks, mut frames) = (Vec::new(), Vec::new());
-    // Every minute of the day, in an order that jumps far in both directions.
+    // Seek to every minute from 15:30 to 23:00, in an order that jumps far in both directions.
     for minute in (0..450).map(|k| 15 * 60 + 30 + k * 193 % 450) {
         for key in format!("g{}:{:02}", minute / 60, minute % 60).chars() {
             app::input(&mut state, Code::Char(key));

@@ -14,7 +14,7 @@ use faultlab::sim::{Instant, TraceLevel, TraceSink};
 
 /// Virtual time simulated in each run.
 const RUNS_FOR: Instant = Instant(10_000_000);
-/// Number of measurements per case. The fastest is used, since noise only adds time.
+/// Number of times that each benchmark runs. The fastest time is used, since noise only adds time.
 const ROUNDS: usize = 3;
 /// Cluster size: small, but large enough to tolerate a Byzantine node.
 const NODES: u16 = 7;

@@ -18,7 +18,7 @@ use faultlab::tui::{RunView, Theme, ViewOptions, overview, views};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-/// Number of frames drawn per case.
+/// Number of frames drawn for each combination of view and cluster size.
 const FRAMES: usize = 300;
 /// Virtual time between two frames.
 const STEP: Span = Span::millis(3);
@@ -34,7 +34,7 @@ fn session(nodes: u16) -> Session {
     session
 }
 
-/// Builds and draws one frame of the overview, or of the details view if `hand` is `None`.
+/// Builds and draws one frame of the overview, or of the details view if `controls` is `None`.
 fn frame(session: &Session, theme: &Theme, hand: Option<&Controls<'_>>, buffer: &mut Buffer) {
     let (scene, active, faults) = (session.scene(), session.active_findings(), session.faults());
     let chains = &[];

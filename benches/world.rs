@@ -23,7 +23,7 @@ use faultlab::workloads::register::RegisterSpec;
 
 /// Number of events per run.
 const EVENTS: u64 = 200_000;
-/// Number of measurements per case. The fastest is used, since noise only adds time.
+/// Number of times that each benchmark runs. The fastest time is used, since noise only adds time.
 const ROUNDS: usize = 5;
 
 /// Duration of the interactive benchmark in virtual seconds. `FRAMES` is its frame rate.
@@ -52,7 +52,7 @@ fn bare_loop() -> u64 {
     sum
 }
 
-/// Five Raft nodes with clients, no oracles.
+/// Simulates five Raft nodes with clients but no oracles, and returns the digest of the trace.
 fn world(keep: TraceLevel) -> u64 {
     let mut sink = TraceSink::new(keep);
     let mut world = build::world(&scenario(), 7, &mut sink);
@@ -64,7 +64,8 @@ fn world(keep: TraceLevel) -> u64 {
     world.digest()
 }
 
-/// Runs the same scenario with all oracles and returns the virtual time reached, in microseconds.
+/// Simulates five Raft nodes with all oracles, and returns the virtual time reached, in
+/// microseconds.
 fn judged() -> u64 {
     let mut trial = Trial::new(&scenario(), 7, TraceLevel::Milestones);
     let mut last = 0;

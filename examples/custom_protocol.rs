@@ -11,8 +11,8 @@ use faultlab::prelude::*;
 use faultlab::sim::{EventId, FaultId, Report, Role, TimerKind};
 use faultlab::tui::{Options, Start};
 
-/// Any replica accepts a write, numbers it and broadcasts it. The others ignore numbers that they
-/// have already seen from that replica.
+/// A toy replication protocol: any replica accepts a write, gives it a sequence number and
+/// broadcasts it. The other replicas ignore numbers that they have already seen from the sender.
 #[derive(Clone, Debug)]
 struct Broadcast {
     nodes: u16,
@@ -37,7 +37,8 @@ static REPLICATE: MessageKind =
     MessageKind {
         name: "Replicate", glyph: '→', nature: MessageClass::Request, fields: &["seq"]
     };
-/// The event that the oracle listens for. The lab replaces `#` with the event's first number.
+/// The text of the protocol event that this example's oracle checks. When the event is displayed,
+/// `#` is replaced with the sequence number.
 const ASSIGNS: &str = "assigns sequence number #";
 
 impl Protocol for Broadcast {
@@ -106,7 +107,8 @@ static UNIQUE: Kind = Kind {
     make: |_, _| Box::new(Unique::default()),
 };
 
-/// Remembers the event at which each replica first assigned each number.
+/// An oracle that checks that no replica reuses a sequence number. It remembers the event at which
+/// each number was first assigned.
 #[derive(Clone, Debug, Default)]
 struct Unique {
     assigned: BTreeMap<(Address, u64), EventId>,
@@ -134,7 +136,8 @@ impl Oracle for Unique {
     }
 }
 
-/// `protocol` names the most similar built-in protocol; `Broadcast` runs in its place.
+/// The scenario to run. Its `protocol` field must name a built-in protocol, but the custom
+/// `Broadcast` protocol runs in its place.
 const SCENARIO: &str = r#"Scenario(
     title: "A replica is partitioned, and another restarts",
     protocol: QuorumStore(read: 1, write: 1),

@@ -21,7 +21,8 @@ use ratatui::layout::Rect;
 /// The size of a character cell in the output of [`svg`].
 const CELL: (u16, u16) = (9, 19);
 
-/// The demo: the keys pressed, the milliseconds simulated, and the milliseconds on screen.
+/// The frames of the animated demo. Each gives the keys to press, the milliseconds to simulate, and
+/// the milliseconds for which it is shown.
 const DEMO: &[(&str, u64, u64)] = &[
     ("", 4_950, 1_200),
     ("", 50, 1_200),
@@ -80,7 +81,7 @@ fn screen(state: &mut State, (width, height): (u16, u16)) -> Buffer {
     buffer
 }
 
-/// Joins screens into a looping SVG. A row that occurs in several of them is stored once.
+/// Joins frames into a looping SVG animation. A row that occurs in several frames is stored once.
 fn animation(frames: &[(Buffer, u64)], paper: &Paper) -> Result<String, std::fmt::Error> {
     let area = frames[0].0.area;
     let total: u64 = frames.iter().map(|(_, millis)| millis).sum();
@@ -88,7 +89,7 @@ fn animation(frames: &[(Buffer, u64)], paper: &Paper) -> Result<String, std::fmt
     let mut start = 0;
     for (buffer, millis) in frames {
         let [from, to] = [start, start + millis].map(|at| at as f64 / total as f64);
-        // A viewer that cannot animate shows the first frame.
+        // Make only the first frame visible initially, for SVG viewers that cannot animate.
         writeln!(
             body,
             "<g visibility=\"{}\"><animate attributeName=\"visibility\" calcMode=\"discrete\" \

@@ -8,7 +8,8 @@ use faultlab::sim::{
 };
 use faultlab::workloads::Actor;
 
-/// Number of nodes. Each has one message in flight, which matches the heap size of the bare loop.
+/// Number of nodes. Each has one message in flight, so the event queue is as large as the heap in
+/// the baseline benchmark, `bare_loop`.
 pub const NODES: u16 = 64;
 
 #[derive(Clone, Debug)]

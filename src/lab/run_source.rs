@@ -38,8 +38,8 @@ impl RunSource {
         RunSource::scenario(&stem(Path::new(file)), file, text)
     }
 
-    /// Finds a built-in scenario by its name or its protocol's name. If `loosely` is set, case and
-    /// separators are ignored.
+    /// Finds a built-in scenario by its name or its protocol's name. If `loosely` is set, letter
+    /// case and separators are ignored.
     ///
     /// # Errors
     /// Never fails in practice: a test parses every built-in scenario.
@@ -75,7 +75,8 @@ pub fn is_talk(text: &str) -> bool {
     text[locate(text, &[])] == *"Talk" || has_field(text, "runs")
 }
 
-/// Returns whether a file's text is an incident.
+/// Returns whether a file's text is an incident (a model of a real outage): it starts with
+/// `Incident` or has a `cascade` field.
 pub(crate) fn is_incident(text: &str) -> bool {
     text[locate(text, &[])] == *"Incident" || has_field(text, "cascade")
 }

@@ -24,7 +24,8 @@ impl Votes {
     /// # Errors
     /// Fails unless the text contains one valid count per answer, and at least one vote.
     pub fn count(&mut self, text: &str, answers: usize) -> Result<(), String> {
-        // The messages do not quote the counts, because the audience may see them.
+        // Leave the entered counts out of the error messages, so that the audience does not see the
+        // result early.
         let parts = text.split(|c: char| c == ',' || c.is_whitespace()).filter(|s| !s.is_empty());
         let hands: Option<Vec<u32>> =
             parts.map(|part| part.parse().ok().filter(|n| *n <= HANDS_MAX)).collect();
@@ -46,7 +47,8 @@ impl Votes {
         Ok(())
     }
 
-    /// Returns whether both tallies have been entered. Results are shown only then.
+    /// Returns whether the votes from both before and after the discussion have been entered.
+    /// Results are shown only then.
     pub fn are_both_in(&self) -> bool {
         !self.second.is_empty()
     }
@@ -56,7 +58,8 @@ impl Votes {
         if self.are_both_in() { &self.second } else { &self.first }
     }
 
-    /// Formats an answer's shares: `55% → 80%`, or `55%` if there is only one tally.
+    /// Formats the percentage of votes for an answer before and after the discussion: `55% → 80%`,
+    /// or `55%` if there has been only one vote.
     pub(crate) fn shares(&self, answer: usize) -> String {
         let tallies = [&self.first, &self.second].into_iter().filter(|tally| !tally.is_empty());
         let shares = tallies.map(|tally| format!("{}%", share(tally, answer, 100)));
@@ -71,19 +74,20 @@ impl Votes {
     }
 }
 
-/// Returns the letter that labels an answer. Digits would be mistaken for the keys that inject
-/// faults.
+/// Returns the letter that labels an answer. Answers are not numbered, because the digit keys
+/// inject faults.
 pub(crate) fn label(answer: usize) -> char {
     ('A'..='Z').nth(answer).unwrap_or('?')
 }
 
-/// Returns the prompt for the counts of a question with this many answers.
+/// Returns the prompt that asks the presenter to enter the vote count for each of `answers`
+/// answers.
 pub(crate) fn prompt(answers: usize) -> String {
     let labels: Vec<String> = (0..answers).map(|answer| label(answer).to_string()).collect();
     format!("How many votes for {}? For example: {}", labels.join(", "), example(answers))
 }
 
-/// Returns an example of the counts for a question with this many answers: `12 7 3`.
+/// Returns example input with one vote count for each of `answers` answers: `12 7 3`.
 fn example(answers: usize) -> String {
     let counts = ["12", "7", "3"].into_iter().chain(std::iter::repeat("1"));
     counts.take(answers).collect::<Vec<_>>().join(" ")
@@ -94,7 +98,8 @@ pub(crate) fn total(tally: &[u32]) -> usize {
     tally.iter().fold(0, |sum, count| sum.saturating_add(*count as usize))
 }
 
-/// Returns an answer's share of a tally, rounded to a whole number out of `scale`.
+/// Returns the fraction of the votes in `tally` that went to `answer`, as a rounded integer from 0
+/// to `scale`.
 pub(crate) fn share(tally: &[u32], answer: usize, scale: u16) -> u16 {
     let (count, all) = (u64::from(tally.get(answer).copied().unwrap_or(0)), total(tally) as u64);
     (count * u64::from(scale) + all / 2).checked_div(all).unwrap_or(0) as u16

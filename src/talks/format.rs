@@ -21,7 +21,7 @@ pub struct Talk {
     /// Terms that the audience may not know, with their definitions.
     #[serde(default)]
     pub words: Vec<(String, String)>,
-    /// The runs that the steps show.
+    /// The simulation runs that the talk's steps display.
     pub runs: Vec<Run>,
     /// The steps of the talk, in order.
     pub beats: Vec<Beat>,
@@ -31,16 +31,17 @@ pub struct Talk {
     /// Open questions for the handout.
     #[serde(default)]
     pub discussion: Vec<String>,
-    /// Citations for the handout. Those of an incident that the talk shows are added to them.
+    /// Citations for the handout. If the talk shows an incident, the incident's sources are listed
+    /// as well.
     #[serde(default)]
     pub sources: Vec<String>,
 }
 
-/// A simulation run that steps refer to.
+/// A simulation run (a scenario and a seed) that the steps of a talk display.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Run {
-    /// The name by which steps refer to this run.
+    /// The name by which the talk's steps refer to this run.
     pub name: String,
     /// The scenario to run.
     pub scenario: World,
@@ -49,7 +50,8 @@ pub struct Run {
     #[serde(default)]
     pub with: Option<String>,
     pub seed: u64,
-    /// The heading shown above each of its steps: `Case 2: n1 crashes and restarts`.
+    /// The heading shown above each step of the talk that displays this run, such as `Case 2: n1
+    /// crashes and restarts`.
     #[serde(default)]
     pub title: String,
     /// Recorded user commands, if the talk was generated from an existing run.
@@ -89,7 +91,8 @@ pub struct Beat {
     /// given, the comparison is shown instead of the run.
     #[serde(default)]
     pub compares: Vec<(String, String)>,
-    /// Variants of the run that play side by side with it during this step.
+    /// Alternative versions of the run, with other settings or commands, that play side by side
+    /// with it during this step.
     #[serde(default)]
     pub beside: Vec<Variant>,
     /// Caption shown at the end of the step, in one or two sentences.
@@ -105,21 +108,22 @@ pub struct Beat {
     pub takes: Span,
 }
 
-/// A copy of a step's run, with the same seed and the same earlier commands, but with other
-/// settings or other commands in that step.
+/// An alternative version of a talk step's run, shown side by side with it. It has the same seed
+/// and earlier commands, but other settings or other commands in that step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Variant {
-    /// The label on screen.
+    /// The label shown above this variant when the runs play side by side.
     pub name: String,
     /// Changed settings in `--set` syntax, which apply from the start of the run.
     #[serde(default)]
     pub with: Option<String>,
-    /// Commands that replace those of the step.
+    /// Commands to apply in this variant of the run instead of the talk step's own.
     #[serde(default)]
     pub does: Option<Vec<RunCommand>>,
-    /// The status headline that the variant must display at the end of the step.
+    /// The status headline, such as `NO LEADER`, that this variant of the run must display at the
+    /// end of the step.
     #[serde(default)]
     pub shows: String,
 }
@@ -156,7 +160,7 @@ pub enum Answer {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Homework {
-    /// The instructions.
+    /// The instructions for the homework exercise.
     pub task: String,
     /// Name of the built-in scenario to use.
     pub scenario: String,
@@ -205,9 +209,11 @@ impl Run {
         self.scenario.scenario()
     }
 
-    /// Changes settings of the scenario. An error has the path of a `with` field.
+    /// Applies setting overrides to the run's scenario. Errors are reported at the run's `with`
+    /// field.
     fn change(&mut self, settings: &str) -> Result<(), Problem> {
-        // The scenario's expectations and matrix cell do not apply once its settings are changed.
+        // Drop the scenario's expectations and its place in the `faultlab matrix` table, which no
+        // longer apply once its settings change.
         let plain = Scenario { cell: None, expect: Vec::new(), ..self.scenario().clone() };
         let changed = overrides::set(&plain, settings).map_err(|wrong| {
             let message = format!("`{}`: {}", wrong.setting, wrong.wording.message);
@@ -218,11 +224,13 @@ impl Run {
         Ok(())
     }
 
-    /// Resolves and validates the scenario, and applies `with`.
+    /// Looks up the run's scenario if it is given by name, validates it, and applies the setting
+    /// overrides in `with`.
     fn resolve(&mut self) -> Result<(), Problem> {
         let path = [Field("scenario"), Item(0)];
         self.scenario.put_in_place(&path)?;
-        // The fields of `Inline(…)` are directly inside its parentheses.
+        // Report errors under `scenario` alone, because in the file the fields of `Inline(…)` are
+        // not nested in a second pair of parentheses.
         self.scenario().check().map_err(|problem| problem.under(&path[..1]))?;
         self.with.clone().map_or(Ok(()), |settings| self.change(&settings))
     }
@@ -234,7 +242,8 @@ impl Talk {
         self.runs.iter().find(|run| run.name == name)
     }
 
-    /// Returns the talk up to the step at index `step`, with a variant in place of that step's run.
+    /// Returns a copy of the talk that ends at the step with index `step`, with the settings and
+    /// commands of `variant` applied to that step's run.
     pub(crate) fn varied(&self, step: usize, variant: &Variant) -> Result<Talk, Problem> {
         let mut talk = self.clone();
         talk.beats.truncate(step + 1);

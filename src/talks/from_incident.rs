@@ -1,5 +1,5 @@
-//! Generates a talk from an incident. For each step of the incident, the audience is asked which
-//! failure class it belongs to.
+//! Generates a talk from an incident. For each event in the incident's timeline, the audience is
+//! asked which failure class it belongs to.
 
 use super::format::{Answer, Beat, Question, Talk};
 use super::from_replay::{beat, empty, run};
@@ -17,15 +17,16 @@ const OTHERS: [(Class, &str); 5] = [
     (Class::Timing, "that is a correct but late response"),
 ];
 
-/// Maximum number of what-ifs that become discussion questions on the handout.
+/// Maximum number of an incident's hypothetical changes (what-ifs) that become discussion questions
+/// on the handout.
 const DISCUSSED_WHAT_IFS_MAX: usize = 3;
 
 pub(crate) fn talk(incident: &'static Incident) -> Talk {
     let day = incident.real_day();
     let (mut steps, mut previous) = (Vec::new(), 0);
     for (number, (step, at)) in day.timeline().into_iter().enumerate() {
-        // An incident step that happens at the same time as the previous one gets no question,
-        // because its failure class, the answer, is already on screen.
+        // Ask no question about an event that is simultaneous with the previous one, because the
+        // answer (its failure class) is already on screen.
         let asks = (at > previous).then(|| question(&day, step, number)).flatten();
         let step = incident.step(step);
         let notes = format!("{} {}", step.details, step.why);

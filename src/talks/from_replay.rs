@@ -1,5 +1,5 @@
-//! Generates talks from a shared run, with one step per user command, or from a lesson, with one
-//! step per question.
+//! Generates a talk from a replay, with one step per user command, or from a lesson, with one step
+//! per question.
 
 use super::format::{Answer, Beat, Question, Run, Talk, View};
 use crate::lab::replay::{Replay, ReplayError};
@@ -14,7 +14,7 @@ const DEFAULT_STEP_TIME: Span = Span::secs(60);
 /// Name of the run in a generated talk that has only one.
 const RUN: &str = "run";
 
-/// Generates a talk from a shared run. It pauses before each user command and at the end of the
+/// Generates a talk from a replay. The talk pauses before each user command and at the end of the
 /// replay.
 ///
 /// # Errors
@@ -46,8 +46,8 @@ pub fn of_lesson(lesson: &Lesson) -> Talk {
             answer(open.take(), &newest, &mut talk);
             open = Some((asks(question, &tutor, &session), session.clone()));
         }
-        // Let the lesson advance by itself: skipping a task applies its solution, and skipping a
-        // step in which the learner watches the run fast-forwards the run.
+        // Advance the lesson without a learner by skipping. Skipping a task applies its solution,
+        // and skipping playback fast-forwards the run.
         let _ = tutor.step(&mut session, Input::Skip);
         newest = session.clone();
         if tutor.at() == at && tutor.step(&mut session, Input::Next).is_err() {

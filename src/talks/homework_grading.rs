@@ -59,8 +59,9 @@ pub fn mark(replay: &Replay, homework: Option<&Homework>) -> Result<Marked, Repl
     Ok(Marked { lacks, faults: how.len(), how, broke })
 }
 
-/// Describes a switch change that counts as a fault. The lab itself turns on the capacity limit
-/// when a student injects overload, so that one does not count.
+/// Describes a command if it changes a feature toggle, which counts as a fault in grading. The
+/// capacity limit is exempt, because the lab turns it on automatically when a student injects
+/// overload.
 fn describe_switch(command: &RunCommand) -> Option<String> {
     match command {
         RunCommand::Set { switch, on } if switch != CAPACITY_LIMIT => {
@@ -70,7 +71,8 @@ fn describe_switch(command: &RunCommand) -> Option<String> {
     }
 }
 
-/// Returns a scenario without the fields that have no effect on a run in the lab.
+/// Clears the fields of a scenario that do not affect an interactive run, such as its title, so
+/// that two scenarios can be compared.
 pub(crate) fn essentials(scenario: Scenario) -> Scenario {
     Scenario { title: String::new(), cell: None, expect: Vec::new(), until: Span::ZERO, ..scenario }
 }
@@ -78,7 +80,8 @@ pub(crate) fn essentials(scenario: Scenario) -> Scenario {
 fn wrong_scenario(replay: &Replay, name: &str) -> Result<Option<String>, ReplayError> {
     let found = essentials(replay.scenario.scenario()?);
     let asked = read_scenario(name, builtin::find(name).unwrap_or_default());
-    // The name also matches a token that was made with an earlier version of the scenario.
+    // Accept a matching name even if the contents differ, since the replay may come from an earlier
+    // version of the scenario.
     let is_wrong = replay.name() != Some(name) && asked.is_ok_and(|it| essentials(it) != found);
     Ok(is_wrong.then(|| {
         let used = replay.name().map_or("another scenario".to_owned(), |it| format!("`{it}`"));
@@ -136,7 +139,8 @@ fn why_not_gray(session: &Session, verdicts: &[Verdict]) -> Option<&'static str>
     let Some(detection_time) = health.eyes().iter().map(|eye| eye.within).max() else {
         return Some("the run has no health check");
     };
-    // No health check can see a wrong value. It might yet notice a slow or missing response.
+    // A failure counts as missed by the health checks if it is a wrong value, which they cannot
+    // see, or if their detection time has elapsed.
     let is_missed = |failure: &&Verdict| {
         display_names::of(failure.property).class == Some(FailureClass::Value)
             || failure.at.is_some_and(|at| now.since(at) >= detection_time)

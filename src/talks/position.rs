@@ -6,7 +6,7 @@ use crate::lessons::progress::checkpoint;
 use crate::lessons::progress::checkpoint::{Done, Start};
 use crate::sim::{Instant, Span};
 
-/// The phase of a step: before or after its run plays.
+/// The phase of a step in a talk: before or after its simulation plays.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Phase {
     /// The title slide, shown before the first step.
@@ -20,7 +20,7 @@ pub enum Phase {
 /// A position in a talk at which the run is paused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Stop {
-    /// Index of the step.
+    /// Index of the step in the talk.
     pub beat: usize,
     pub phase: Phase,
 }

@@ -20,7 +20,8 @@ pub const BEATS_MAX: usize = 60;
 pub const ANSWERS_MAX: usize = 4;
 /// Maximum speaking time for a step.
 pub const TAKES_MAX: Span = Span::secs(3_600);
-/// Maximum number of variants beside a run. More would not fit on a screen of 80x24.
+/// Maximum number of alternative runs that a talk step may show side by side. More would not fit on
+/// an 80x24 screen.
 const VARIANTS_MAX: usize = 4;
 /// Maximum width of the label of a run that is shown side by side: half of a screen of 80x24.
 const LABEL_WIDTH_MAX: usize = 38;
@@ -147,7 +148,8 @@ fn leaves_time_for_commands(step: &Beat) -> Checked {
     require(step.stands() >= least, &[Field(field)], message, &expected)
 }
 
-/// Validates the `beside` field of a step.
+/// Validates the alternative runs (the `beside` field) that the talk step at `index` shows side by
+/// side.
 fn side_by_side(talk: &Talk, place: usize, is_incident: bool) -> Checked {
     let (step, path) = (&talk.beats[place], [Field("beside")]);
     let expected = "a `WhatIf(…)` run, which is always compared with the real day";
@@ -176,7 +178,8 @@ fn variant(talk: &Talk, place: usize, variant: &Variant) -> Checked {
     require(differs, &[], "this variant changes nothing", "`with: \"…\"` or `does: […]`")?;
     let varied = talk.varied(place, variant)?;
     leaves_time_for_commands(&varied.beats[place])?;
-    // The new settings can remove the target or the switch of a command that the variant inherits.
+    // Validate the run's commands again, because the variant's settings may remove a node or
+    // feature toggle that they refer to.
     let inherited = varied.beats.iter().enumerate();
     for (k, step) in inherited.filter(|(_, step)| step.run == varied.beats[place].run) {
         validate_commands::check(&varied, k).map_err(|problem| {

@@ -10,7 +10,8 @@ use crate::lab::{Problem, RunCommand, Scenario, Session};
 use crate::sim::model::work_queue::CAPACITY_LIMIT;
 use crate::sim::{FaultId, Span};
 
-/// Validates the `does` field of the step at index `place`. The earlier steps must be valid.
+/// Validates the commands (the `does` field) of the talk step at `index`. The earlier steps must be
+/// valid.
 pub(super) fn check(talk: &Talk, place: usize) -> Checked {
     let step = &talk.beats[place];
     let Some(run) = talk.run(&step.run) else { return Ok(()) };
@@ -23,7 +24,8 @@ pub(super) fn check(talk: &Talk, place: usize) -> Checked {
                 injectable(&PlannedFault { id, at: step.at, until: None, fault }, scenario)
             }
             RunCommand::Heal(id) => heal(*id, step.at, &earlier, scenario),
-            // Some switches exist only while a fault is active. Simulate only to look for those.
+            // Look for the toggle in a fresh run first. Simulate up to this step only if that
+            // fails, since some toggles exist only while a fault is active.
             RunCommand::Set { switch, .. } => {
                 set(switch, &Session::new(scenario.clone(), run.seed)).or_else(|_| {
                     let mut session = talk.reach(begins, None);
@@ -60,7 +62,7 @@ fn heal(id: FaultId, at: Span, earlier: &[RunCommand], scenario: &Scenario) -> C
     require(!is_healed, &path, format!("fault {number} is already healed"), "an active fault")
 }
 
-/// Checks that a run has a switch in its current state.
+/// Checks that the feature toggle `switch` exists in the session's current state.
 fn set(switch: &str, session: &Session) -> Checked {
     let limit = session.scenario().has_unlimited_capacity().then_some(CAPACITY_LIMIT);
     let switches = session.scene().switches.into_iter().map(|(name, _)| name);

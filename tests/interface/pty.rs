@@ -27,7 +27,7 @@ struct Shared {
 /// A program in a pseudo-terminal.
 pub struct Pty {
     shared: Arc<Mutex<Shared>>,
-    /// The master side and its writer, or `None` after `close`.
+    /// The master side of the pseudo-terminal and a writer to it, or `None` after `close`.
     window: Option<(Box<dyn MasterPty + Send>, Box<dyn Write + Send>)>,
     reader: Option<JoinHandle<()>>,
     closing: Arc<AtomicBool>,
@@ -95,18 +95,20 @@ impl Pty {
         Pty { shared, window: Some((pair.master, writer)), reader: Some(reader), closing, child }
     }
 
-    /// Closes the terminal, like closing its window. The program must be producing output.
+    /// Closes the terminal, like closing its window. The program must be producing output, because
+    /// the reader thread stops only after a read.
     pub fn close(&mut self) {
         self.closing.store(true, Ordering::Relaxed);
-        // The reader thread has its own handle to the master side, which it drops after its next
-        // read.
+        // Wait for the reader thread first: its handle keeps the master side open until its next
+        // read returns.
         self.reader.take().expect("a window is closed once").join().expect("it panics nowhere");
         self.window = None;
     }
 
     /// Sends `text` as keyboard input.
     pub fn send(&mut self, text: &str) {
-        // Writing fails if the program has just exited. The test's later assertions detect that.
+        // Ignore write errors: they mean that the program has exited, which the test's later
+        // assertions detect.
         let (_, writer) = self.window.as_mut().expect("the window is open");
         let _ = writer.write_all(text.as_bytes());
         let _ = writer.flush();
@@ -129,7 +131,7 @@ impl Pty {
         self.with_shared(|shared| shared.emulator.screen().contents())
     }
 
-    /// Waits until the screen satisfies `is_so`. `what` describes the condition in the timeout
+    /// Waits until the screen satisfies `condition`. `what` describes the condition in the timeout
     /// message.
     #[track_caller]
     pub fn wait(&self, what: &str, is_so: impl Fn(&vt100::Screen) -> bool) {

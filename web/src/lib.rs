@@ -37,7 +37,7 @@ pub extern "C" fn room(bytes: usize) -> *const u8 {
     })
 }
 
-/// Returns the address of the response.
+/// Returns the address of the buffer that holds the response, for JavaScript to read.
 #[unsafe(no_mangle)]
 pub extern "C" fn answer() -> *const u8 {
     BUFFER.with_borrow(|text| text.as_ptr())

@@ -47,13 +47,14 @@ pub enum Asks {
     },
     Paste(String),
     Resize(u16, u16),
-    /// The URL fragment: a replay token, or the name of a lesson or scenario.
+    /// A new URL fragment to open: a replay token, or the name of a lesson or scenario.
     Word(String),
     File {
         name: String,
         text: String,
     },
-    /// The content of a dropped file. The response is `{"Ok": text}` or `{"Err": message}`.
+    /// A request to decode the bytes of a file dropped on the page. The response is `{"Ok": text}`
+    /// or `{"Err": message}`.
     Decode {
         name: String,
         bytes: Vec<u8>,
@@ -92,7 +93,8 @@ struct Changes {
     cursor: Option<(u16, u16)>,
     /// Whether Tab moves the focus between panes.
     panes: bool,
-    /// Whether a talk is in progress, so that F5 from a presentation remote must not reload.
+    /// Whether a talk is being presented. If so, the page must not reload on F5, which presentation
+    /// remotes send.
     talk: bool,
     says: String,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -130,7 +132,7 @@ impl Page {
         match asked {
             Asks::Open(_) => {}
             Asks::Key { name, shift } => {
-                // Keys with modifiers other than Shift are left to the browser.
+                // Pass on only Shift, because the browser itself handles keys with other modifiers.
                 let held = Held { shift, ..Held::NONE };
                 self.input(code(&name).map(|code| Key { code, held }));
             }
@@ -149,7 +151,8 @@ impl Page {
                 return serde_json::to_string(&text).unwrap_or_default();
             }
             Asks::Kept(text) => {
-                // If the data is invalid, the other window has already reported that.
+                // Ignore invalid progress data, because the window that stored it has already
+                // reported the error.
                 let _ = shelf::take_in(&text);
                 self.state.home.listed = None;
             }
@@ -163,7 +166,7 @@ impl Page {
         app::input(&mut self.state, event);
         self.state.suspend = false;
         if self.state.show.is_some() {
-            // Ask before ending a talk.
+            // During a talk, turn a quit request into a confirmation prompt.
             app::ends(&mut self.state);
         }
         if std::mem::take(&mut self.state.quit) {

@@ -11,7 +11,8 @@ use faultlab::tui::screen::startup_options::{
     EntryKind, Listed, Options, OwnLesson, Shared, Start,
 };
 
-/// Shown in place of a file name when a run is shared.
+/// The text that the share dialog shows in place of a file name, since the web build shares a run
+/// by its URL.
 const SHARE_LOCATION: &str = "the address of this page: copy it to share this run";
 
 /// Global storage. It is global because the callbacks in `Options` are plain function pointers.

@@ -1,4 +1,4 @@
-//! Converts between simulated time and the UTC clock of the incident's day.
+//! Converts between simulated time and the UTC time of the real incident.
 
 use std::fmt;
 use std::str::FromStr;
@@ -79,12 +79,14 @@ pub struct Clock {
     pub starts: Time,
     /// The real time that one simulated second represents at the start.
     pub second_is: Span,
-    /// Later stretches with other scales, for an incident that spans both seconds and hours.
+    /// Later periods with a different time scale, for an incident in which some phases take seconds
+    /// and others take hours.
     #[serde(default)]
     pub then: Vec<Stretch>,
 }
 
-/// A period with its own time scale. It lasts until the next one begins.
+/// A period of an incident with its own ratio of real to simulated time. It lasts until the next
+/// period begins.
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Stretch {
@@ -92,11 +94,13 @@ pub struct Stretch {
     pub second_is: Span,
 }
 
-/// The first sample of a stretch, its UTC time in seconds, and the real seconds per sample.
+/// A period with a constant time scale: the index of its first sample, its start in UTC seconds,
+/// and the real seconds per sample.
 type Scale = (usize, u64, u64);
 
 impl Clock {
-    /// A time earlier than the incident's start is taken to be on the next day.
+    /// Converts a time to seconds since midnight on the incident's first day. A time earlier than
+    /// the incident's start is taken to be on the next day.
     const fn seconds_of(&self, time: Time) -> u64 {
         if time.0 < self.starts.0 { time.0 + DAY } else { time.0 }
     }
@@ -117,12 +121,13 @@ impl Clock {
         self.scales().take_while(has_begun).last().expect("the first stretch begins at the start")
     }
 
-    /// Lists the samples at which the scale changes.
+    /// Lists the indices of the samples at which the ratio of real to simulated time changes.
     pub fn changes(&self) -> impl Iterator<Item = usize> {
         self.scales().skip(1).map(|(sample, ..)| sample)
     }
 
-    /// Returns the first stretch that does not begin on a later sample of the one before it.
+    /// Returns the index of the first period in `then` whose start is invalid. Each must start a
+    /// positive whole number of sample intervals after the previous period.
     pub(super) fn misplaced(&self) -> Option<usize> {
         self.scales().zip(self.scales().skip(1)).position(|((_, from, step), (_, next, _))| {
             next <= from || !(next - from).is_multiple_of(step)
@@ -151,13 +156,14 @@ impl Clock {
         (self.time(to).0 - self.time(from).0) as f64 / 60.0
     }
 
-    /// Returns by how many whole minutes a sample misses a documented time. Sources give times to
-    /// the minute.
+    /// Returns the difference in whole minutes between the time of a sample and a documented time.
+    /// Seconds are ignored, because the sources give times only to the minute.
     pub(super) fn minutes_off(&self, sample: usize, time: Time) -> u64 {
         (self.time(sample).0 / 60).abs_diff(self.seconds_of(time) / 60)
     }
 
-    /// Returns whether any time needs its seconds shown.
+    /// Returns whether times must be shown with seconds, because some samples fall between whole
+    /// minutes.
     pub fn has_seconds(&self) -> bool {
         self.scales().any(|(_, from, step)| from % 60 > 0 || step % 60 > 0)
     }
@@ -169,7 +175,8 @@ impl super::Incident {
         (self.scenario().until.0 / PERIOD.0) as usize
     }
 
-    /// Returns the width of the longest time, with the `~` that marks a simulated one.
+    /// Returns the width in columns of the longest time label, including the `~` that marks a time
+    /// as simulated.
     pub fn time_width(&self) -> usize {
         let last = self.clock.time(self.last_sample()).to_string().len();
         1 + last.max(if self.clock.has_seconds() { "00:00:00".len() } else { 0 })

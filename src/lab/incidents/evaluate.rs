@@ -16,14 +16,15 @@ pub struct Day {
     samples: Samples,
     /// The ids of the scenario's faults, in order.
     faults: Vec<String>,
-    /// The id of each action of operators, with the index of their service and its own position.
+    /// For each scripted operator action: its id, the index of the service that performs it, and
+    /// its index among that service's actions.
     actions: Vec<(String, usize, u32)>,
     /// For each gauge, its value at each sample.
     values: Vec<Vec<f64>>,
     /// For each gauge that counts instances, the number that exist.
     totals: Vec<Option<u16>>,
-    /// For each step of the incident's timeline, the index of the sample at which it occurred, if
-    /// it has.
+    /// For each event in the incident's timeline, the index of the sample at which it occurred, or
+    /// `None` if it has not.
     appeared: Vec<Option<usize>>,
 }
 
@@ -99,7 +100,8 @@ impl Day {
     pub fn timeline(&self) -> Vec<(usize, usize)> {
         let steps = self.appeared.iter().enumerate();
         let mut steps: Vec<_> = steps.filter_map(|(step, at)| Some((step, (*at)?))).collect();
-        // Within one sample, a scripted step precedes its effects.
+        // If two events occur at the same sample, list the scripted one first, since it is the
+        // cause.
         steps.sort_by_key(|(step, at)| (*at, !self.incident.step(*step).scripted));
         steps
     }
@@ -171,7 +173,8 @@ impl Day {
         libm::round(value) + 0.0
     }
 
-    /// Returns a fraction's mean shortfall below 100%, weighted by real time.
+    /// Returns how far a gauge that measures a fraction is below 100% on average while `when`
+    /// holds. Each sample is weighted by the real time that it covers.
     fn percent_lost(&self, gauge: &str, when: &Condition) -> f64 {
         let (mut lost, mut total) = (0.0, 0.0);
         for at in (0..self.samples.len()).filter(|at| self.holds(when, *at)) {
@@ -183,7 +186,8 @@ impl Day {
     }
 }
 
-/// Lists the id of each action of operators, with the index of their service and its own position.
+/// Lists the scripted operator actions. Each item is the action's id, the index of the service that
+/// performs it, and its index among that service's actions.
 pub(super) fn actions(graph: &MeshSpec) -> impl Iterator<Item = (&str, usize, u32)> {
     graph.parts.iter().enumerate().flat_map(|(team, (_, part))| {
         let actions = part.repairs.iter().flat_map(|repairs| &repairs.actions);

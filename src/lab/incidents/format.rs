@@ -10,7 +10,8 @@ use crate::lab::Scenario;
 use crate::lab::session::service_meter::{Samples, State};
 use crate::protocols::mesh::value_types::Named;
 
-/// A real outage: its model, how to display a run of it, and what the sources document.
+/// A real outage: the scenario that models it, how to display a run of it, and the facts documented
+/// by published sources.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Incident {
@@ -26,7 +27,7 @@ pub struct Incident {
     pub terms: Named<String>,
     pub gauges: Named<Gauge>,
     pub indicators: Vec<Indicator>,
-    /// The title of the chart.
+    /// The title of the chart that plots the status indicators over time.
     #[serde(default)]
     pub chart: Option<String>,
     pub headlines: Vec<Case>,
@@ -37,12 +38,12 @@ pub struct Incident {
     #[serde(default)]
     pub below_map: Named<Vec<Vec<Case>>>,
     pub cascade: Vec<Step>,
-    /// The timeline steps of the recovery. Unlike those in `cascade`, they are not faults, errors
-    /// or failures.
+    /// The events of the recovery. Unlike the events in `cascade`, they are not classified as
+    /// faults, errors or failures.
     #[serde(default)]
     pub recovery: Vec<Step>,
-    /// The name of a secondary account of the outage. Each step's `told_as` field gives that
-    /// account's version of the step.
+    /// The name of a secondary source, such as an article, that also describes the outage. The
+    /// `told_as` field of each timeline event gives that source's version of the event.
     #[serde(default)]
     pub retold_by: Option<String>,
     #[serde(default)]
@@ -55,8 +56,8 @@ pub struct Incident {
     pub fitted: Vec<String>,
     #[serde(default)]
     pub what_ifs: Vec<WhatIf>,
-    /// Sets of what-ifs, by name, that `faultlab experiment` applies together, in addition to
-    /// running each one alone.
+    /// Groups of what-ifs (hypothetical changes to the scenario), listed by name. `faultlab
+    /// experiment` applies each group together, as well as each what-if alone.
     #[serde(default)]
     pub combinations: Vec<Vec<String>>,
     #[serde(skip)]
@@ -108,7 +109,7 @@ pub struct Gauge {
     /// The number of simulated seconds over which a rate is averaged.
     #[serde(default = "one")]
     pub over: usize,
-    /// How many real items each simulated one represents, for a count.
+    /// For a gauge that counts things, how many real ones each simulated one represents.
     #[serde(default = "one")]
     pub each: usize,
 }
@@ -130,7 +131,8 @@ pub enum Measure {
     /// The number of instances of a dependency (the second name) to which a service (the first
     /// name) would currently send requests.
     InRotation(String, String),
-    /// The number of the second service's instances that the first has a working path to.
+    /// The number of instances of a service (the second name) that another service (the first name)
+    /// can reach, directly or through other services.
     Reachable(String, String),
     /// The fraction of a client's attempts that are answered within the latency SLO.
     Timely(String),
@@ -142,7 +144,8 @@ pub enum Measure {
     Backlog(String),
     /// The number of messages that a queue has dropped so far.
     Dropped(String),
-    /// The number of writes that a failover has stranded on a service.
+    /// The number of writes that a database had accepted but not replicated when it was failed
+    /// over.
     Stranded(String),
 }
 
@@ -164,7 +167,7 @@ pub enum Condition {
     Always,
     Above(String, f64),
     Below(String, f64),
-    /// The scenario's fault with this id is present.
+    /// Holds while the scenario's fault with this id is active.
     Fault(String),
     /// The operators have carried out the action with this id.
     Action(String),
@@ -258,7 +261,7 @@ pub struct Step {
     pub says: String,
     #[serde(default)]
     pub short: Option<String>,
-    /// What happened, in a sentence or two.
+    /// What happened in this event of the incident, in a sentence or two.
     pub details: String,
     /// Explains why this event belongs to its failure class (such as omission) and why it counts as
     /// a fault, an error or a failure.
@@ -277,11 +280,12 @@ pub struct Step {
     /// the event itself.
     #[serde(default)]
     pub time: Option<DocumentedTime>,
-    /// Whether this step may occur only when a what-if is applied, and never in the unmodified
-    /// incident.
+    /// Whether this event may occur only in a hypothetical variant of the incident (a what-if), and
+    /// never in the unmodified one.
     #[serde(default)]
     pub only_in_what_ifs: bool,
-    /// Whether the scenario dictates this step, as it does a trigger or a human action.
+    /// Whether the scenario schedules this event directly, like a trigger or a human action. Other
+    /// events emerge from the simulation.
     #[serde(default)]
     pub scripted: bool,
     #[serde(default)]
@@ -298,8 +302,8 @@ pub struct DocumentedTime {
     pub within: u32,
 }
 
-/// How a secondary account of the outage describes a timeline step, and how the primary sources
-/// differ from it.
+/// How a secondary source describes an event of the outage, and how the primary sources differ from
+/// it.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Retelling {
@@ -351,9 +355,10 @@ pub enum Statistic {
     /// The average shortfall of the named gauge below 100%, such as the percentage of requests that
     /// were not served. The gauge must measure a fraction.
     Lost(String),
-    /// Like `Lost`, but only while a condition holds. Zero if it never does.
+    /// The average shortfall of the named gauge below 100% while the condition holds, or zero if it
+    /// never holds.
     LostWhile(String, Condition),
-    /// The highest value of a count.
+    /// The highest value that the named gauge reaches. The gauge must not measure a fraction.
     Peak(String),
     /// The minutes during which a condition holds.
     Minutes(Condition),
@@ -413,7 +418,7 @@ pub struct WhatIf {
     pub title: Option<String>,
     pub says: String,
     pub set: String,
-    /// Whether the incident screen suggests this what-if to the user.
+    /// Whether the incident screen suggests this hypothetical change to the user.
     #[serde(default)]
     pub suggested: bool,
     /// The source that proposed this change, or `None` if the author of the incident file did.

@@ -82,7 +82,8 @@ impl Step {
         self.role.map_or("recovery", Role::title)
     }
 
-    /// Returns the text for a list of steps, with a mark if the scenario dictates the step.
+    /// Returns the label of this event in the timeline, followed by `*` if the scenario scripts the
+    /// event.
     pub fn listed(&self, is_short: bool) -> String {
         let text = self.short.as_ref().filter(|_| is_short).unwrap_or(&self.says);
         format!("{text}{}", if self.scripted { "*" } else { "" })
@@ -100,7 +101,7 @@ impl Incident {
         source.map_or_else(|| by.to_owned(), |source| format!("{by}: {}", source.title))
     }
 
-    /// Joins the titles of some what-ifs.
+    /// Joins the titles of the what-ifs (hypothetical changes) at `indices` with ` + `.
     pub fn what_if_titles(&self, indices: &[usize]) -> String {
         indices.iter().map(|index| self.what_ifs[*index].title()).collect::<Vec<_>>().join(" + ")
     }
@@ -212,7 +213,8 @@ impl Day {
         times.is_some_and(|(at, time)| self.incident.clock.minutes_off(at, time.at) == 0)
     }
 
-    /// Returns the time of a step, prefixed with `~` if it is simulated rather than documented.
+    /// Returns the time of a timeline event, prefixed with `~` if it is simulated rather than
+    /// documented.
     pub fn time_label(&self, step: usize) -> String {
         let is_inferred = self.appeared(step) > Some(0) && !self.is_on_time(step);
         format!("{}{}", if is_inferred { "~" } else { "" }, self.plain_time(step))
@@ -228,8 +230,8 @@ impl Day {
         }
     }
 
-    /// Names the source that documents a timeline step. Adds the source of its time if that is a
-    /// different one and the run matches that time.
+    /// Names the source that documents a timeline event. If another source gives the event's time,
+    /// and the run matches that time, names that source too.
     pub fn source_label(&self, index: usize) -> String {
         let step = self.incident.step(index);
         match &step.time {

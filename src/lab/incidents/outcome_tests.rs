@@ -1,8 +1,10 @@
-//! The qualitative result of each built-in incident holds for most seeds, not only the chosen one.
+//! Tests that the qualitative outcome of each built-in incident holds for most seeds, not only for
+//! the seed in its file.
 
 use super::{Day, Rerun, find};
 
-/// Simulates an incident, with the what-if of this name if there is one.
+/// Simulates the whole incident `name`. `what_if` optionally names a hypothetical change to apply
+/// to its scenario.
 fn day(name: &str, what_if: Option<&str>, seed: u64) -> Day {
     let incident = find(name).expect("it is built in");
     let index = |name| incident.what_ifs.iter().position(|it| it.name == name).expect("it exists");

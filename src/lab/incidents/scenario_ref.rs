@@ -19,7 +19,8 @@ pub enum World {
     /// A built-in incident with some of its what-ifs applied. Reading the file replaces it with
     /// [`World::Inline`].
     WhatIf(String, Vec<String>),
-    /// The scenario of an incident file, in a talk that was generated from it.
+    /// The scenario of the given incident. Used only by talks that are generated from an incident
+    /// file.
     #[doc(hidden)]
     #[serde(skip)]
     Incident(&'static Incident),
@@ -82,7 +83,7 @@ impl World {
     }
 }
 
-/// Reports a name that is not one of the `known` ones.
+/// Builds the error for a `name` that is not in `valid_names`, suggesting the closest match.
 pub(crate) fn unknown<'a>(
     path: &[Step],
     name: &str,

@@ -1,6 +1,6 @@
 //! A summary of each built-in incident, for library users.
 //!
-//! It is derived from the incident file, which `incidents` reads.
+//! The summaries are derived from the incident files in `assets/incidents`.
 
 use std::sync::OnceLock;
 
@@ -15,7 +15,7 @@ use crate::sim::Instant;
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Incident {
-    /// Name of the scenario that models it.
+    /// Name of the built-in scenario that models the outage.
     pub scenario: String,
     /// Date of the outage.
     pub day: String,

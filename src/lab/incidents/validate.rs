@@ -14,7 +14,8 @@ use crate::sim::Span;
 
 /// Maximum number of steps in the failure cascade of an incident file.
 const STEPS_MAX: usize = 40;
-/// Maximum number of what-ifs: one per digit key.
+/// Maximum number of what-ifs (hypothetical changes) in an incident. The user selects each with a
+/// digit key.
 const WHAT_IFS_MAX: usize = 9;
 /// Maximum number of text lines in one box of the incident's system diagram.
 const LINES_MAX: usize = 3;
@@ -131,13 +132,13 @@ fn measure(measure: &Measure, graph: &MeshSpec) -> Checked {
     }
 }
 
-/// Validates that a part of an incident file refers only to gauges, steps and sources that are
-/// defined.
+/// Validates that a section of an incident file refers only to gauges, timeline events and sources
+/// that the file defines.
 #[derive(Clone, Copy)]
 struct Names<'a> {
     incident: &'a Incident,
-    /// How many timeline steps, counted from the first, may be referred to. While a step is being
-    /// checked, this excludes that step and all later ones.
+    /// How many timeline events, counted from the first, may be referred to. An event may refer
+    /// only to events before it.
     steps: usize,
 }
 

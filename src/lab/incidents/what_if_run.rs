@@ -13,7 +13,8 @@ use crate::lab::session::service_meter::{Meter, PERIOD, Samples};
 use crate::lab::{Problem, Scenario, Session, Trial};
 use crate::sim::{Instant, TraceLevel};
 
-/// A run that can be advanced in small steps, so that the screen stays responsive.
+/// A simulation of an incident that can be advanced a little at a time, so that the UI stays
+/// responsive.
 #[derive(Debug)]
 pub struct Rerun {
     incident: &'static Incident,
@@ -26,7 +27,8 @@ pub struct Rerun {
 impl Rerun {
     pub fn new(incident: &'static Incident, scenario: Scenario, seed: u64) -> Rerun {
         let meter = Meter::new(&scenario).expect("incidents are service graphs");
-        // Only a full trace has the events of message queues.
+        // Record a full trace if a gauge measures a message queue, because lower trace levels omit
+        // queue events.
         let mut gauges = incident.gauges.iter().map(|(_, gauge)| &gauge.is);
         let has_queue = gauges.any(|it| matches!(it, Measure::Backlog(_) | Measure::Dropped(_)));
         let level = if has_queue { TraceLevel::Everything } else { TraceLevel::Milestones };
@@ -79,7 +81,8 @@ impl Incident {
         what_ifs.iter().try_fold(self.scenario().clone(), apply)
     }
 
-    /// Finds the what-ifs that a scenario has applied. Returns `None` if it has other changes too.
+    /// Returns the indices of the what-ifs that turn the incident's own scenario into `scenario`,
+    /// or `None` if it differs in other ways too.
     pub fn applied_in(&self, scenario: &Scenario) -> Option<Vec<usize>> {
         if scenario == self.scenario() {
             return Some(Vec::new());

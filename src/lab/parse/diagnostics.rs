@@ -82,7 +82,8 @@ pub fn word(error: &Error) -> Wording {
         Error::ExpectedDifferentLength { expected, found } => {
             Wording::new(format!("wrong number of elements: {found}"), expected.clone())
         }
-        // Our own validated types format their errors as "<message>; expected <expected>".
+        // The crate's own `Deserialize` impls format their errors as "<message>; expected
+        // <expected>".
         Error::Message(text) => match text.split_once("; expected ") {
             Some((message, expected)) => Wording::new(message, expected),
             None => Wording::new(text.clone(), "another value"),
@@ -91,7 +92,7 @@ pub fn word(error: &Error) -> Wording {
     }
 }
 
-/// Returns the diagnostic for a syntax error in an attribute.
+/// Returns the diagnostic for a syntax error in a RON header such as `#![enable(implicit_some)]`.
 pub(super) fn malformed_header() -> Wording {
     Wording::new("this header is malformed", "a header such as `#![enable(implicit_some)]`")
 }
@@ -162,7 +163,8 @@ pub fn a(noun: &str) -> String {
     format!("{article} {noun}")
 }
 
-/// Returns the user-facing name of a type.
+/// Converts the name of a Rust type to the name that error messages show, such as `Raft` for
+/// `RaftSpec`.
 pub(super) fn type_name(of_type: &str) -> &str {
     let plain = of_type.strip_suffix("Spec").unwrap_or(of_type);
     if plain == "PlannedFault" { "Fault" } else { field_names::title(plain) }
@@ -181,7 +183,7 @@ pub fn same_name(one: &str, other: &str) -> bool {
     letters(one).eq(letters(other))
 }
 
-/// Lists names: `` `a`, `b` or `c` ``.
+/// Joins names for an error message, as in `` `a`, `b` or `c` ``.
 pub fn one_of(names: &[&str]) -> String {
     let quoted: Vec<String> = names.iter().map(|name| format!("`{name}`")).collect();
     if quoted.is_empty() { "nothing".into() } else { list(&quoted, "or") }

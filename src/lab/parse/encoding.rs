@@ -22,7 +22,8 @@ pub fn decode(name: &str, bytes: &[u8]) -> Result<String, Report> {
     decode_any_size(name, bytes)
 }
 
-/// Like `decode`, for a caller that has its own size limit.
+/// Decodes a file's bytes like `decode`, but without the size check, for callers that enforce their
+/// own limit.
 pub(crate) fn decode_any_size(name: &str, bytes: &[u8]) -> Result<String, Report> {
     let text = match bytes {
         [0xff, 0xfe, rest @ ..] => utf16(name, rest, u16::from_le_bytes)?,
@@ -32,7 +33,7 @@ pub(crate) fn decode_any_size(name: &str, bytes: &[u8]) -> Result<String, Report
         [0, 1..=0xff, ..] => utf16(name, bytes, u16::from_be_bytes)?,
         _ => read_text(name, bytes)?.to_owned(),
     };
-    // Converting a file that has a byte order mark can add a second one.
+    // Strip any remaining byte order mark: converting a file's encoding can leave it with two.
     Ok(text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n"))
 }
 

@@ -21,15 +21,15 @@ use super::{diagnostics, options, source_map};
 use crate::protocols::mesh::value_types::SERVICE_TIME_SYNTAX;
 use crate::sim::Address;
 
-/// Limit on the total bytes parsed for one file, since each correction costs another pass. A
-/// typical file needs about 1% of this.
+/// Maximum total number of bytes parsed for one file. Each correction parses the file again, so
+/// this bounds the work. A typical file needs about 1% of it.
 const READ_BYTES_MAX: usize = 1 << 25;
 
 /// A name that is valid nowhere. Substituting it for a token makes the deserializer fail with an
 /// error that lists the names valid at that position.
 const NO_NAME: &str = "NoSuchName";
 
-/// A token, or the gap between two tokens.
+/// A token of the RON text, or the gap (whitespace and comments) between two tokens.
 struct Piece<'a> {
     /// The token kind, or `None` for a gap.
     kind: Option<Kind>,
@@ -47,8 +47,8 @@ pub(crate) struct Draft<'a> {
 
 /// The token at which the deserializer reported an error.
 struct ErrorLocation {
-    /// Index of the token in `Draft::pieces`. It is out of range for an error at the end of the
-    /// file.
+    /// Index of the token in `LenientParser::pieces`. It is out of range for an error at the end of
+    /// the file.
     piece: usize,
     /// Whether the deserializer stopped partway through the token.
     within: bool,
@@ -141,7 +141,7 @@ impl Draft<'_> {
         }
     }
 
-    /// Returns the correction for an error if it is unambiguous, as pairs of piece index and
+    /// Returns the correction for an error if it is unambiguous, as pairs of token index and
     /// replacement text.
     fn correction(&self, site: &ErrorLocation, error: &Error) -> Option<Vec<(usize, String)>> {
         let Piece { kind, form, .. } = self.pieces.get(site.piece)?;
@@ -192,7 +192,8 @@ impl Draft<'_> {
             Error::ExpectedIdentifier if form == "(" && self.is_only_argument(site.piece) => {
                 around(" ", " ")?
             }
-            // Some whole numbers are parsed as floats, which have no `0x` notation.
+            // Rewrite an integer such as `0x1f` in decimal, because some integer fields are parsed
+            // as floats, which accept no other notation.
             _ if *kind == Some(Kind::Number) => here(integer(form)?.to_string()),
             _ => return None,
         };
@@ -218,7 +219,8 @@ impl Draft<'_> {
         self.pieces[open..].iter().position(closes).map(|after| open + after)
     }
 
-    /// Returns whether the bracket at `open` starts all that is inside the brackets of a variant.
+    /// Returns whether the bracketed value that starts at `open` is the only argument of an enum
+    /// variant, like the inner parentheses in `Raft((pre_vote: true))`.
     fn is_only_argument(&self, open: usize) -> bool {
         let before = self.pieces[..open].iter().rev().filter_map(|piece| piece.kind);
         let after = self.closing(open).map(|close| &self.pieces[close + 1..]).unwrap_or_default();
@@ -269,7 +271,8 @@ impl Draft<'_> {
     /// Detects an error caused by a comma inside a number, which the deserializer reads as two
     /// values.
     fn decimal_comma(&self, piece: usize) -> Option<(Range<usize>, Wording)> {
-        // Gaps and tokens alternate, so the neighbours of a token are two pieces away.
+        // `pieces` alternates between tokens and whitespace, so adjacent tokens are two indices
+        // apart.
         let kind = |at: usize| self.pieces.get(at).and_then(|piece| piece.kind);
         let starts = (piece.saturating_sub(6)..=piece).filter(|start| {
             let is_field_value = *start >= 2 && kind(start - 2) == Some(Kind::Mark(':'));
@@ -317,12 +320,12 @@ impl Draft<'_> {
     }
 }
 
-/// Creates the piece for a gap between tokens.
+/// Creates the `Piece` for the whitespace and comments between two tokens.
 fn between(text: &str, range: Range<usize>) -> Piece<'_> {
     Piece { kind: None, form: with_ascii_blanks(&text[range.clone()]), range }
 }
 
-/// Replaces non-ASCII blanks with spaces.
+/// Replaces non-ASCII whitespace and invisible characters with spaces.
 pub(super) fn with_ascii_blanks(text: &str) -> Cow<'_, str> {
     let plain = |c: char| if !c.is_ascii() && source_map::is_blank(c) { ' ' } else { c };
     if text.is_ascii() { text.into() } else { text.chars().map(plain).collect() }

@@ -191,7 +191,8 @@ pub(super) fn options() -> ron::Options {
     ron::Options::default().with_default_extension(extensions())
 }
 
-/// Returns the struct and its fields at the position where `text` has an unknown field.
+/// If parsing `text` fails on an unknown field, returns the name of the enclosing struct and the
+/// fields that it accepts.
 pub(super) fn accepted_fields<T: DeserializeOwned>(
     text: &str,
 ) -> Option<(String, &'static [&'static str])> {

@@ -3,7 +3,7 @@
 use super::diagnostics::{did_you_mean, same_name};
 use crate::protocols::{Entry, PROTOCOLS};
 
-/// Returns the first name that matches `typed`.
+/// Returns the first of `names` that equals `typed`, ignoring case and separators.
 pub fn find<'a>(typed: &str, names: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     names.into_iter().find(|name| same_name(name, typed))
 }

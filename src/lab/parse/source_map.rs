@@ -17,7 +17,7 @@ pub const DEPTH_MAX: usize = 64;
 /// The prefix of a raw identifier: `r#nodes` is the same name as `nodes`.
 const RAW_PREFIX: &str = "r#";
 
-/// One step of a path into a file.
+/// One component of the path from the root of a RON file to a value in it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
     /// A struct field, by name.
@@ -48,7 +48,7 @@ pub(crate) struct Token {
     pub(crate) range: Range<usize>,
 }
 
-/// Splits a text into tokens, starting after its header.
+/// Splits RON text into tokens, skipping any leading attributes such as `#![enable(…)]`.
 pub(crate) fn tokens(text: &str) -> impl Iterator<Item = Token> {
     Tokens { text, at: header_length(text) }
 }
@@ -66,7 +66,8 @@ pub(super) fn header_length(text: &str) -> usize {
     length
 }
 
-/// Like `token_at`, but includes the tokens of the header.
+/// Returns the range of the token at or after `offset`. Unlike `token_at`, it also searches leading
+/// attributes such as `#![enable(…)]`.
 pub(super) fn header_token_at(text: &str, offset: usize) -> Range<usize> {
     let found = Tokens { text, at: 0 }.find(|token| token.range.end > offset);
     found.map_or(text.len()..text.len(), |token| token.range)
@@ -141,8 +142,7 @@ pub(crate) fn field(text: &str, name: &'static str) -> Option<[Range<usize>; 2]>
     let mut finder = Finder { text, tokens: &tokens, at: 0 };
     finder.enter(Step::Field(name))?;
     let (value, after) = (finder.at, finder.skip_value(finder.at));
-    // Insert the new field before the protocol's first field, whose name is two tokens (name and
-    // colon) before its value.
+    // The field's name and its colon are the two tokens before its value.
     let (name, colon) = (tokens[value - 2].range.start, tokens[value - 1].range.end);
     let end = tokens[after - 1].range.end;
     let comma = tokens.get(after).filter(|token| token.kind == Kind::Mark(','));
@@ -193,7 +193,8 @@ impl Finder<'_> {
                     named && (is_it(name) || field_names::current(name).any(is_it))
                 }
                 Step::Item(wanted) => !named && number == wanted,
-                // Dependencies may be a list of names.
+                // Match by position alone, because a map of dependencies may be written as a list
+                // of names.
                 Step::Entry(wanted) => number == wanted,
             };
             let name = self.tokens[at].range.clone();
@@ -215,7 +216,8 @@ impl Finder<'_> {
     /// have no step for `Some`, because it may be omitted.
     fn enter_some(&mut self) -> Option<Range<usize>> {
         let is_some = self.text[self.value_head()] == *"Some";
-        // In `Some(time: "2ms")`, the parentheses are also those of the value.
+        // Do not descend into a `Some` with named fields, such as `Some(time: "2ms")`: its
+        // parentheses also serve as those of the struct.
         (is_some && self.kind(self.at + 3) != Some(Kind::Mark(':'))).then_some(())?;
         self.enter(Step::Item(0))
     }

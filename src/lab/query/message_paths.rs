@@ -123,7 +123,8 @@ impl MessagePath {
         }
     }
 
-    /// Starts a path from a send record. Returns `None` for any other record.
+    /// Creates the `MessagePath` of an in-flight message from the trace record of its send. Returns
+    /// `None` for any other record.
     fn begin(record: &Record) -> Option<MessagePath> {
         let EventKind::Sent { to, detail } = record.what else { return None };
         let end = End::Open { due: None };
@@ -193,7 +194,7 @@ fn first_at(session: &Session, fits: impl Fn(Instant) -> bool) -> u32 {
     low
 }
 
-/// Builds message paths from records in trace order. `known` looks up earlier records by id.
+/// Builds message paths from records in trace order. `lookup` finds earlier records by id.
 pub fn read<'a>(
     records: impl Iterator<Item = &'a Record>,
     known: impl Fn(EventId) -> Option<&'a Record>,
@@ -247,7 +248,8 @@ fn end<'a>(
     Some(true)
 }
 
-/// Locates a drop from its reason and the record of the fault primitive that caused it.
+/// Returns whether a message was dropped at the sender, in the network or at the recipient, given
+/// the drop reason and the record of the fault that caused it.
 fn drop_location(why: DropReason, primitive: Option<&Record>) -> Spot {
     match why {
         DropReason::Unsent => Spot::Sender,

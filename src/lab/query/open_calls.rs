@@ -8,10 +8,11 @@ use crate::sim::{Address, Instant, Span};
 
 /// Maximum number of timed-out calls that are remembered.
 const ABANDONED_MAX: usize = 100_000;
-/// Number of calls to a service over which the share of each instance is measured.
+/// Number of calls to a service over which the fraction of them that each instance receives is
+/// measured.
 const SHARE_WINDOW: u64 = 200;
 
-/// A caller, and its number for one of its calls.
+/// Identifies a call by the caller's address and the id that the caller gave it.
 type CallKey = (Address, u64);
 
 #[derive(Clone, Copy, Debug)]
@@ -20,14 +21,14 @@ pub(crate) struct Call {
     pub callee: Address,
     pub sent: Instant,
     pub timeout: Span,
-    /// Whether the caller may send it again.
+    /// Whether the caller may send this call again, as a retry, a hedged request or a redelivery.
     pub is_retried: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Response {
     pub call: Call,
-    /// Whether the caller had already given up.
+    /// Whether the response arrived after the call had timed out.
     pub is_late: bool,
 }
 
@@ -35,7 +36,8 @@ pub(crate) struct Response {
 pub(crate) struct OpenCalls {
     layout: Layout,
     open: BTreeMap<CallKey, Call>,
-    /// The open calls by caller, callee and time, in which order they time out.
+    /// The open calls, ordered by caller, callee and send time, so that the next call to time out
+    /// between two instances is easy to find.
     by_age: BTreeSet<(Address, Address, Instant, u64)>,
     /// The calls that have timed out, and may still be answered.
     abandoned: BTreeMap<CallKey, Call>,
@@ -43,7 +45,8 @@ pub(crate) struct OpenCalls {
     outbound: BTreeMap<(Address, usize), u32>,
     /// The number of open calls to each instance.
     inbound: BTreeMap<Address, u32>,
-    /// The calls to each service and to each of its instances in the current window.
+    /// For each service, the calls that it has received in the current measurement window: the
+    /// total, and the count for each instance.
     window: BTreeMap<usize, (u64, BTreeMap<Address, u64>)>,
     /// The percentage of its service's calls that each instance received in the last full window.
     shares: BTreeMap<Address, u64>,
@@ -100,12 +103,13 @@ impl OpenCalls {
         self.open.range((caller, 0)..=(caller, u64::MAX))
     }
 
-    /// Closes the oldest call between two instances, which has timed out at `now`.
+    /// Marks the oldest open call from `caller` to `callee` as timed out at `now`, and returns it.
     pub fn abandon(&mut self, caller: Address, callee: Address, now: Instant) -> Option<Call> {
         let oldest = self.by_age.range((caller, callee, Instant::ZERO, 0)..).next();
         let key = (caller, oldest.filter(|it| (it.0, it.1) == (caller, callee))?.3);
         let mut call = self.close(key)?;
-        // The call of a probe ends with the probe's own timeout.
+        // If the elapsed time equals a health probe's timeout, the call was made for that probe, so
+        // record that shorter timeout.
         let probes = self.layout.of(caller).into_iter().flat_map(|it| {
             it.spec.liveness.iter().map(|probe| probe.timeout).chain([it.spec.check.timeout])
         });
@@ -124,19 +128,22 @@ impl OpenCalls {
         }
     }
 
-    /// Returns the call that keeps an instance from responding within `timeout`. If requests queue
-    /// there, a call that has only just been sent does not.
+    /// Returns the oldest open call of `node` if it explains why `node` did not respond within
+    /// `timeout`. If requests are queued at `node`, the call must have been open for at least a
+    /// quarter of the timeout.
     pub fn blocking(&self, node: Address, timeout: Span, now: Instant) -> Option<Call> {
         let oldest = *self.of(node).next()?.1;
         (now.since(oldest.sent).0 * 4 >= timeout.0 || self.queued(node) == 0).then_some(oldest)
     }
 
-    /// Returns the number of workers of the caller, and since when they have been blocked, if
-    /// they all wait for calls and most of them for the service of `ending`, which has just closed.
+    /// Checks whether one dependency has exhausted a caller's worker pool: all workers are blocked
+    /// on calls, most of them to the same service as the just-closed call `ending`. If so, returns
+    /// the number of workers and since when they have been blocked.
     pub fn blocked_by(&self, ending: Call, now: Instant) -> Option<(u32, Instant)> {
         let waiting = self.count(ending.caller, ending.callee) + 1;
         let workers = self.blocked_workers(ending.caller).filter(|it| waiting * 2 > *it)?;
-        // The worker that has just been freed may already have made its next call.
+        // Ignore calls sent at `now`: the worker freed by `ending` may already have made its next
+        // one.
         let newest = self.of(ending.caller).rev().map(|(_, call)| call.sent).find(|at| *at < now);
         Some((workers, newest.unwrap_or(ending.sent)))
     }
@@ -151,12 +158,14 @@ impl OpenCalls {
         self.outbound.range((caller, 0)..=(caller, usize::MAX)).map(|it| it.1).sum()
     }
 
-    /// Returns the number of workers of an instance if all of them, or all but one, wait for calls.
+    /// Returns the size of an instance's worker pool if all its workers, or all but one, are
+    /// blocked on outgoing calls.
     pub fn blocked_workers(&self, node: Address) -> Option<u32> {
         let service = self.layout.of(node).filter(|it| it.spec.message_queue.is_none())?;
         let workers = service.spec.workers;
         let has_requests = self.inbound.get(&node).is_some_and(|open| open + 1 >= workers);
-        // With parallel calls, a few workers can have many calls open.
+        // If calls are made in parallel, many open calls do not imply many blocked workers, so also
+        // require enough inbound requests.
         let is_parallel = service.spec.needs.iter().any(|(_, need)| need.parallel);
         (self.count_all(node) + 1 >= workers && (has_requests || !is_parallel)).then_some(workers)
     }
@@ -169,8 +178,8 @@ impl OpenCalls {
         open.saturating_sub(service.spec.workers).min(service.spec.queue)
     }
 
-    /// Returns whether more requests wait at an instance than it has workers, although it has no
-    /// call of its own open.
+    /// Returns whether an instance is overloaded by its own processing: it has more queued requests
+    /// than workers, and is not waiting on any dependency.
     pub fn queues_for_own_work(&self, node: Address) -> bool {
         let workers = self.layout.of(node).map_or(0, |service| service.spec.workers);
         self.queued(node) > workers.max(4) && self.count_all(node) == 0

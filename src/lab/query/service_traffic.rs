@@ -53,9 +53,11 @@ pub struct Flow {
     pub ways: BTreeMap<(usize, usize), Way>,
     /// Traffic per group of external clients, keyed by service index.
     pub visits: BTreeMap<usize, Visits>,
-    /// The attempts behind `ways`, by outcome.
+    /// Counts of attempts by outcome for each caller and callee, from which the rates in `ways` are
+    /// computed.
     pub(crate) calls: BTreeMap<(usize, usize), Calls>,
-    /// The requests behind `visits`, by outcome.
+    /// Counts of requests by outcome for each group of external clients, from which the rates in
+    /// `visits` are computed.
     pub(crate) requests: BTreeMap<usize, Calls>,
     instances: BTreeMap<Address, Instance>,
 }

@@ -41,10 +41,11 @@ pub struct Replay {
     /// The user's commands, with their times.
     #[serde(default)]
     pub acts: Vec<(Instant, RunCommand)>,
-    /// The total number of steps simulated. It exceeds `moves` if the user had rewound before
-    /// saving.
+    /// The total number of simulation steps taken. It exceeds the viewed position, `moves`, if the
+    /// user had rewound before saving.
     pub reached: u64,
-    /// The step that the user was viewing when the replay was saved.
+    /// The number of simulation steps up to the point that the user was viewing when the replay was
+    /// saved.
     pub moves: u64,
     /// The simulated time that the user was viewing, which is at or after the time of step `moves`.
     pub clock: Instant,
@@ -110,7 +111,7 @@ pub enum ReplayError {
     Nonsense(String),
     /// The replayed run has a different digest from the recorded one.
     NotDeterministic {
-        /// The step at which the digests were compared.
+        /// The number of simulation steps after which the digests were compared.
         moves: u64,
         /// The recorded digest.
         kept: Digest,
@@ -121,7 +122,7 @@ pub enum ReplayError {
     Ended {
         /// Number of steps in the replayed run.
         moves: u64,
-        /// Number of steps recorded.
+        /// Number of steps in the recorded run.
         kept: u64,
     },
 }
@@ -387,7 +388,7 @@ mod tests {
         read_scenario("steady", builtin::find("steady").expect("it is there")).expect("it is good")
     }
 
-    /// Returns a run in which the user injected a crash, healed it and set a switch.
+    /// Returns a run in which the user injected a crash, healed it and enabled pre-vote.
     fn played(scenario: Scenario) -> Session {
         let mut session = Session::new(scenario, 7);
         session.advance_to(Instant(1_000_000), 100_000);

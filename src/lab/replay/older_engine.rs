@@ -1,5 +1,5 @@
-//! Opens replays recorded by another engine version, even if the same seed produces a different run
-//! in this one.
+//! Opens replays recorded by another version of the simulator, even if the same seed produces a
+//! different run in this version.
 
 use std::fmt;
 
@@ -90,7 +90,8 @@ mod tests {
             let kept = Replay::of(&session);
             let same = kept.reopen().expect("it opens");
             assert_eq!((same.parted, same.session.digest()), (None, session.digest()));
-            // Simulate engines that take fewer or more steps for the same run.
+            // Scale the recorded step counts, to imitate a replay from a simulator version that
+            // takes fewer or more steps for the same run.
             for share in [50, 130] {
                 let (moves, reached) = (kept.moves * share / 100, kept.reached * share / 100);
                 let Reopened { session: opened, parted } =

@@ -25,7 +25,7 @@ pub const DATA_BYTES_MAX: usize = 1 << 20;
 const PREFIX: &str = "FL";
 /// Size of the token's header: 3 bytes for the length of the deflated data, and 4 for its checksum.
 const HEAD_BYTES: usize = 7;
-/// Number of characters at the start of a token that determine its length.
+/// Number of leading characters of a token that are needed to read its length field.
 #[cfg(feature = "terminal")]
 pub(crate) const LENGTH_PREFIX_CHARS: usize = 8;
 /// The deflate compression level. The highest is used, because the data is small and users copy
@@ -117,7 +117,8 @@ pub(crate) fn is_token_char(c: char) -> bool {
     c.is_ascii_alphanumeric() || matches!(c, '-' | '_')
 }
 
-/// Returns the length in characters that a token declares in its first `LENGTH_PREFIX_CHARS`.
+/// Returns the total length in characters that a token declares, given at least its first
+/// `LENGTH_PREFIX_CHARS` characters.
 #[cfg(feature = "terminal")]
 pub(crate) fn declared_length(start: &str) -> Option<usize> {
     let (prefix, length) = start.get(..LENGTH_PREFIX_CHARS)?.split_once('-')?;

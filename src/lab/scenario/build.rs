@@ -174,7 +174,8 @@ fn service(scenario: &Scenario) -> Service {
     }
 }
 
-/// Makes a client report the outcomes of its attempts to the anomaly monitors.
+/// Connects a client to the scenario's monitors: it reports its outcomes to the anomaly detectors
+/// and, with `Ejection`, avoids unhealthy nodes.
 fn watch(client: RegisterClient, scenario: &Scenario) -> RegisterClient {
     if scenario.monitors.is_empty() {
         return client;
@@ -245,17 +246,17 @@ pub fn journal(scenario: &Scenario) -> Vec<TimedInput> {
     journal
 }
 
-/// Lists the switches that belong to a scenario's protocol. They are the ones that precede the
-/// checksum switch in the world's list.
+/// Lists the switches (runtime feature toggles) that the scenario's protocol defines, without the
+/// simulator's generic ones such as checksums.
 pub fn own_switches(scenario: &Scenario) -> Vec<&'static str> {
     let world = world(scenario, 0, &mut TraceSink::new(TraceLevel::Nothing));
     let all = world.scene().switches.into_iter().map(|(name, _)| name);
     all.take_while(|name| *name != CHECKSUM).collect()
 }
 
-/// Lists the switches available in a run of a scenario. Three are listed because of particular
-/// faults: staged rollout for a guarded configuration change, the disk watchdog for a slow or
-/// stalled disk, and `inbox_first` for a paused or slow node.
+/// Lists the switches (runtime feature toggles) available in a run of a scenario. Three appear only
+/// with particular faults: staged rollout with a guarded configuration change, the disk watchdog
+/// with a slow or stalled disk, and `inbox_first` with a paused or slow node.
 pub fn switches(scenario: &Scenario) -> Vec<&'static str> {
     let world = world(scenario, 0, &mut TraceSink::new(TraceLevel::Nothing));
     let guarded = |planned: &PlannedFault| {
@@ -265,9 +266,8 @@ pub fn switches(scenario: &Scenario) -> Vec<&'static str> {
     let watchdog = hampers_disks(scenario).then_some(WATCHDOG);
     let known = world.scene().switches.into_iter().map(|(name, _)| name);
     let mut names: Vec<&str> = known.chain(guard).collect();
-    // Injecting overload interactively turns on the capacity limit switch. A scenario saved from
-    // such a run has no `service` but sets that switch, so list it along with the overload
-    // protections.
+    // When the user injects overload, the lab turns on a capacity limit. A scenario saved from such
+    // a run sets that switch without defining `service`, so accept it and the overload protections.
     if scenario.has_unlimited_capacity()
         && scenario.switches.iter().any(|planned| planned.switch == CAPACITY_LIMIT)
     {

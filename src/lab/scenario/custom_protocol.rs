@@ -8,7 +8,8 @@ use crate::oracles::failures::{available, latency_slo};
 use crate::oracles::{self, Kind, OF_LOAD, OF_MONITORS, OracleSet, Severity};
 use crate::sim::{Protocol, Sim, TraceSink};
 
-/// Upper limit on added oracles. An `OracleSet` tracks its oracles in a 128-bit mask.
+/// Maximum number of oracles that a custom protocol may add. The limit exists because `OracleSet`
+/// tracks its oracles in a 128-bit mask.
 const ORACLES_MAX: usize = 100;
 
 type BuildWorld = dyn Fn(&Scenario, u64, &mut TraceSink) -> Box<dyn Sim> + Send + Sync;

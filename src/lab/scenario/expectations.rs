@@ -63,7 +63,7 @@ fn id(name: String, standard: fn(&Names) -> &'static str) -> String {
     by_id.or(unique).map_or(name, |names| names.id.to_owned())
 }
 
-/// One expectation exactly as a file spells it.
+/// An expectation exactly as written in a scenario file, kept so that messages can quote it.
 #[derive(Debug, Deserialize)]
 enum Spelling {
     Held(String),
@@ -76,8 +76,8 @@ enum Spelling {
 }
 
 impl Spelling {
-    /// Formats an expectation as it was spelled, or in its standard form if the spelling is
-    /// unknown.
+    /// Formats an expectation as it was written in the scenario file, or in its standard form if
+    /// `spelling` is `None`.
     fn quote(spelling: Option<&Spelling>, expectation: &Expectation) -> String {
         let (word, name) = match spelling {
             Some(Spelling::Held(name)) => ("Held", name),
@@ -101,7 +101,8 @@ pub(crate) struct Spellings {
 }
 
 impl Spellings {
-    /// Reads the spellings from a scenario file. The result is empty for any other text.
+    /// Reads the expectations, exactly as written, from the text of a scenario file. The result is
+    /// empty if the text is not a scenario.
     pub(crate) fn read(text: &str) -> Spellings {
         fn field<T: DeserializeOwned>(text: &str, name: &'static str) -> Option<T> {
             let [_, value] = source_map::field(text, name)?;

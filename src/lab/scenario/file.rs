@@ -22,7 +22,8 @@ const FIELD: &str = "what_if";
 pub struct ScenarioFile {
     /// The base scenario.
     pub scenario: Scenario,
-    /// The what-ifs, in file order.
+    /// The variants of the scenario, each with changed settings and an expected outcome, in file
+    /// order.
     pub what_if: Vec<WhatIf>,
 }
 
@@ -31,7 +32,8 @@ pub struct ScenarioFile {
 pub struct WhatIf {
     /// The overrides, such as `api.db.pool = 20`.
     pub change: String,
-    /// The changed scenario, whose only expectation is that of the what-if.
+    /// The scenario with the overrides applied. Its only expectation is the outcome expected of
+    /// this change.
     pub scenario: Scenario,
 }
 
@@ -119,8 +121,8 @@ fn changed(
     (change, expect): (&str, &Expectation),
 ) -> Result<WhatIf, Problem> {
     let path = [Field(FIELD), Entry(place), Item(0)];
-    // Drop the base scenario's expectations and matrix cell, which do not apply once its settings
-    // are changed.
+    // Drop the base scenario's expectations and its place in the `faultlab matrix` table, which no
+    // longer apply once its settings change.
     let plain = Scenario { cell: None, expect: Vec::new(), ..scenario.clone() };
     let mut changed = overrides::set(&plain, change).map_err(|wrong| {
         let message = format!("`{}`: {}", wrong.setting, wrong.wording.message);

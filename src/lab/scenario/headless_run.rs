@@ -1,4 +1,5 @@
-//! A headless run, which only moves forward and traces no more than the caller asks for.
+//! A non-interactive run, which cannot rewind and records only as much of the trace as the caller
+//! requests.
 
 use std::ops::ControlFlow;
 
@@ -8,7 +9,8 @@ use crate::lab::driver::{Driver, Position};
 use crate::oracles::{OracleSet, Signal};
 use crate::sim::{Instant, Record, Sim, TimedInput, TraceLevel, TraceSink};
 
-/// A running world and its oracles. It keeps no history.
+/// A non-interactive run: a simulation and the oracles that check it. It keeps no history, so it
+/// cannot rewind.
 #[derive(Clone, Debug)]
 pub struct Trial {
     course: Driver,

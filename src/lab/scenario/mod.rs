@@ -39,7 +39,8 @@ use crate::workloads::{MonitorSpec, WorkloadSpec};
 pub struct Scenario {
     /// One-line description.
     pub title: String,
-    /// The scenario's cell in the matrix of protocols and failure classes, if any.
+    /// The scenario's cell in the table of protocols against failure classes that `faultlab matrix`
+    /// computes, if it has one.
     #[serde(default)]
     pub cell: Option<CellSpec>,
     /// The protocol and its settings.
@@ -69,17 +70,18 @@ pub struct Scenario {
     /// External monitors that check the nodes' health.
     #[serde(default)]
     pub monitors: Vec<MonitorSpec>,
-    /// The enabled mechanisms. Any that are not listed are disabled.
+    /// The fault-tolerance mechanisms that are enabled. Any that are not listed are disabled.
     #[serde(default = "every_mechanism")]
     pub mechanisms: Vec<Mechanism>,
-    /// Scheduled switch changes: `[(at: "5s", switch: "retry", on: false)]`.
-    // Omitted if empty, so that scenarios without this field keep their hash.
+    /// Scheduled feature toggle changes: `[(at: "5s", switch: "retry", on: false)]`.
+    // Skip this field when it is empty, so that scenarios that do not use it keep the hash stored
+    // in their replay tokens.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub switches: Vec<PlannedSwitch>,
     /// Scheduled faults.
     #[serde(default)]
     pub faults: Vec<PlannedFault>,
-    /// Expected verdicts at the end of the run.
+    /// The verdicts that the checked properties are expected to have at the end of the run.
     #[serde(default)]
     pub expect: Vec<Expectation>,
     /// Service level objectives of a service graph: `{"checkout": (success: 99.9%, p99: "1s")}`.
@@ -88,7 +90,7 @@ pub struct Scenario {
     /// Time limits that the oracles check.
     #[serde(default)]
     pub bounds: BoundsSpec,
-    /// Duration of a headless run.
+    /// How much time to simulate when the scenario runs non-interactively.
     #[serde(default = "twenty_seconds")]
     pub until: Span,
 }
@@ -119,17 +121,18 @@ impl Scenario {
     }
 }
 
-/// A cell in the matrix of protocols and failure classes. The protocol is the scenario's own.
+/// Places a scenario in the table of protocols against failure classes that `faultlab matrix`
+/// computes. The row is the scenario's protocol.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct CellSpec {
-    /// Id within the protocol: `S1`, `S2`, … if the protocol must survive the faults; `V1`, `V2`, …
-    /// if it must violate a property or stall.
+    /// An id that is unique among the protocol's scenarios: `S1`, `S2`, … if the protocol must
+    /// survive the faults; `V1`, `V2`, … if it must violate a property or stall.
     pub id: String,
     /// The failure class, by its name in the taxonomy, such as `crash-recovery`.
     pub class: String,
-    /// Number of random faults of the cell's failure class that are added to the scheduled ones
-    /// when the cell is run with many seeds, 0 to 20.
+    /// Number of random faults of this failure class, 0 to 20, that are added to the scheduled
+    /// faults when the scenario is run with many seeds.
     #[serde(default)]
     pub storm: u32,
 }
@@ -143,13 +146,13 @@ pub enum TopologySpec {
     Together,
     /// Nodes are assigned to zones round-robin: `Spread(zones: ["a", "b", "c"])`.
     Spread {
-        /// Zone names.
+        /// Names of the availability zones to assign nodes to.
         zones: Vec<String>,
     },
     /// Nodes fill one zone before the next, with one rack per zone: `Packed(zones: ["a", "b"],
     /// per_zone: 3)`.
     Packed {
-        /// Zone names.
+        /// Names of the availability zones, in the order in which they are filled.
         zones: Vec<String>,
         /// Nodes per zone; the last zone takes the rest. Defaults to a majority.
         #[serde(default)]
@@ -261,7 +264,8 @@ impl Default for DiskSpec {
 pub struct ServiceSpec {
     /// Service time per client request.
     pub time: Span,
-    /// Service time per peer message. Defaults to zero, but the message is still queued.
+    /// Time to process a message from another node. Defaults to zero, but even then the message
+    /// waits in the node's queue.
     pub message: Span,
     /// Capacity of each queue, 1 to 1,000,000.
     pub queue: u32,
@@ -308,14 +312,15 @@ pub enum Mechanism {
 }
 
 impl Mechanism {
-    /// Returns a hint for a well-known mechanism that is configured elsewhere in a scenario or has
-    /// a different name here.
+    /// Given a name that is not a variant of `Mechanism`, returns a hint: where a scenario
+    /// configures that mechanism instead, or what it is called.
     pub fn elsewhere(name: &str) -> Option<&'static str> {
         parse::diagnostics::mechanism_hint(name)
     }
 }
 
-/// A scheduled switch change, equivalent to the user toggling the switch in the lab.
+/// A scheduled change to a switch (a runtime feature toggle, such as `retry`). It has the same
+/// effect as the user toggling it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PlannedSwitch {
@@ -341,7 +346,6 @@ pub struct PlannedFault {
     /// as a timed pause does.
     #[serde(default)]
     pub until: Option<Span>,
-    /// The fault to inject.
     pub fault: FaultSpec,
 }
 
@@ -375,7 +379,8 @@ impl Expectation {
         }
     }
 
-    /// Returns the name of the variant that applies if a property of this severity does not hold.
+    /// Returns the name of the `Expectation` variant that describes a failed property of this
+    /// severity, such as `Stalled`.
     pub const fn broken(grade: Severity) -> &'static str {
         match grade {
             Severity::Breach | Severity::Failure => "Violated",
@@ -399,7 +404,7 @@ impl Expectation {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct BoundsSpec {
-    /// The latency SLO: the longest response time that counts as on time.
+    /// The latency SLO: the longest acceptable response time.
     pub on_time: Span,
     /// Time within which a stable system must commit again.
     pub progress_within: Span,
@@ -417,8 +422,8 @@ impl Default for BoundsSpec {
     }
 }
 
-/// Parses and validates a scenario file. Its what-if expectations are validated but discarded;
-/// `read_described` returns them.
+/// Parses and validates a scenario file. Its `what_if` field is validated but discarded; use
+/// `read_described` to keep it.
 ///
 /// # Errors
 /// Fails if the text is not a valid scenario, reporting the file, line, column, offending text and
@@ -446,7 +451,8 @@ impl Scenario {
         fault_bounds::bound(&self.protocol, self.nodes)
     }
 
-    /// Describes the protocol for explanations. Nothing is known about a custom one.
+    /// Returns the facts about the scenario's protocol that cause analysis uses in its
+    /// explanations, or the defaults if a custom protocol replaces it.
     pub(crate) fn characteristics(&self, is_custom: bool) -> Characteristics {
         if is_custom {
             Characteristics::default()
@@ -461,7 +467,7 @@ impl Scenario {
         Some(Layout::new(spec))
     }
 
-    /// Creates an empty log of the harm in a run of this scenario.
+    /// Creates an empty log of the failures that clients suffer in a run of this scenario.
     pub(crate) fn harm_log(&self) -> HarmLog {
         HarmLog::new(self.bounds.on_time, self.services().is_some())
     }

@@ -29,7 +29,7 @@ const SERVICE_TIME: &str = "service_time";
 pub struct Unsettable {
     /// The override, as it was written.
     pub setting: String,
-    /// The diagnostic.
+    /// The error message, the expected values and a suggested fix.
     pub wording: Wording,
 }
 
@@ -109,7 +109,8 @@ fn one(scenario: &Scenario, way: &str, value: &str) -> Result<Scenario, Wording>
             break;
         }
         inside += 1;
-        // The two names of the service time are separate fields, and the current one prevails.
+        // `takes` is the legacy name of `service_time`. They are separate fields and `service_time`
+        // takes precedence, so set it whichever name the path uses.
         let is_time = at > 0 && (*name == "takes" || same_name(name, SERVICE_TIME));
         let is_time = is_time && written.fields(at).iter().any(|(known, _)| known == "takes");
         let name = if is_time { SERVICE_TIME } else { name };
@@ -160,7 +161,8 @@ fn is_single_value(value: &str) -> bool {
     written.after(0) == written.tokens.len()
 }
 
-/// A serialized scenario and its tokens.
+/// The RON text of a scenario and its tokens, used to find the value that a path such as
+/// `api.db.pool` refers to.
 struct Written<'a> {
     text: &'a str,
     tokens: Vec<Token>,
@@ -219,7 +221,8 @@ impl Written<'_> {
         own.into_iter().chain(passed).collect()
     }
 
-    /// Returns the first token of the child called `name`.
+    /// Returns the index of the token at which the value of `name` starts, searching within the
+    /// value at token `at`.
     ///
     /// # Errors
     /// Fails if there is no such child, listing the valid names.
@@ -231,7 +234,8 @@ impl Written<'_> {
         let find = |is_meant: &dyn Fn(&str) -> bool| {
             first.iter().chain(&known).find(|(known, _)| is_meant(known)).map(|(_, value)| *value)
         };
-        // A dependency called `cache` takes precedence over the field that was called `keeps`.
+        // Prefer an exact match to a renamed field, so that `cache` means a dependency with that
+        // name before it means the field serialized as `keeps`.
         let found = find(&|known| same_name(known, name) || known == switch_id(name));
         let renamed = |known: &str| field_names::current(known).any(|it| same_name(it, name));
         if let Some(value) = found.or_else(|| find(&renamed).filter(|_| at > 0)) {

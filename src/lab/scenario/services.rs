@@ -22,12 +22,12 @@ use crate::workloads::{Asked, Users};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Names {
     members: Vec<(Address, String)>,
-    /// The named request kinds.
+    /// Names of the request types (such as `checkout`) that the service graph declares.
     kinds: Vec<String>,
 }
 
 impl Names {
-    /// Collects the names in a scenario.
+    /// Collects the names of a scenario's service instances, clients and request types.
     pub fn of(scenario: &Scenario) -> Names {
         let ProtocolSpec::Mesh(spec) = &scenario.protocol else { return Names::default() };
         let layout = Layout::new(spec);
@@ -61,8 +61,8 @@ impl Names {
         meant.map(|(who, _)| who).collect()
     }
 
-    /// Replaces the reads that encode requests with their kinds: `read k2` becomes `checkout
-    /// request`.
+    /// Rewrites a text to use request type names. A request's type is encoded as a read of a key,
+    /// so `read k2` becomes, for example, `checkout request`.
     pub(crate) fn name_requests(&self, text: &str) -> String {
         let (mut named, mut rest) = (String::new(), text);
         let find = |text: &str| {
@@ -90,7 +90,8 @@ impl Names {
         if self.is_empty() {
             return text.to_owned();
         }
-        // Dashes are part of a word, so that nothing inside a replay token is taken for an address.
+        // Treat `-` and `_` as word characters, so that a fragment of a replay token is not
+        // mistaken for an address such as `n4`.
         let in_word = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
         let mut description = String::with_capacity(text.len());
         let mut rest = text;
@@ -148,7 +149,8 @@ pub(crate) fn count(scenario: &mut Scenario, name: &str, text: &str) -> Result<(
     Ok(())
 }
 
-/// Resolves a fault's named targets to addresses. Unknown names stay in a `Target::Named`.
+/// Replaces the service names in a fault's targets with node addresses. Names that match no service
+/// are left in a `Target::Named`.
 pub(crate) fn aimed(scenario: &Scenario, fault: &FaultSpec) -> FaultSpec {
     if !fault.aims(|target| matches!(target, Target::Named(_))) {
         return fault.clone();
@@ -245,7 +247,8 @@ pub(crate) fn worth_trying(spec: &MeshSpec) -> Vec<String> {
     tried
 }
 
-/// Lists changes to the settings of a service that are known to turn a small fault into an outage.
+/// Lists overrides that undo those settings of a service that are known to amplify a small fault
+/// into an outage.
 fn amplifiers(spec: &MeshSpec, name: &str, part: &PartSpec) -> Vec<String> {
     let (check, liveness) = (&part.check, part.liveness.as_ref());
     let mut probes = Vec::new();
@@ -270,7 +273,8 @@ fn amplifiers(spec: &MeshSpec, name: &str, part: &PartSpec) -> Vec<String> {
     for (callee, how) in part.needs.iter() {
         let Some(called) = spec.parts.get(callee) else { continue };
         add(how.hold_connection, format!("{callee}.hold_connection = false"));
-        // Half of the connections are left for the other callers.
+        // Size each instance's pool so that this service uses at most half of the dependency's
+        // connections, leaving the rest for other callers.
         let share =
             called.max_connections.map(|it| (it / 2 / u32::from(part.max_instances())).max(1));
         if let Some(share) = share.filter(|share| part.calls.is_none() && *share < how.pool) {

@@ -11,7 +11,8 @@ use crate::protocols::mesh::Kind;
 use crate::protocols::mesh::value_types::Named;
 use crate::sim::{Rate, Span};
 
-/// Objectives by request kind, traffic source, `"default"` or `"all"`.
+/// Service level objectives, keyed by the requests that they cover: a request type, a traffic
+/// source, `"default"` or `"all"`.
 pub type Slo = Named<Objectives>;
 
 /// The objectives for one group of requests.
@@ -38,12 +39,12 @@ pub struct Objectives {
 pub(crate) enum Group {
     All,
     Kind(Kind),
-    /// The requests of the traffic source with this service index.
+    /// The requests sent by one traffic source, identified by its index in the service graph.
     Source(usize),
 }
 
 impl Group {
-    /// Lists the groups of a service graph, each with the name that `slo` knows it by.
+    /// Lists the request groups of a service graph, each with its key in the scenario's `slo` map.
     pub(crate) fn list(layout: &Layout) -> Vec<(Group, &str)> {
         let kinds = std::iter::once("default").chain(layout.kinds.iter().map(String::as_str));
         let kinds = kinds.enumerate().map(|(kind, name)| (Group::Kind(Kind(kind as u8)), name));
@@ -61,7 +62,8 @@ impl Group {
     }
 }
 
-/// Checks that each key names one group of requests, and that its objectives are in range.
+/// Checks that each key of the scenario's `slo` map names exactly one group of requests, and that
+/// its objectives are in range.
 pub(super) fn validate(scenario: &Scenario) -> Checked {
     if scenario.slo.is_empty() {
         return Ok(());
@@ -98,8 +100,8 @@ pub(super) fn validate(scenario: &Scenario) -> Checked {
     Ok(())
 }
 
-/// Returns the scenario with an entry for the group that an override such as `slo.checkout.p99`
-/// refers to, so that an override can add an objective as well as change one.
+/// Returns a copy of the scenario whose `slo` map has the key that `setting` refers to (`checkout`
+/// in `slo.checkout.p99`), so that an override can add an objective as well as change one.
 pub(super) fn with_entry_for(scenario: &Scenario, setting: &str) -> Scenario {
     let mut scenario = scenario.clone();
     let mut path = setting.split('.').map(str::trim);

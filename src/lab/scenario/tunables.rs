@@ -24,8 +24,8 @@ fn ranges(name: &str, range: &SpanRange, percents: &[u64]) -> Vec<String> {
     percents.iter().map(setting).collect()
 }
 
-/// Lists the settings to try, those closest to the `faulty` nodes first. None of them weakens a
-/// guarantee.
+/// Lists setting overrides that might prevent a failure, starting with the services closest to the
+/// `faulty` nodes. None of them weakens a guarantee.
 pub(crate) fn settings(scenario: &Scenario, faulty: &[Address]) -> Vec<String> {
     if let ProtocolSpec::Mesh(spec) = &scenario.protocol {
         return of_services(&Layout::new(spec), faulty);
@@ -53,7 +53,8 @@ fn of_protocol(protocol: &ProtocolSpec) -> Vec<String> {
         ProtocolSpec::TwoPhaseCommit(spec) => {
             ranges("vote_timeout", &spec.vote_timeout, &[50, 400])
         }
-        // Three-phase commit is safe only while its timeouts exceed every delay.
+        // Three-phase commit is safe only if its timeouts exceed every message delay, so suggest
+        // only raising them all together.
         ProtocolSpec::ThreePhaseCommit(spec) => {
             let timeouts = [
                 ("vote_timeout", &spec.vote_timeout),
@@ -80,7 +81,7 @@ fn of_protocol(protocol: &ProtocolSpec) -> Vec<String> {
 }
 
 fn of_services(layout: &Layout, faulty: &[Address]) -> Vec<String> {
-    // How many calls lie between each service and a faulty one that it depends on.
+    // Compute, for each service, the number of dependency hops to the nearest faulty service.
     let is_faulty = |part: &Part| part.copies().any(|node| faulty.contains(&node));
     let far = layout.parts.len();
     let mut hops: Vec<usize> =
@@ -105,7 +106,8 @@ fn of_services(layout: &Layout, faulty: &[Address]) -> Vec<String> {
 
 fn of_dependency(caller: &Part, place: usize, callee: &Part) -> Vec<String> {
     let (need, path) = (caller.need(place), format!("{}.{}", caller.name, callee.name));
-    // How long users wait is not the operator's to choose.
+    // Suggest no new timeout for external clients, because an operator cannot control how long
+    // users wait.
     let percents: &[u64] = match (caller.is_outside(), need.optional || need.fallback.is_some()) {
         (true, _) => &[],
         (false, true) => &[1, 5, 25, 400],
@@ -120,7 +122,8 @@ fn of_dependency(caller: &Part, place: usize, callee: &Part) -> Vec<String> {
         if need.times.split().0 > 1 && !need.parallel && !need.hold_connection {
             settings.insert(0, format!("{path}.parallel = true"));
         } else if need.hedge.is_none() && !need.hold_connection && callee.spec.copies > 1 {
-            // Three times the mean is about the 95th percentile of an exponential distribution.
+            // Hedge after three times the mean service time, which is about the 95th percentile of
+            // an exponential distribution.
             let delay = callee.takes(Kind::default()).max(Span::millis(10));
             settings.insert(0, format!("{path}.hedge = {}", scaled(delay, 300)));
         }

@@ -20,9 +20,9 @@ use crate::{faults, oracles};
 pub const NODES_MAX: u16 = 1_000;
 /// Maximum number of scheduled faults.
 pub const FAULTS_MAX: usize = 1_000;
-/// Maximum number of scheduled switch changes.
+/// Maximum number of scheduled changes to feature toggles in a scenario's `switches` list.
 pub const SWITCHES_MAX: usize = 1_000;
-/// Maximum number of random faults that a sweep adds to a matrix cell.
+/// Maximum number of random faults that a scenario's `cell.storm` field may request.
 pub const STRIKES_MAX: u64 = 20;
 /// Maximum number of expectations.
 pub const EXPECTATIONS_MAX: usize = 100;
@@ -38,7 +38,7 @@ pub const CLIENTS_MAX: u16 = 100;
 pub const CALLS_PER_SECOND_MAX: u32 = 10_000;
 /// Maximum capacity of a node's queue.
 pub const QUEUE_MAX: u64 = 1_000_000;
-/// Maximum number of keys.
+/// Maximum number of distinct keys that a workload reads and writes.
 pub const KEYS_MAX: u64 = 1_000_000;
 /// Maximum number of attempts per request.
 pub const ATTEMPTS_MAX: u16 = 100;
@@ -238,8 +238,9 @@ fn register(spec: &RegisterSpec) -> Checked {
     number(&[Field("retry"), Field("attempts")], attempts, 1, u64::from(ATTEMPTS_MAX))
 }
 
-/// Checks that the workload issues deletes only if the protocol supports them, which is the case if
-/// it is checked for deleted items that reappear.
+/// Checks that the workload issues deletes only if the protocol supports them. A protocol is taken
+/// to support deletes if it has the `resurrection` oracle, which detects deleted items that
+/// reappear.
 fn deletes(spec: &RegisterSpec, protocol: &ProtocolSpec) -> Checked {
     let path = [Field("workload"), Field("deletes_percent")];
     number(&path, u64::from(spec.deletes_percent), 0, 100)?;
@@ -339,8 +340,8 @@ pub(crate) fn injectable(planned: &PlannedFault, scenario: &Scenario) -> Checked
     validate_topology::own_setting(planned, scenario)
 }
 
-/// Checks the scheduled switch changes. This builds the world to list its switches, so everything
-/// that the world is built from must be validated first.
+/// Validates the scenario's `switches` list. This builds the simulated world to learn the valid
+/// names, so the rest of the scenario must be validated first.
 fn switches(scenario: &Scenario) -> Checked {
     if scenario.switches.is_empty() {
         return Ok(());

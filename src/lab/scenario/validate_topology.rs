@@ -155,7 +155,8 @@ pub(crate) fn domain(planned: &PlannedFault, scenario: &Scenario) -> Checked {
     Ok(())
 }
 
-/// Checks that the switch in an `OwnSetting` fault belongs to the protocol.
+/// Checks that the feature toggle named in an `OwnSetting` fault (configuration drift on some
+/// nodes) is defined by the protocol.
 pub(super) fn own_setting(planned: &PlannedFault, scenario: &Scenario) -> Checked {
     let FaultSpec::OwnSetting { switch: Some(switch), .. } = planned.fault.inner() else {
         return Ok(());

@@ -6,7 +6,7 @@ use super::{Level, Phase, Recovery, Request, ServiceLevels, State, Stats, percen
 use crate::lab::scenario::slo::{Objectives, Slo};
 use crate::sim::{Rate, Span};
 
-/// The fewest requests with which an objective can be met.
+/// Minimum number of requests that must be measured before an objective can count as met.
 pub(crate) const REQUESTS_MIN: u64 = 10;
 
 /// The quantity that an objective limits (an SLI).
@@ -32,12 +32,13 @@ impl Indicator {
     }
 }
 
-/// A target or a measurement. Values of one indicator are ordered from best to worst.
+/// The target or measured value of a service level indicator. Values are ordered from best to
+/// worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Value {
     Rate(Rate),
     Time(Span),
-    /// The recovery time of requests that had not recovered by the end.
+    /// An infinite recovery time: the service had not recovered by the end of the run.
     Never,
 }
 
@@ -62,7 +63,7 @@ impl PartialOrd for Value {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Status {
     Met,
-    /// Nothing contradicts the objective, but too few requests support it. It is not met.
+    /// The objective was not missed, but too few requests were measured to count it as met.
     TooFewRequests,
     Missed,
 }
@@ -70,13 +71,14 @@ pub(crate) enum Status {
 /// One objective and the value that a run achieved.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Judgement {
-    /// The key in `slo`.
+    /// The name of the group of requests that the objective covers, as used in the scenario's `slo`
+    /// map.
     pub name: String,
     pub indicator: Indicator,
     pub target: Value,
-    /// `None` if there was nothing to measure.
+    /// The value that the run achieved, or `None` if there were no requests to measure.
     pub measured: Option<Value>,
-    /// The number of requests that were judged.
+    /// The number of requests on which the measurement is based.
     pub requests: u64,
     pub status: Status,
 }
@@ -88,7 +90,7 @@ impl Judgement {
 }
 
 impl ServiceLevels {
-    /// Judges every objective, in file order.
+    /// Checks each objective in `slo` against the measured service levels, in file order.
     pub(crate) fn judge(&self, slo: &Slo) -> Vec<Judgement> {
         let judge = |(name, objectives): (&str, &Objectives)| {
             let level = self.levels.iter().find(|level| level.name == name)?;
@@ -100,7 +102,8 @@ impl ServiceLevels {
     fn judge_level(&self, level: &Level, objectives: &Objectives) -> Vec<Judgement> {
         let window = self.window(level);
         let stats = Stats::of(window.iter().copied());
-        // A latency must improve neither by leaving out timeouts nor by including fast failures.
+        // Compute each percentile both with and without the failed requests and take the worse, so
+        // that neither omitting timeouts nor counting fast failures improves it.
         let decided = window.iter().filter(|request| request.state != State::Pending);
         let mut waits: Vec<Span> = decided.map(|request| request.took).collect();
         let p50 = stats.p50.max(percentile(&mut waits, 50)).map(Value::Time);
@@ -129,9 +132,9 @@ impl ServiceLevels {
         rows.into_iter().filter_map(judge).collect()
     }
 
-    /// Selects the requests that objectives apply to: those from the start of each fault until it
-    /// has ended and the group has recovered. Quiet time before and after cannot dilute the result.
-    /// Without a fault, it selects all requests.
+    /// Selects the requests that objectives are checked on: those from the start of each fault
+    /// until it has ended and the service has recovered, so that healthy periods do not dilute the
+    /// result. Without a fault, it selects all requests.
     fn window(&self, level: &Level) -> Vec<&Request> {
         let (mut window, mut decided) = (Vec::new(), 0);
         for request in self.requests.iter().filter(|it| level.group.contains(it.source, it.kind)) {
@@ -140,7 +143,8 @@ impl ServiceLevels {
                 Phase::During => true,
                 Phase::After => {
                     let period = self.faults.partition_point(|it| it.start <= request.start) - 1;
-                    // A short fault may meet few requests, so the next ones make up the number.
+                    // A short fault may overlap few requests, so include later ones until there are
+                    // `REQUESTS_MIN`.
                     decided < REQUESTS_MIN || Some(request.start) <= level.degraded_until[period]
                 }
             };
@@ -152,7 +156,8 @@ impl ServiceLevels {
         window
     }
 
-    /// Returns the time to recover from the end of a fault, or from its start if it never ends.
+    /// Returns the time that a group of requests took to recover. It is measured from the end of
+    /// the fault, or from its start if the fault never ends.
     fn recovery_time(&self, level: &Level) -> Option<Value> {
         let lasting = self.faults.last().filter(|period| period.end.is_none());
         let from_start = lasting.zip(level.degraded_until.last().copied().flatten());

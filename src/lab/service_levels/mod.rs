@@ -27,13 +27,13 @@ enum State {
     /// The response lacked the data of an optional dependency.
     Partial,
     Failed,
-    /// Still open, and it has waited much longer than any response took.
+    /// The request is still in flight, and has waited much longer than any completed request took.
     Overdue,
-    /// Still open, and it may yet succeed.
+    /// The request is still in flight, and may yet succeed.
     Pending,
 }
 
-/// A request's place in time relative to the faults.
+/// Whether a request ran before, during or after the injected faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
     Before,
@@ -41,7 +41,7 @@ enum Phase {
     After,
 }
 
-/// A request as it is known at the time of the measurement.
+/// A client request, in its state at the time when the service levels are computed.
 #[derive(Clone, Copy, Debug)]
 struct Request {
     source: usize,
@@ -63,7 +63,7 @@ impl Request {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct FaultPeriod {
     pub start: Instant,
-    /// `None` if a fault is still active.
+    /// When the last fault of the period healed, or `None` if one is still active.
     pub end: Option<Instant>,
 }
 
@@ -78,10 +78,11 @@ impl FaultPeriod {
 #[derive(Clone, Debug)]
 pub(crate) struct Level {
     pub group: Group,
-    /// The group's key in `slo`.
+    /// The name of this group of requests, as used in the scenario's `slo` map.
     pub name: String,
     pub whole_run: Stats,
-    /// Requests that ended before the first fault. Without a fault, that is all of them.
+    /// Statistics of the requests that ended before the first fault, or of all requests if there
+    /// was no fault.
     pub before: Stats,
     /// Requests that started while a fault was active, or were in flight when one began.
     pub during: Stats,
@@ -89,7 +90,8 @@ pub(crate) struct Level {
     pub after: Stats,
     /// The slowest recovery of any request kind and traffic source in the group.
     pub recovery: Recovery,
-    /// For each fault period, the start of the last request that it degraded.
+    /// For each period with active faults, the start time of the last request that they degraded,
+    /// if any.
     degraded_until: Vec<Option<Instant>>,
 }
 
@@ -98,11 +100,12 @@ pub(crate) struct Level {
 pub(crate) struct ServiceLevels {
     /// The time of the measurement.
     pub now: Instant,
-    /// Disjoint periods, oldest first.
+    /// The periods in which any fault was active, oldest first. They do not overlap.
     pub faults: Vec<FaultPeriod>,
-    /// All requests, then each request kind, then each traffic source.
+    /// The service level of each group of requests: first all requests together, then each request
+    /// type, then each traffic source.
     pub levels: Vec<Level>,
-    /// In the order in which they started.
+    /// All client requests, ordered by start time.
     requests: Vec<Request>,
 }
 
@@ -141,8 +144,8 @@ impl ServiceLevels {
         &self.levels[0]
     }
 
-    /// Lists the request kinds and traffic sources that had requests. It omits an only kind and an
-    /// only source, which would repeat [`ServiceLevels::overall`].
+    /// Lists the service levels per request type and per traffic source. It omits groups with no
+    /// requests, and groups with all of them, which would repeat [`ServiceLevels::overall`].
     pub(crate) fn breakdown(&self) -> impl Iterator<Item = &Level> {
         let total = self.overall().whole_run.started();
         self.levels.iter().filter(move |level| (1..total).contains(&level.whole_run.started()))
@@ -156,7 +159,8 @@ impl ServiceLevels {
         Stats::of(requests.filter(|request| group.contains(request.source, request.kind)))
     }
 
-    /// Measures consecutive periods of length `step` from `start` until now, for a chart.
+    /// Returns the statistics of a group's requests for each interval of length `step` from `start`
+    /// until now, for plotting.
     pub(crate) fn series(&self, group: Group, start: Instant, step: Span) -> Vec<Stats> {
         let starts = (start.0..self.now.0).step_by(step.0.max(1) as usize).map(Instant);
         starts.map(|start| self.between(group, start..start + step)).collect()

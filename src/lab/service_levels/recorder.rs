@@ -36,7 +36,8 @@ struct FaultEntry {
     end: Option<Stamp>,
 }
 
-/// An observer of a trace at `TraceLevel::Milestones` or above.
+/// Collects requests and fault periods from a trace, so that service levels can be computed. The
+/// trace level must be `TraceLevel::Milestones` or above.
 #[derive(Clone, Debug)]
 pub(crate) struct Recorder {
     layout: Arc<Layout>,
@@ -45,7 +46,7 @@ pub(crate) struct Recorder {
     /// The index in `requests` of each open request.
     open: BTreeMap<u64, usize>,
     faults: Vec<FaultEntry>,
-    /// The last result of `sampled`.
+    /// Cache of the service levels that `sampled` last computed.
     sample: Arc<Mutex<Option<Arc<ServiceLevels>>>>,
 }
 
@@ -59,8 +60,8 @@ impl Recorder {
         Some(Recorder { layout, groups, requests, open, faults, sample })
     }
 
-    /// Runs a new trial of `scenario` to the scenario's end, and returns its service levels if it
-    /// is a service graph.
+    /// Runs a freshly created `trial` to the end of `scenario`, and returns its service levels, or
+    /// `None` if the scenario is not a service graph.
     pub(crate) fn measure(scenario: &Scenario, trial: &mut Trial) -> Option<ServiceLevels> {
         let (mut recorder, end) = (Recorder::new(scenario), Instant(scenario.until.0));
         trial.run(end, |record, _| {
@@ -76,7 +77,8 @@ impl Recorder {
         let stamp = Stamp { at: record.at, id: record.id };
         match record.what {
             EventKind::Client(report) => self.observe_request(report, stamp),
-            // A fault that waits for a trigger is injected long before it begins.
+            // Start the fault period when the fault takes effect, not when it is injected, because
+            // it may first wait for a trigger.
             EventKind::Pulled { fault, .. } if self.active(fault).is_none() => {
                 self.faults.push(FaultEntry { fault, start: stamp, end: None });
                 self.sample = Arc::default();
@@ -115,7 +117,8 @@ impl Recorder {
         }
     }
 
-    /// Forgets record `next` and all later ones, for a branch that continues from there.
+    /// Discards everything recorded from trace record `next` onward, so that a new branch of the
+    /// run can continue from there.
     pub(crate) fn truncate(&mut self, next: EventId) {
         self.requests.retain(|request| request.start.id < next);
         self.open.clear();
@@ -158,7 +161,7 @@ impl Recorder {
         Arc::clone(sample.get_or_insert_with(|| Arc::new(self.levels(now))))
     }
 
-    /// Merges the faults that overlap.
+    /// Returns the periods up to `now` in which any fault was active, merging those that overlap.
     fn fault_periods(&self, now: Instant) -> Vec<FaultPeriod> {
         let mut periods: Vec<FaultPeriod> = Vec::new();
         for fault in self.faults.iter().take_while(|fault| fault.start.at <= now) {

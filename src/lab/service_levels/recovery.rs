@@ -10,43 +10,45 @@ use super::{FaultPeriod, Phase, Request, State, Stats};
 use crate::protocols::mesh::Kind;
 use crate::sim::{Instant, Span};
 
-/// A response is slow if it takes this many times the baseline's p99.
+/// A response counts as slow if it takes more than this many times the p99 latency measured before
+/// the first fault.
 const SLOW_FACTOR: u64 = 2;
-/// A request that takes this many times the baseline's p99 is not explained by chance.
+/// A single request counts as degraded if it takes more than this many times the p99 latency
+/// measured before the first fault.
 const OUTLIER_FACTOR: u64 = 10;
-/// The shortest wait after which an open request can be overdue.
+/// Minimum time that an unanswered request must wait before it counts as failed.
 const OVERDUE_MIN: Span = Span::millis(250);
-/// The log-likelihood ratio at which a stream counts as degraded. A false alarm takes at least
-/// e^12, or 160,000, requests on average.
+/// The CUSUM threshold: the log-likelihood ratio at which requests count as degraded. A false alarm
+/// takes at least e^12, or 160,000, requests on average.
 const ALARM: f64 = 12.0;
 
-/// How a group of requests came through the faults, from best to worst.
+/// Whether and when a group of requests recovered from the faults, ordered from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Recovery {
     /// There was no request since the fault began, or none before it to compare with.
     Unknown,
-    /// No different from before the fault.
+    /// The requests fared no worse than before the fault.
     Unaffected,
-    /// Back to normal this long after the fault began, while it was still active.
+    /// The requests returned to normal while the fault was still active, this long after it began.
     DuringFault(Span),
-    /// Back to normal this long after the fault ended.
+    /// The requests returned to normal this long after the fault ended.
     AfterFault(Span),
-    /// Still degraded at the end.
+    /// The requests were still degraded at the end of the run.
     NotRecovered,
 }
 
-/// The result for the requests of one kind from one traffic source.
+/// The recovery analysis for the requests of one type from one traffic source.
 pub(super) struct Stream {
     pub source: usize,
     pub kind: Kind,
-    /// The worst result of any fault period.
+    /// The worst recovery from any of the run's fault periods.
     pub recovery: Recovery,
     /// For each fault period, the start of the last degraded request.
     pub degraded_until: Vec<Option<Instant>>,
 }
 
-/// Flags the requests that took too long, then computes outage and recovery times for each stream
-/// of requests.
+/// Marks long-unanswered requests as overdue, then computes the recovery time for each combination
+/// of traffic source and request type.
 pub(super) fn analyse(requests: &mut [Request], faults: &[FaultPeriod]) -> Vec<Stream> {
     let background = Stats::of(requests.iter().filter(|it| it.phase == Phase::Before));
     let mut streams: BTreeMap<(usize, Kind), Vec<&mut Request>> = BTreeMap::new();
@@ -57,8 +59,8 @@ pub(super) fn analyse(requests: &mut [Request], faults: &[FaultPeriod]) -> Vec<S
         let before = requests.iter().map(|it| &**it).filter(|it| it.phase == Phase::Before);
         let baseline = Stats::of(before);
         mark_overdue(&mut requests, &baseline);
-        // Requests that started after an undecided one are mostly those that ended quickly, so
-        // they would make the end of the run look better than it is.
+        // Stop at the first request whose outcome is still unknown. Later ones that have finished
+        // are mostly fast ones, which would bias the result.
         let is_decided = |it: &&Request| it.state != State::Pending || is_slow(it, &baseline);
         let decided: Vec<&Request> =
             requests.iter().map(|it| &**it).take_while(is_decided).collect();
@@ -68,8 +70,8 @@ pub(super) fn analyse(requests: &mut [Request], faults: &[FaultPeriod]) -> Vec<S
     streams.into_iter().map(analyse).collect()
 }
 
-/// An open request is overdue once it has waited far longer than usual, and longer than any
-/// response took. The second condition keeps a service that is merely slow at 100% success.
+/// Marks an unanswered request as overdue if it has waited far longer than usual, and longer than
+/// any response took. The second condition keeps a service that is merely slow at 100% success.
 fn mark_overdue(requests: &mut [&mut Request], baseline: &Stats) {
     let slowest = requests.iter().filter(|it| it.is_success()).map(|it| it.took).max();
     let usual = baseline.p99.map(|p99| Span(p99.0 * SLOW_FACTOR));
@@ -88,8 +90,9 @@ fn exceeds(request: &Request, baseline: &Stats, factor: u64) -> bool {
         && baseline.p99.is_some_and(|p99| request.took.0 > p99.0 * factor)
 }
 
-/// Returns a stream's worst recovery, and the start of the last degraded request in each period.
-/// `background` is the baseline of all streams together.
+/// Returns the worst recovery of `requests` from any fault period, and the start of the last
+/// degraded request in each period. `baseline` describes these requests before the first fault, and
+/// `background` describes all requests before it.
 fn recover(
     requests: &[&Request],
     [baseline, background]: [&Stats; 2],
@@ -115,21 +118,24 @@ fn recover(
     (worst, degraded_until)
 }
 
-/// Finds the requests that the baseline does not explain.
+/// Finds the requests that failed, were partial or were slow more often than the pre-fault
+/// `baseline` can explain.
 fn degraded(requests: &[&Request], baseline: &Stats, background: &Stats) -> Degraded {
     let during = Stats::of(requests.iter().copied().filter(|it| it.phase == Phase::During));
-    // A short baseline can lack a symptom by chance, which the other streams then show.
+    // A short baseline may have no failures by chance, so count them as new only if they also far
+    // exceed the pre-fault rate of all traffic.
     let is_new = |count: fn(&Stats) -> u64| {
         let expected = (count(background) * during.requests).div_ceil(background.requests.max(1));
         count(baseline) == 0 && count(&during) > 3 * expected
     };
     let (are_failures_new, are_partials_new) = (is_new(Stats::failed), is_new(|it| it.partial));
     let usual = |count: u64| (count as f64 + 0.5) / (baseline.requests as f64 + 1.0);
-    // At most 1% of the baseline is above its own p99.
+    // Start one test each for failed, partial and slow requests. The usual rate of slow ones is at
+    // most 1%, since slow means above the baseline's p99.
     let fresh = [usual(baseline.failed()), usual(baseline.partial), 0.01].map(Cusum::new);
     let (mut tests, mut degraded) = (fresh, Degraded::default());
     for (index, request) in requests.iter().enumerate() {
-        // Once a degradation is over, a relapse needs new evidence.
+        // Reset the tests after enough normal requests, so that a relapse needs new evidence.
         if degraded.last.is_some_and(|last| index == last + 1 + degraded.quiet_needed()) {
             tests = fresh;
         }
@@ -150,10 +156,10 @@ fn degraded(requests: &[&Request], baseline: &Stats, background: &Stats) -> Degr
     degraded
 }
 
-/// The degraded requests of a stream, and the gaps of normal requests between them.
+/// Summarises the degraded requests in a sequence, and the runs of normal requests between them.
 #[derive(Default)]
 struct Degraded {
-    /// The index of the last one.
+    /// The index of the last degraded request.
     last: Option<usize>,
     count: usize,
     total_gap: usize,
@@ -168,14 +174,16 @@ impl Degraded {
         self.longest_gap = self.longest_gap.max(gap);
     }
 
-    /// Returns how many normal requests in a row show that the degradation is over: more than its
-    /// longest gap, and than five times its mean gap.
+    /// Returns how many consecutive normal requests are needed to conclude that the degradation is
+    /// over: more than the longest gap between degraded requests, and more than five times the mean
+    /// gap.
     fn quiet_needed(&self) -> usize {
         self.longest_gap.max(5 * self.total_gap / self.count.max(1)) + 2
     }
 }
 
-/// Classifies a degradation whose last request has the index `last`.
+/// Determines whether and when `requests` recovered from a fault, given the index `last` of the
+/// last degraded one.
 fn recovery(
     requests: &[&Request],
     last: usize,
@@ -189,7 +197,8 @@ fn recovery(
         _ if in_fault >= quiet_needed && period.overlaps(at, period.start.max(at)) => {
             Recovery::DuringFault(at.since(period.start))
         }
-        // If another fault follows, that one decides whether the stream recovers in the end.
+        // If another fault follows, count this one as recovered from. The last fault determines
+        // whether the requests are still degraded at the end.
         Some(end) if has_next_period || later.len() >= quiet_needed => {
             Recovery::AfterFault(at.since(end))
         }
@@ -198,17 +207,20 @@ fn recovery(
     }
 }
 
-/// A one-sided CUSUM test for a rise in how often a symptom occurs.
+/// A one-sided CUSUM test that detects a rise in the rate of a symptom, such as failed or slow
+/// requests.
 #[derive(Clone, Copy)]
 struct Cusum {
-    /// The log-likelihood ratios of a request with and without the symptom.
+    /// The log-likelihood ratio added for a request that has the symptom. `without` is added for
+    /// one that does not.
     with: f64,
     without: f64,
     sum: f64,
 }
 
 impl Cusum {
-    /// Tests the `usual` probability against five times its odds, and at least 5%.
+    /// Creates a test of whether a symptom's probability has risen from `usual` to five times those
+    /// odds, or to 5% if that is higher.
     fn new(usual: f64) -> Cusum {
         let raised = (5.0 * usual / (1.0 + 4.0 * usual)).max(0.05);
         let (with, without) =
@@ -216,9 +228,11 @@ impl Cusum {
         Cusum { with, without, sum: 0.0 }
     }
 
-    /// Adds a request, and returns whether it raises the alarm.
+    /// Adds one request to the test, and returns whether the cumulative sum has reached the alarm
+    /// threshold.
     fn add(&mut self, has_symptom: bool) -> bool {
-        // The cap makes the alarm end soon after the symptom does, however long it has lasted.
+        // Cap the sum at `ALARM`, so that the alarm clears soon after the symptom stops, however
+        // long it has lasted.
         let step = if has_symptom { self.with } else { self.without };
         self.sum = (self.sum + step).clamp(0.0, ALARM);
         self.sum >= ALARM

@@ -6,14 +6,15 @@ use crate::sim::{Rate, Span};
 /// The outcomes of a set of requests.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Stats {
-    /// Requests that succeeded, failed or are overdue.
+    /// Number of requests with a known outcome: those that succeeded, failed, or have waited so
+    /// long that they count as failed.
     pub requests: u64,
     /// Requests that got a response, complete or partial.
     pub succeeded: u64,
     pub partial: u64,
     /// Open requests that have waited much longer than any response took. They count as failed.
     pub overdue: u64,
-    /// Open requests that may yet succeed. They are not among `requests`.
+    /// Number of in-flight requests that may yet succeed. They are not counted in `requests`.
     pub pending: u64,
     /// The median latency of the responses.
     pub p50: Option<Span>,

@@ -38,8 +38,8 @@ impl Session {
         &self.current.requests
     }
 
-    /// Returns the recorder of the current branch's service levels, if the scenario is a service
-    /// graph. Pass it [`Session::clock`] to measure up to the current position.
+    /// Returns the recorder of success rates and latencies for the current branch, if the scenario
+    /// is a service graph. Pass it [`Session::clock`] to measure up to the current position.
     pub(crate) fn service_levels(&self) -> Option<&Recorder> {
         self.current.service_levels.as_ref()
     }
@@ -57,7 +57,8 @@ impl Session {
         self.current.frontier.meter.as_ref().map(|meter| meter.until(now)).unwrap_or_default()
     }
 
-    /// Returns the recent calls of a service graph at the current position.
+    /// Returns statistics on recent calls between services at the current position, or `None` if
+    /// the scenario is not a service graph.
     pub(crate) fn call_meter(&self) -> Option<&CallMeter> {
         self.here().meter.as_ref().map(|meter| &meter.calls)
     }
@@ -84,7 +85,8 @@ impl Session {
         self.here().course.world().next_record()
     }
 
-    /// Iterates over the in-memory records up to the position, newest first.
+    /// Iterates over the in-memory trace records up to the session's current position, newest
+    /// first.
     pub fn newest_records(&self) -> impl Iterator<Item = &Record> {
         let next = self.next_record().0;
         (0..next).rev().map_while(move |id| self.record(EventId(id)))
@@ -109,7 +111,8 @@ impl Session {
         self.current.signals.iter().take_while(move |signal| signal.event() < next)
     }
 
-    /// Iterates over the oracles' signals before the record `end`, newest first.
+    /// Iterates over the findings that oracles raised or cleared before the trace record `end`,
+    /// newest first.
     pub fn signals_before(&self, end: EventId) -> impl Iterator<Item = &Signal> {
         self.current.signals.iter().rev().skip_while(move |signal| signal.event() >= end)
     }
@@ -119,28 +122,30 @@ impl Session {
         self.panel().active_findings().collect()
     }
 
-    /// Returns each oracle's verdict at the position.
+    /// Returns each oracle's verdict at the session's current position.
     pub fn verdicts(&self) -> Vec<Verdict> {
         self.panel().verdicts(self.position().at)
     }
 
-    /// Returns the oracles, in their state at the position.
+    /// Returns the oracles, in their state at the session's current position.
     pub fn panel(&self) -> &OracleSet {
         &self.here().panel
     }
 
-    /// Iterates over the milestones of the current branch, including those after the position.
+    /// Iterates over the notable events (such as elections) of the current branch, including those
+    /// after the current position.
     pub fn milestones(&self) -> impl DoubleEndedIterator<Item = &Milestone> {
         self.current.milestones.iter()
     }
 
-    /// Iterates over the fault injections and heals up to the position.
+    /// Iterates over the fault injections and heals up to the session's current position.
     pub fn fates(&self) -> impl Iterator<Item = (EventId, FaultId, FaultStatus)> {
         let next = self.next_record();
         self.current.fates.iter().copied().take_while(move |(record, ..)| *record < next)
     }
 
-    /// Lists the faults injected up to the position, with their statuses.
+    /// Lists the faults injected up to the session's current position, each with its status:
+    /// latent, active or healed.
     pub fn faults(&self) -> Vec<(Fault, FaultStatus)> {
         let next = self.next_record();
         let mut stages: BTreeMap<FaultId, FaultStatus> =

@@ -1,7 +1,7 @@
 //! Tracks the recent calls between services and the life cycle of their instances.
 //!
-//! It follows the trace, because whether a response was in time depends on events that may be much
-//! older than the period shown.
+//! The statistics are updated from every trace record, because whether a response arrived before
+//! its timeout depends on events that may be much older than the period shown.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -15,14 +15,15 @@ use crate::sim::{
 const BUCKET: Span = Span::millis(100);
 /// The period over which calls are counted.
 const WINDOW: Span = Span::secs(2);
-/// The longer period for an edge with at most `RARE_MAX` calls in it, whose figures would otherwise
-/// come and go.
+/// The longer period used to count infrequent calls (at most `RARE_MAX` in this period), whose
+/// statistics would otherwise flicker on and off.
 const RARE_WINDOW: Span = Span::secs(10);
 const RARE_MAX: u32 = 30;
-/// The time for which calls must have been open, with no success, to count as stalled.
+/// Calls to a service count as stalled once one has been unanswered, and none has succeeded, for
+/// this long.
 const STALL: Span = Span::secs(1);
 
-/// Numbers of attempts.
+/// Counts of call attempts by outcome.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Counts {
     pub sent: u32,
@@ -61,7 +62,8 @@ impl Counts {
     }
 }
 
-/// The recent attempts on one edge, or the recent requests of one traffic source.
+/// Statistics on the recent calls from one service to another, or on the recent requests of one
+/// traffic source.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Calls {
     pub counts: Counts,
@@ -109,8 +111,8 @@ impl History {
         *self.bucket(now).failed.entry(why).or_default() += 1;
     }
 
-    /// Closes the attempt that timed out. Attempts on one edge share a timeout, so it is the
-    /// oldest.
+    /// Removes the attempt from `caller` to `callee` that just timed out. They all have the same
+    /// timeout, so it is the oldest.
     fn expire(&mut self, caller: Address, callee: Address) {
         let oldest = self.open.range((caller, callee, 0)..=(caller, callee, u64::MAX)).next();
         if let Some((&attempt, _)) = oldest {
@@ -118,7 +120,8 @@ impl History {
         }
     }
 
-    /// Sums the recent buckets. Attempts older than `timeout` were cancelled by their caller.
+    /// Returns the call statistics for the recent period. Unanswered attempts older than `timeout`
+    /// are ignored, because their caller has cancelled them.
     fn recent(&self, now: Instant, timeout: Span) -> Calls {
         let sum = |window: Span| {
             let mut counts = Counts::default();
@@ -148,7 +151,7 @@ pub(crate) enum Phase {
     Starting,
 }
 
-/// What the trace has said about an instance.
+/// The state of a service instance, as derived from the trace.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Instance {
     pub phase: Phase,
@@ -160,9 +163,9 @@ pub(crate) struct Instance {
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CallMeter {
-    /// By the service indices of the caller and the callee.
+    /// Call history for each pair of services, keyed by the indices of the caller and the callee.
     edges: BTreeMap<(usize, usize), History>,
-    /// By the service index of the traffic source.
+    /// Request history for each traffic source, keyed by its index in the service graph.
     sources: BTreeMap<usize, History>,
     instances: BTreeMap<Address, Instance>,
 }
@@ -248,7 +251,8 @@ impl CallMeter {
         }
     }
 
-    /// Returns the recent attempts on an edge whose attempts last at most `timeout`.
+    /// Returns statistics on the recent calls between two services, given as caller and callee
+    /// indices. `timeout` is the caller's timeout.
     pub(crate) fn edge(&self, edge: (usize, usize), now: Instant, timeout: Span) -> Calls {
         self.edges.get(&edge).map(|history| history.recent(now, timeout)).unwrap_or_default()
     }

@@ -23,12 +23,12 @@ pub enum RunCommand {
     },
     /// Heals a fault.
     Heal(FaultId),
-    /// Turns a switch on or off.
+    /// Turns a runtime feature toggle, such as `retry` or `pre_vote`, on or off.
     Set {
         /// Name of the switch.
         #[serde(deserialize_with = "crate::mechanisms::deserialize_switch")]
         switch: String,
-        /// The new state.
+        /// Whether to turn the toggle on.
         on: bool,
     },
 }
@@ -60,9 +60,9 @@ pub struct Fault {
 pub enum FaultStatus {
     /// Injected, but without any effect so far (latent).
     Dormant,
-    /// It has contributed to at least one event.
+    /// The fault has affected at least one event.
     Active,
-    /// Removed, although its effects may persist.
+    /// The fault has been removed, although its effects may persist.
     Healed,
 }
 

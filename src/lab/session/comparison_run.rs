@@ -13,7 +13,7 @@ use crate::sim::{Address, EventId, EventKind, Instant, Record};
 pub struct ComparisonRun {
     /// The comparison run's own session.
     pub session: Session,
-    /// The result of the comparison so far.
+    /// How far the two runs are identical, and where they first diverge.
     pub shared: Shared,
     /// A replay of the primary run from its start. It is needed only if the primary run has already
     /// dropped its earliest records from memory.
@@ -95,8 +95,8 @@ impl ComparisonRun {
 }
 
 impl Shared {
-    /// Compares the new records of both runs. Those at the current instant are left for later,
-    /// since they may be incomplete.
+    /// Compares the trace records that both runs have produced since the last call. Records at the
+    /// current instant are left for later, since more of them may follow.
     fn read(&mut self, runs: [&Session; 2]) {
         let until = runs[0].clock().min(runs[1].clock());
         while self.parting.is_none() {

@@ -40,7 +40,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// Returns the glyph that marks this kind on the timeline.
+    /// Returns the symbol that marks this kind of event on the timeline.
     pub const fn glyph(self) -> char {
         match self {
             Kind::Election => '♛',
@@ -81,7 +81,7 @@ pub enum MilestoneEvent {
         node: Address,
         /// The reported status.
         healthy: bool,
-        /// The kind of probe.
+        /// The kind of health probe that the monitor used, such as `ping`.
         by: &'static str,
     },
     /// A node entered or left the gray state, in which clients see failures that monitors do not.
@@ -101,7 +101,7 @@ pub enum MilestoneEvent {
     Injected(FaultId),
     /// A fault was healed.
     Healed(FaultId),
-    /// A switch was set to this state.
+    /// The named feature toggle was turned on (`true`) or off.
     Switched(&'static str, bool),
     /// A node's process state changed.
     Life(Address, ProcessState),
@@ -112,23 +112,24 @@ pub enum MilestoneEvent {
 /// A notable event and its position in the run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Milestone {
-    /// Position in steps.
+    /// Number of simulation steps from the start of the run to the event.
     pub moves: u64,
     /// Simulated time.
     pub at: Instant,
     /// The trace record of the event.
     pub record: EventId,
-    /// The event.
+    /// What happened, such as an election or a fault injection.
     pub what: MilestoneEvent,
 }
 
-/// Reports about the same node that are at most this far apart form a single milestone.
+/// Repeated suspicions or anomalies about one node that are at most this far apart are marked only
+/// once on the timeline.
 const DEDUP_WINDOW: Span = Span::secs(1);
 
 /// Deduplication state, so that many nodes reporting the same event produce one milestone.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Reported {
-    /// The highest decided slot.
+    /// The highest log index that has been reported as committed.
     decided: u64,
     /// The latest epoch that had a leader.
     led: u64,
@@ -210,7 +211,8 @@ impl Milestone {
         Some(Milestone { moves, at: record.at, record: record.id, what })
     }
 
-    /// Returns milestones for the nodes that entered or left the gray state with this record.
+    /// Returns a milestone for each node whose gray failure (clients see errors that monitors miss)
+    /// began or ended with this record.
     pub(super) fn of_views(record: &Record, moves: u64, truth: &GroundTruth) -> Vec<Milestone> {
         let mut found: Vec<Milestone> = Vec::new();
         // Only these records update what clients and monitors have observed. For any other record,
@@ -225,7 +227,8 @@ impl Milestone {
         for change in views.changes().iter().filter(|c| Cell::Gray == c.was || Cell::Gray == c.is) {
             let eye = views.eyes().iter().find(|eye| eye.monitor == change.monitor);
             let Some(monitor) = eye.map(|eye| (eye.monitor, eye.probe)) else { continue };
-            // Merge the same change across monitors into one milestone.
+            // If several monitors are involved in the same change for the same node, list them all
+            // in one milestone.
             match found.last_mut().map(|last| &mut last.what) {
                 Some(MilestoneEvent::Gray { node, monitors, is, .. })
                     if (*node, *is) == (change.node, change.is) =>

@@ -37,15 +37,17 @@ use crate::sim::{
 /// A target position for `Session::seek`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Seek {
-    /// The position after this many steps.
+    /// The position after this many simulation steps (events or inputs).
     Moves(u64),
     /// The last step at or before an instant.
     Time(Instant),
-    /// The step that produced a record.
+    /// The simulation step that produced the trace record with this id.
     Record(EventId),
-    /// The next milestone of a kind. `None` matches any kind except commits.
+    /// The next notable event of the given kind, such as an election. `None` matches any kind
+    /// except commits.
     Next(Option<Kind>),
-    /// The previous milestone of a kind. `None` matches any kind except commits.
+    /// The previous notable event of the given kind, such as an election. `None` matches any kind
+    /// except commits.
     Previous(Option<Kind>),
     /// The start of the run.
     Start,
@@ -53,10 +55,12 @@ pub enum Seek {
     End,
 }
 
-/// Minimum number of steps before the position that are replayed to regenerate evicted records.
+/// Minimum number of simulation steps that are replayed when the user seeks to a point whose trace
+/// records have been evicted from memory.
 const REPLAY_STEPS_MIN: u64 = 256;
 
-/// An inactive branch, with its faults and user commands.
+/// An alternative history of the run that the user is not currently viewing, with its faults and
+/// user commands.
 #[derive(Clone, Debug)]
 struct InactiveBranch {
     timeline: Timeline,
@@ -168,7 +172,8 @@ impl Session {
         self.past.as_ref().unwrap_or(&self.current.frontier)
     }
 
-    /// Returns the current position, which may be behind the frontier.
+    /// Returns the point in the run that is being viewed. After a rewind, it is earlier than the
+    /// furthest point simulated.
     pub fn position(&self) -> Position {
         self.here().position()
     }
@@ -189,12 +194,12 @@ impl Session {
         self.clock
     }
 
-    /// Returns a hash of all events up to the position.
+    /// Returns a hash of all events up to the session's current position.
     pub fn digest(&self) -> u64 {
         self.here().course.world().digest()
     }
 
-    /// Returns whether a replay's digest is that of the run up to the position.
+    /// Returns whether `digest`, as stored in a replay, matches the run up to the current position.
     pub(crate) fn has_digest(&self, digest: u64) -> bool {
         digest == self.digest() || digest == self.here().course.world().event_digest()
     }
@@ -221,8 +226,8 @@ impl Session {
         false
     }
 
-    /// Extends the timeline towards `target` without moving the position, so that later seeks are
-    /// fast. Returns whether it got there within `moves_max` steps.
+    /// Simulates ahead towards `target` without changing the point being viewed, so that later
+    /// seeks are fast. Returns whether it got there within `moves_max` steps.
     pub(crate) fn simulate_ahead(&mut self, target: Instant, moves_max: u64) -> bool {
         let mut sink = TraceSink::new(TraceLevel::Everything);
         let here = self.past.is_none().then(|| (*self.current.frontier).clone());
@@ -331,7 +336,8 @@ impl Session {
         self.seek(Seek::Moves(here.position().moves))
     }
 
-    /// Regenerates the records before the position if the trace buffer has evicted them.
+    /// Replays the steps leading up to the current position, if their trace records have been
+    /// evicted from memory.
     fn regenerate_records(&mut self) {
         self.again.clear();
         let position = self.position().moves;
@@ -436,7 +442,8 @@ impl Session {
     }
 }
 
-/// Returns the `'static` name of a switch, or an empty string if the run has no such switch.
+/// Looks up a switch (a runtime feature toggle) by name, and returns that name as a `&'static str`,
+/// or an empty string if the run has no such switch.
 fn intern(session: &Session, name: &str) -> &'static str {
     if name == CAPACITY_LIMIT && session.scenario.has_unlimited_capacity() {
         return CAPACITY_LIMIT;

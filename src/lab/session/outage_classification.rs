@@ -36,7 +36,8 @@ pub(crate) fn explains(session: &Session, finding: &Finding) -> bool {
     explains_at(session, finding.property, finding.subject, session.clock())
 }
 
-/// Like `explains`, for a finding at an earlier instant.
+/// Returns whether a gray-failure or false-alarm finding is explained by an outage of its node at
+/// `instant`.
 pub(crate) fn explains_at(
     session: &Session,
     property: &str,

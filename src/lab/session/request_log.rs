@@ -18,7 +18,7 @@ pub(crate) enum Status {
     Slow,
     /// The service refused or aborted it.
     Rejected,
-    /// The client gave up without a response.
+    /// The client timed out without receiving a response.
     Failed,
 }
 
@@ -61,7 +61,7 @@ pub(crate) struct Finished {
 #[derive(Clone, Debug)]
 pub(crate) struct RequestLog {
     finished: Vector<Finished>,
-    /// `None` if the scenario has no latency SLO.
+    /// The latency SLO above which a request counts as slow, or `None` if the scenario has none.
     slo: Option<Span>,
 }
 
@@ -74,7 +74,7 @@ impl RequestLog {
         self.slo
     }
 
-    /// Adds the request that `record` finished.
+    /// Logs a request as finished. `record` is the trace record of its completion.
     pub(crate) fn push(&mut self, request: &Operation, record: &Record) {
         let latency = record.at.since(request.called_at);
         let mut totals = self.totals(self.finished.len());

@@ -24,11 +24,11 @@ const ZONES: usize = 3;
 /// A single change to a scenario.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Change {
-    /// Sets the switch of a mechanism or protocol option from the start of the run.
+    /// Turns a mechanism or protocol option on or off from the start of the run.
     Switch {
-        /// Name of the switch.
+        /// Name of the feature toggle, such as `pre_vote`.
         switch: &'static str,
-        /// The new state.
+        /// Whether to turn the feature toggle on.
         on: bool,
     },
     /// Uses majority quorums, so that any two quorums intersect.
@@ -84,8 +84,8 @@ impl Change {
         (changed != written && changed.check().is_ok()).then_some(changed)
     }
 
-    /// Starts a run of the changed scenario. It keeps `custom` unless this change selects another
-    /// protocol. Returns `None` if the change does not apply.
+    /// Starts a run of the scenario with this change applied, or returns `None` if it does not
+    /// apply. The `custom` protocol is kept unless the change selects another protocol.
     pub(crate) fn start(
         &self,
         scenario: &Scenario,
@@ -102,10 +102,11 @@ impl Change {
         *self != Change::Majorities || session.custom_protocol().is_none()
     }
 
-    /// Lists the changes worth trying in a run: toggling each switch, majority quorums, spreading
-    /// over zones, and more nodes.
+    /// Lists the changes that might prevent a failure: flipping each feature toggle in `switches`,
+    /// majority quorums, spreading over zones, and more nodes.
     pub fn all(scenario: &Scenario, switches: &[(&'static str, bool)]) -> Vec<Change> {
-        // A service graph has settings instead of switches, so try changes to its settings.
+        // A service graph's mechanisms are configured by settings rather than feature toggles, so
+        // try changing those.
         if let ProtocolSpec::Mesh(spec) = &scenario.protocol {
             let settings = services::worth_trying(spec).into_iter().map(Change::Setting);
             return settings.filter(|change| change.apply(scenario).is_some()).collect();
@@ -219,7 +220,8 @@ impl Change {
         })
     }
 
-    /// Returns what the change sets, without the value. Two values of one setting share it.
+    /// Returns the name of the setting that the change modifies, without its value, so that changes
+    /// to the same setting can be grouped.
     pub(crate) fn subject(&self) -> String {
         match self {
             Change::Setting(text) => overrides::parts(text).map_or(&**text, |it| it.0).to_owned(),
@@ -227,7 +229,7 @@ impl Change {
         }
     }
 
-    /// Returns `true` for every change except turning a switch off.
+    /// Returns `true` for every change except one that turns a feature toggle off.
     pub fn adds(&self) -> bool {
         !matches!(self, Change::Switch { on: false, .. })
     }
@@ -261,7 +263,7 @@ fn has_majorities(scenario: &Scenario) -> bool {
         ProtocolSpec::MultiPaxos(spec) => {
             are([spec.prepare_quorum, spec.accept_quorum]) && !spec.disjoint_quorums
         }
-        // A sloppy quorum has a switch of its own.
+        // Ignore `sloppy` here, because turning it off is tried as a separate change.
         ProtocolSpec::QuorumStore(spec) => are([spec.read, spec.write]),
         _ => false,
     }
@@ -290,14 +292,15 @@ fn fullest(scenario: &Scenario) -> (String, u16) {
     zones.into_iter().max_by_key(|(_, count)| *count).unwrap_or_default()
 }
 
-/// Names the zone with the most nodes. `unnamed` is used if the scenario has no zones.
+/// Describes how many nodes are in the largest zone: `3 of 5 nodes in zone a`. `unnamed` stands for
+/// the zone if it has no name.
 fn crowded(scenario: &Scenario, unnamed: &str) -> String {
     let (zone, count) = fullest(scenario);
     let place = if zone.is_empty() { unnamed.to_owned() } else { format!("zone {zone}") };
     format!("{count} of {} nodes in {place}", scenario.nodes)
 }
 
-/// Returns the name of a switch's mechanism in JSON output.
+/// Returns the name, as used in JSON output, of the mechanism that a feature toggle controls.
 pub fn name_of(switch: &str) -> String {
     mechanisms::of_switch(switch).map_or_else(|| switch.replace('_', " "), |m| m.name.to_owned())
 }
@@ -338,7 +341,8 @@ pub fn as_written(session: &Session) -> Scenario {
         })
     };
     let names = Names::of(&scenario);
-    // A fault that heals by itself leaves no `Heal` input. Its duration is in its command.
+    // Collect the durations from the user's inject commands, because a fault that heals by itself
+    // has no `Heal` input.
     let mut durations = session.acts().iter().filter_map(|(_, command)| match command {
         RunCommand::Inject { heal_after, .. } => Some(*heal_after),
         _ => None,

@@ -1,6 +1,7 @@
 //! Samples the state and the traffic of a service graph once per simulated second.
 //!
-//! Like an oracle, the meter reads only the trace, so a session and a rerun give the same samples.
+//! Samples are derived only from the trace, so an interactive session and a non-interactive rerun
+//! give the same ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -43,13 +44,13 @@ pub enum State {
     Ramping,
     /// Operators have lost the remote access that they need for a repair.
     LockedOut,
-    /// The instance has been promoted to primary, and still is.
+    /// The instance was promoted in a failover and is still the primary.
     Promoted,
     /// The instance was the primary, and refuses requests because another was promoted.
     Demoted,
     /// The instance has writes that the new primary lacks.
     Diverged,
-    /// The instance serves data that is older than its `max_lag`.
+    /// The instance is a replica whose replication lag exceeds its `max_lag` setting.
     Lagging,
     /// Operators are restoring the instance.
     Restoring,
@@ -59,7 +60,7 @@ pub enum State {
     NoLease,
     /// The instance crashes at every start, because of an update on its disk.
     CrashLoop,
-    /// The instance has published its release, even if that was withdrawn since.
+    /// The instance has published a software update, even if the update has since been withdrawn.
     Published,
 }
 
@@ -81,7 +82,7 @@ const STATES: [State; 15] = [
     State::Published,
 ];
 
-/// The graph at one instant, with its traffic since the previous sample.
+/// The state of a service graph at one instant, with its traffic since the previous sample.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Sample {
     /// The state and traffic of each service, in the order in which the scenario lists them.
@@ -127,14 +128,14 @@ impl Service {
     }
 }
 
-/// Counts that carry over from one sample to the next.
+/// Counters of a service that are not reset between samples.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Totals {
     /// Messages that a queue holds.
     pub backlog: u32,
-    /// Messages that a queue has given up on.
+    /// Messages that a queue has dead-lettered.
     pub dropped: u32,
-    /// Writes that a failover left on the old primary.
+    /// Writes that the old primary had not replicated at the time of a failover.
     pub stranded: u32,
     /// Actions that operators have carried out.
     pub actions: u32,
@@ -356,7 +357,7 @@ impl Meter {
     }
 }
 
-/// Returns counters of zero for every service.
+/// Returns zeroed counters for every service.
 fn idle(layout: &Layout) -> Vec<Service> {
     let service = |needs: usize| Service {
         dependencies: vec![Dependency::default(); needs],

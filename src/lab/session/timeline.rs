@@ -20,13 +20,13 @@ use crate::sim::{Address, EventId, EventKind, FaultId, Instant, Record, TraceLev
 /// Base number of steps between snapshots. It is scaled up for large clusters, whose snapshots are
 /// larger.
 const STRIDE: u64 = 8_192;
-/// The number of steps between snapshots grows by `STRIDE` for every this many nodes, rounded up to
-/// a power-of-two multiple.
+/// The interval between snapshots is `STRIDE` steps for every this many nodes in the cluster,
+/// rounded up to a power of two.
 const STRIDE_NODES: usize = 128;
 /// Number of recent snapshots that are always kept, since most rewinds are short.
 const NEWEST: u64 = 4;
-/// Maximum number of snapshots kept in addition to the most recent ones. When it is exceeded, every
-/// second one of them is dropped.
+/// Maximum number of older snapshots, beyond the few most recent. When it is exceeded, every second
+/// older snapshot is dropped.
 const SNAPSHOTS_MAX: usize = 64;
 /// Limits the memory used by older snapshots: their number times the square of the cluster size
 /// should not exceed this. A node may keep state about each peer, so a snapshot's size is quadratic
@@ -35,8 +35,8 @@ const PAIRS_MAX: usize = 1 << 16;
 /// Number of older snapshots that may be kept however large the cluster is.
 const SNAPSHOTS_MIN: usize = 8;
 
-/// Limits the memory used by snapshots of a busy world: the scheduled events in all of them, such
-/// as messages in flight and the timers of open calls, should not exceed this.
+/// Maximum total number of scheduled events (such as in-flight messages and timers) across all
+/// snapshots. It bounds their memory use under heavy load.
 const PENDING_MAX: usize = 50_000;
 
 /// The simulated world and its oracles at one position in a run.
@@ -51,19 +51,20 @@ pub(crate) struct Snapshot {
     pub meter: Option<Meter>,
 }
 
-/// The history of one branch, up to its frontier.
+/// The history of one branch of a run, up to the furthest point simulated.
 #[derive(Clone, Debug)]
 pub(crate) struct Timeline {
     pub name: String,
-    /// The position at which it forked from its parent branch.
+    /// The position at which this branch forked from its parent, or `None` for the main branch.
     pub forked_at: Option<Position>,
     pub trace: TraceBuffer,
     pub signals: Vector<Signal>,
     pub milestones: Vector<Milestone>,
     pub requests: RequestLog,
-    /// `None` unless the scenario is a service graph.
+    /// Records requests for computing success rates and latencies. `None` unless the scenario is a
+    /// service graph.
     pub service_levels: Option<Recorder>,
-    /// The records at which faults were injected and healed.
+    /// Each fault injection and heal: its trace record, the fault, and the fault's new status.
     pub fates: Vector<(EventId, FaultId, FaultStatus)>,
     /// For each fault, the record at which it first took effect and the nodes that it affected.
     pub struck: BTreeMap<FaultId, (EventId, Vec<Address>)>,
@@ -87,8 +88,8 @@ impl Snapshot {
         self.course.position()
     }
 
-    /// Passes a record to the fault tracking, the meter and the oracles, and returns its milestone,
-    /// if any.
+    /// Feeds a trace record to the oracles and the other observers. Returns a milestone if the
+    /// event is notable, such as an election.
     fn read(&mut self, record: &Record, signals: &mut Vec<Signal>) -> Option<Milestone> {
         self.track_activation(record);
         if let Some(meter) = &mut self.meter {
@@ -116,8 +117,8 @@ impl Snapshot {
         while self.position().moves < moves && self.step(Instant(u64::MAX), &mut sink) {}
     }
 
-    /// Notes when each fault becomes active: at the first record that is caused by one of the
-    /// fault's low-level actions.
+    /// Records when each fault goes from latent to active: at the first trace record that lists one
+    /// of the fault's primitives (such as a link cut) as a cause.
     fn track_activation(&mut self, record: &Record) {
         match &record.what {
             EventKind::Pulled { fault, .. } => {
@@ -178,7 +179,7 @@ impl Timeline {
         timeline
     }
 
-    /// Takes the next step at the frontier if it is due by `until`. Returns whether it did.
+    /// Extends the branch by one simulation step, if one is due by `until`. Returns whether it did.
     pub fn extend(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
         debug_assert_eq!(sink.keep, TraceLevel::Everything);
         let went_on = self.record_step(sink, |driver, sink| driver.step(until, sink));
@@ -206,8 +207,8 @@ impl Timeline {
         }
     }
 
-    /// Calls `play` to take a step at the frontier, then updates the oracles, milestones and fault
-    /// statuses from the new records. Returns whether a step was taken.
+    /// Calls `play` to extend the branch by one simulation step, then updates the oracles,
+    /// milestones and fault statuses from the new trace records. Returns whether a step was taken.
     fn record_step(
         &mut self,
         sink: &mut TraceSink,

@@ -9,7 +9,7 @@ use crate::protocols::mesh::{Kind, Layout, Part};
 use crate::sim::display_names::{list, thousands};
 use crate::sim::{Address, CallFailure, InstanceEvent, ProbeFailure, Span};
 
-/// The calls from one instance or client to one instance.
+/// A caller and a callee in a service graph, for describing the calls between them.
 #[derive(Clone, Copy)]
 pub(crate) struct Edge<'a> {
     layout: &'a Layout,
@@ -25,7 +25,8 @@ impl<'a> Edge<'a> {
         Some(Edge { layout, caller, callee: &layout.parts[caller.needs[need]], need })
     }
 
-    /// Completes "… calls from a to b fail, because".
+    /// Returns the reason for a kind of call failure, as a clause that completes "calls from a to b
+    /// fail, because".
     pub fn why_calls_fail(self, why: CallFailure) -> String {
         let (how, caller, callee) =
             (self.caller.need(self.need), &self.caller.name, &self.callee.name);
@@ -80,7 +81,7 @@ impl<'a> Edge<'a> {
         Some(format!(". Each request keeps its connection {meanwhile}{second}"))
     }
 
-    /// Describes `count` calls that the caller did without.
+    /// Describes the caller skipping an optional dependency, or using its fallback, `count` times.
     pub fn done_without(self, count: u64) -> String {
         let (caller, callee, times) = (&self.caller.name, &self.callee.name, times(count));
         match &self.caller.need(self.need).fallback {
@@ -89,7 +90,8 @@ impl<'a> Edge<'a> {
         }
     }
 
-    /// Explains why calls time out after `timeout`, or what follows from it.
+    /// Returns a sentence on the cause or consequence of these calls timing out after `timeout`, if
+    /// the scenario's settings explain it.
     pub fn about_timeouts(self, timeout: Span) -> Option<String> {
         if let Some(ttl) = self.caller.refuses_after() {
             return Some(format!(
@@ -115,8 +117,8 @@ impl<'a> Edge<'a> {
         })
     }
 
-    /// Explains why the caller is still waiting for the callee when its own caller gives up after
-    /// `outer`.
+    /// Explains why the caller is still waiting for the callee when the upstream request times out.
+    /// `outer` is the upstream timeout, and `inner` is that of this call.
     pub fn about_waiting(self, outer: Span, inner: Span) -> Option<String> {
         let (how, callee) = (self.caller.need(self.need), &self.callee.name);
         Some(match how.times.split().0 {
@@ -131,7 +133,8 @@ impl<'a> Edge<'a> {
         })
     }
 
-    /// Explains why workers that wait for the callee may never get a response.
+    /// Returns a sentence that explains the deadlock if the callee calls back into the caller,
+    /// whose workers are all waiting.
     pub fn about_blocked_workers(self) -> Option<String> {
         let (first, caller) = (Address::Node(self.caller.first), &self.caller.name);
         self.layout.reaches(Address::Node(self.callee.first), first).then(|| {
@@ -144,7 +147,8 @@ fn times(count: u64) -> String {
     if count == 1 { "once".to_owned() } else { format!("{} times", thousands(count)) }
 }
 
-/// Completes "its health check …" or "its liveness probe …".
+/// Returns the reason for a probe failure, as a clause that completes "its health check …" or "its
+/// liveness probe …".
 pub(crate) fn why_probe_fails(layout: &Layout, why: ProbeFailure) -> String {
     let name = |service| layout.of(service).map_or("", |service| &service.name);
     match why {
@@ -162,8 +166,8 @@ pub(crate) fn why_probe_fails(layout: &Layout, why: ProbeFailure) -> String {
     }
 }
 
-/// Describes `count` starts, restarts or additions of instances of a service. Additions lead to
-/// `replicas` instances.
+/// Describes `count` starts, restarts or autoscaler additions of a service's instances. `replicas`
+/// is the number of instances after the additions.
 pub(crate) fn instances(
     layout: &Layout,
     service: &Part,

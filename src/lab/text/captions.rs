@@ -1,4 +1,5 @@
-//! Captions of about 26 columns for a sequence diagram. Most events use their usual sentence.
+//! Short captions, of about 26 columns, for the events in a sequence diagram. An event with no
+//! special caption gets its description from `trace_record`.
 
 use super::service_events;
 use super::trace_record::describe;

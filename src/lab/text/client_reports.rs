@@ -5,7 +5,8 @@ use crate::mechanisms::title;
 use crate::sim::client::breaker_state::Circuit;
 use crate::sim::{Address, CallId, ClientReport, Op, Outcome};
 
-/// Describes a report in the terse style of an event list. A monitor's report has no subject.
+/// Describes a client's or monitor's report in the terse style of an event list. For a monitor, the
+/// caller must prepend the monitor's name.
 pub(super) fn terse(note: &ClientReport) -> String {
     match note {
         ClientReport::Called { call, op } => format!("{} {op}", call.client),
@@ -55,7 +56,7 @@ fn of(op: Op) -> String {
     }
 }
 
-/// Describes a report in a full sentence.
+/// Describes a client's or monitor's report in a full sentence.
 pub(super) fn in_prose(note: &ClientReport) -> String {
     match note {
         ClientReport::Called { call, op } => format!("{} requests a {}", call.client, of(*op)),

@@ -286,7 +286,8 @@ pub const fn lasts(spec: &FaultSpec) -> Option<Span> {
     }
 }
 
-/// Returns the headline for a fault that was just injected, in at most ten letters.
+/// Returns the upper-case banner for a fault that was just injected, such as `CRASHED`, in at most
+/// ten characters.
 pub fn loud(spec: &FaultSpec) -> &'static str {
     use FaultSpec as F;
     match spec {

@@ -12,7 +12,8 @@ pub fn found(finding: &Finding) -> String {
     headline(&Evidence::of(finding, |_| None))
 }
 
-/// Like [`found`], but more specific, since the evidence records are available.
+/// Describes a finding by its symptom, like [`found`], but uses the trace records that it cites to
+/// be more specific.
 pub(crate) fn headline(evidence: &Evidence<'_>) -> String {
     let finding = evidence.finding;
     let text = || finding.text.clone();
@@ -75,8 +76,8 @@ pub(crate) fn headline(evidence: &Evidence<'_>) -> String {
 pub(crate) fn for_lesson(session: &Session, finding: &Finding) -> String {
     let evidence = session.evidence(finding);
     let special = match (finding.property, finding.subject, &evidence.records[..]) {
-        // This finding cites two records only if the node restarted, so the sentence can say that
-        // it did.
+        // The oracle cites exactly two trace records only if the node restarted, so mention the
+        // restart.
         ("lacks acknowledged data", Subject::Node(who), [told, _]) => {
             let entry = slot_of(session, told.id);
             entry.map(|entry| {

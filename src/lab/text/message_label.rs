@@ -9,7 +9,7 @@ use crate::sim::client::{ANSWER, DELETED};
 use crate::sim::{MessageSummary, Op, Outcome};
 use crate::workloads::monitor::RESERVED_KEYS;
 
-/// The maximum length of a short name.
+/// Maximum length of a message's abbreviated name, such as `vote req`.
 pub(crate) const SHORT_MAX: usize = 9;
 
 /// Returns the name of a message: `RequestVote`, `vote granted`, `write k2=5`. `cause` is the
@@ -80,7 +80,8 @@ fn names(summary: &MessageSummary, cause: Option<&MessageSummary>) -> (String, S
 
 fn request(op: Op) -> (String, String) {
     let (full, short) = match op {
-        // Still larger keys are requests to a service that carry a deadline.
+        // The first block of reserved keys is for monitors' test reads. Higher keys encode service
+        // requests that carry a deadline.
         Op::Read { key } if key / RESERVED_KEYS == 1 => ("test read".to_owned(), "read"),
         Op::Write { key: RESERVED_KEYS.., .. } => ("test write".to_owned(), "write"),
         Op::Read { .. } => (asked(op), "read"),

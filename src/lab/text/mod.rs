@@ -1,7 +1,7 @@
 //! Turns trace events, faults and findings into English, for the screen, lessons and reports.
 //!
-//! Names stay with their owners: a protocol labels its messages, an oracle names its property, and
-//! a fault's `Display` repeats its parameters.
+//! Names are defined elsewhere: each protocol labels its own messages, each oracle names its
+//! property, and a fault's `Display` impl prints its parameters.
 
 pub(crate) mod call_settings;
 pub(crate) mod captions;

@@ -3,7 +3,7 @@
 use crate::oracles::finding::counted;
 use crate::sim::{CallEvent, CallFailure, InstanceEvent, ProbeFailure, ProbeKind};
 
-/// Names a failure in at most three words.
+/// Names the reason for a failed call in at most three words.
 pub(crate) const fn failure(why: CallFailure) -> &'static str {
     match why {
         CallFailure::Timeout => "timeout",
@@ -75,7 +75,8 @@ pub(crate) fn instance(who: &str, event: InstanceEvent) -> String {
     }
 }
 
-/// Returns whether these are the terms of a service graph, for views that get no scenario.
+/// Returns whether `terms` is the terminology of the service graph protocol. Views that have no
+/// access to the scenario use this to detect a service graph.
 pub(crate) fn is_service_graph(terms: &crate::sim::Terminology) -> bool {
     *terms == crate::protocols::mesh::ENTRY.words
 }

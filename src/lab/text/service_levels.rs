@@ -1,4 +1,4 @@
-//! English for service levels and objectives.
+//! Formats service levels and SLO results as text.
 
 use crate::lab::service_levels::{Group, Indicator, Judgement, Level, Recovery, Status, Value};
 use crate::oracles::finding::{counted, exact, in_millis, over};

@@ -11,7 +11,8 @@ use crate::sim::{
     ProcessState, ProtocolEvent, Record, Span, Terminology,
 };
 
-/// Event lists use the present tense. Lessons and explanations look back, and use the past.
+/// The grammatical tense of a description: present for live event lists, past for lessons and
+/// explanations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Tense {
     Present,
@@ -95,7 +96,7 @@ pub(crate) fn sentence(record: &Record, terms: &Terminology, tense: Tense) -> St
     }
 }
 
-/// Describes a switch being turned on or off.
+/// Describes a feature toggle being turned on or off.
 pub(crate) fn switched(switch: &str, on: bool, tense: Tense) -> String {
     let (is, state) = (tense.pick("is", "was"), if on { "on" } else { "off" });
     let turned = || format!("{} {is} switched {state}", mechanisms::switch_title(switch));
@@ -205,8 +206,8 @@ fn data_change(event: &ProtocolEvent, terms: &Terminology, tense: Tense) -> Stri
     }
 }
 
-/// Names the end of a request that got no response. In a service graph, it may also have been
-/// refused or have got an error.
+/// Returns the label for a request that the client gave up on: "timed out", or "failed" in a
+/// service graph, where it may also have been refused or returned an error.
 pub(crate) fn gave_up(terms: &Terminology) -> &'static str {
     if service_events::is_service_graph(terms) { "failed" } else { "timed out" }
 }
@@ -269,8 +270,8 @@ fn name(transaction: CallId) -> String {
     }
 }
 
-/// Formats the two numbers of a custom protocol event. Request keys become request ids, and
-/// trailing zeros are omitted.
+/// Formats the two numeric arguments of a protocol-specific event. A number that encodes a request
+/// is shown as its id, such as `c2#7`, and trailing zeros are omitted.
 fn figures(numbers: [u64; 2]) -> String {
     let number = |number: u64| {
         let call = CallId::of_key(number).filter(|_| number > u64::from(u32::MAX));

@@ -5,8 +5,9 @@ use serde_json::Value;
 use super::commands::{ends, faultlab, file, refused, unwrapped};
 use super::output_width::fitting;
 
-/// Writes a graph whose optional dependency has no timeout of its own, and whose own fault and
-/// expectation an audit must ignore.
+/// Writes a scenario file for a blog's service graph, and returns its path. An optional dependency
+/// lacks a timeout, which the audit must find. The file also has a fault and an expectation, which
+/// the audit must ignore.
 fn blog(name: &str, slo: &str) -> String {
     let text = format!(
         r#"Scenario(

@@ -313,7 +313,8 @@ fn trace_and_history_are_written_as_json_lines() {
     assert_eq!(run["virtual_us"], 7_000_000);
 }
 
-/// Reopening `/dev/stdout` would truncate the file that it is redirected to.
+/// `--trace /dev/stdout` must not reopen standard output, because that would truncate a file that
+/// it is redirected to.
 #[cfg(unix)]
 #[test]
 fn trace_to_stdout_does_not_truncate_the_file() {

@@ -1,4 +1,4 @@
-//! Tests of `faultlab grade`: the lists that it reads, and the fairness of its marks.
+//! Tests of `faultlab grade`: parsing lists of student submissions, and grading them fairly.
 
 #![allow(clippy::unwrap_used)]
 
@@ -24,7 +24,8 @@ impl Graded {
         csv::Reader::from_reader(self.out.as_bytes()).records().map(Result::unwrap).collect()
     }
 
-    /// Lists the names, each with its mark unless that is `yes`.
+    /// Formats the graded students as `Ada | Eve=missing`: each name, followed by its result unless
+    /// the student passed.
     fn marks(&self) -> String {
         let mark = |row: &csv::StringRecord| format!("{}={}", &row[0], &row[1]).replace("=yes", "");
         self.rows().iter().map(mark).collect::<Vec<_>>().join(" | ")
@@ -41,7 +42,8 @@ fn grade(list: impl AsRef<[u8]>, options: &[&str]) -> Graded {
     Graded { code: output.status.code(), out, err }
 }
 
-/// Returns the fault that two keys inject into the leader in the lab.
+/// Returns the command that injects a fault into the leader, given the fault's key sequence in the
+/// lab: a digit for the class and a letter for the variant.
 fn keys(digit: char, letter: char) -> RunCommand {
     let class = FAULTS.iter().find(|class| class.digit == digit).unwrap();
     let variant = class.variants.iter().find(|variant| variant.letter == letter);
@@ -49,7 +51,8 @@ fn keys(digit: char, letter: char) -> RunCommand {
     RunCommand::Inject { fault, heal_after: None }
 }
 
-/// Applies the commands at 1 s, and runs on until `millis`.
+/// Runs a built-in scenario for `millis` milliseconds, applying `commands` at 1 s, and returns the
+/// replay.
 fn play(scenario: &str, seed: u64, commands: &[RunCommand], millis: u64) -> Replay {
     let scenario = read_scenario(scenario, builtin::find(scenario).unwrap()).unwrap();
     let mut session = Session::new(scenario, seed);
@@ -61,7 +64,8 @@ fn play(scenario: &str, seed: u64, commands: &[RunCommand], millis: u64) -> Repl
     Replay::of(&session)
 }
 
-/// Returns a token that passes, with or without the talk `silence`.
+/// Returns a replay token that passes grading, both by default and for the homework of the talk
+/// `silence`.
 fn token(seed: u64) -> String {
     play("steady", seed, &[keys('5', 'w')], 2_000).to_token()
 }
@@ -230,7 +234,7 @@ fn an_exercise_can_forbid_a_fault_class() {
 #[test]
 fn the_wrong_scenario_fails_without_being_replayed() {
     let mut replay = play("leader-crash", 1, &[], 1_100);
-    // Replaying would find that the digest differs.
+    // Corrupt the digest, so that the test would fail if grading replayed the run.
     replay.digest.0 ^= 1;
     assert_eq!(
         reason(&replay, "silence").unwrap(),

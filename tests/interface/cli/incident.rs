@@ -5,7 +5,8 @@ use super::output_width::fitting;
 
 const TEMPLATE: &str = include_str!("../../../assets/start/incident.ron");
 
-/// Writes the template with one replacement, and returns its path and the changed line's number.
+/// Writes a copy of the incident template with `from` replaced by `to`. Returns its path and the
+/// number of the changed line.
 fn changed(name: &str, from: &str, to: &str) -> (String, usize) {
     let line =
         TEMPLATE.lines().position(|line| line.contains(from)).expect("it is in the template");
@@ -77,7 +78,8 @@ fn facebook_meets_its_sources_and_each_figure_has_one_value() {
     let report = unwrapped(&ends(&["run", "facebook-2021"], 0));
     assert!(report.contains("Seed 2, chosen") && report.contains("Meta; time: Kentik"), "{report}");
     assert!(report.contains("DNS outage 5 h 30 min") && report.contains("resolver load 30×"));
-    // The report reads a session, and the experiment's first row reads a rerun.
+    // Check that `run` and `experiment` report the same figures, although one computes them from a
+    // session and the other from a rerun.
     let figures = ["user-minutes lost: ", "service outage: "].map(|label| {
         let value = report.split_once(label).expect("the summary has it").1;
         value.split([';', 'F']).next().unwrap_or_default().trim()

@@ -1,4 +1,5 @@
-//! Tests of limits, progress, closed pipes and messages that name their cause.
+//! Tests of the command line's resource limits, progress display, handling of closed pipes and
+//! error messages.
 
 use std::process::{Command, Stdio};
 

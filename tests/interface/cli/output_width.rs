@@ -7,7 +7,8 @@ use faultlab::{experiments, mechanisms, protocols};
 
 use super::commands::{ends, faultlab, file, refused, unwrapped};
 
-/// Runs the program and checks the width of all that it prints, apart from replay tokens.
+/// Runs the program, asserts that every line of its output except replay tokens fits in 100
+/// columns, and returns the output.
 #[track_caller]
 pub fn fitting(arguments: &[&str]) -> String {
     let output = faultlab(arguments);

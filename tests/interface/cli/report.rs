@@ -1,4 +1,5 @@
-//! The report of `faultlab run`, checked against the history of the same run.
+//! Tests of the report that `faultlab run` prints, checked against the request history of the same
+//! run.
 
 use faultlab::lab::read_scenario;
 use faultlab::lab::replay::token;
@@ -8,7 +9,8 @@ use serde_json::Value;
 use super::commands::{file, json, unwrapped};
 use super::output_width::fitting;
 
-/// A follower lags, the other loses its disk, and the two form a majority without the writes.
+/// A Raft scenario that loses acknowledged writes: one follower is partitioned, the other loses its
+/// disk, and after the leader crashes the two form a majority without those writes.
 const LOST_WRITES: &str = r#"Scenario(
     title: "Lost writes",
     protocol: Raft(),
@@ -39,7 +41,7 @@ fn run(name: &str, scenario: &str, flags: &[&str]) -> String {
     fitting(&[&["run", path.to_str().expect("a plain name")], flags].concat())
 }
 
-/// Returns the lines that have this label, without it.
+/// Returns the text after `label` on each line of the report that starts with it.
 fn labelled<'a>(report: &'a str, label: &str) -> Vec<&'a str> {
     let rest = report.lines().filter_map(|line| line.trim_start().strip_prefix(label));
     rest.filter(|rest| rest.starts_with("  ")).map(str::trim).collect()
@@ -68,7 +70,8 @@ fn one_incident_is_reported_once_and_its_fix_can_be_pasted() {
     assert_eq!(report.matches("(safety: ").count(), 1, "{report}");
     assert!(report.contains("Lost writes (safety: durability, "), "{report}");
     assert!(unwrapped(&report).contains("leader completeness"), "{report}");
-    // No cluster size makes Raft safe against lost disks.
+    // The report offers only a partial fix, because no cluster size makes Raft safe against lost
+    // disks.
     let fix = labelled(&report, "partial fix")[0];
     let flags: Vec<&str> = fix.split_whitespace().take(2).collect();
     assert_eq!(flags[0], "--set");
@@ -174,7 +177,8 @@ fn standard_names_in_expectations_are_aliases_of_the_ids() {
     assert!(read("Raft", r#"Seen("no stale leader")"#).is_err(), "it would mean the opposite");
 }
 
-/// A bit flips, and a load spike leaves more work than the rest of the run can clear.
+/// A scenario with both a safety violation and an outage: a bit flips, and a load spike leaves more
+/// work than the rest of the run can clear.
 const CORRUPT_AND_OVERLOADED: &str = r#"Scenario(
     title: "t", protocol: MultiPaxos(), nodes: 3, service: (time: "10ms"), until: "7s",
     faults: [
@@ -183,7 +187,8 @@ const CORRUPT_AND_OVERLOADED: &str = r#"Scenario(
     ],
 )"#;
 
-/// Checks what must be true of every report.
+/// Asserts that a `faultlab run` report does not contradict itself and that its numbers are well
+/// formatted.
 #[track_caller]
 fn assert_consistent(report: &str) {
     let text = unwrapped(report);

@@ -1,4 +1,5 @@
-//! Service levels and SLOs in `faultlab run`, checked against the history of the same run.
+//! Tests of service levels and SLOs in `faultlab run`, checked against the request history of the
+//! same run.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +23,8 @@ const API: &str = r#"
 "#;
 const KILL_PAYMENT: &str = r#"Kill(node: Node("payment"))"#;
 
-/// Writes a scenario whose fault lasts from 10 s to 20 s of 30 s, and returns its path.
+/// Writes a 30 s service graph scenario whose fault is active from 10 s to 20 s, and returns its
+/// path.
 fn scenario(name: &str, services: &str, fault: &str, more: &str) -> String {
     let faults = format!("faults: [(id: \"f\", at: \"10s\", until: \"20s\", fault: {fault})]");
     let text = format!(
@@ -49,7 +51,7 @@ fn number(value: &Value) -> u64 {
     value.as_u64().unwrap_or_else(|| panic!("`{value}` is not a whole number"))
 }
 
-/// A finished request in a history.
+/// A finished request, parsed from the output of `faultlab run --history`.
 struct Request {
     key: u64,
     start: u64,
@@ -156,7 +158,8 @@ fn a_backlog_delays_recovery_until_the_last_failed_request() {
     let last_failed = requests.iter().filter(|it| !it.is_ok).map(|it| it.start).max().expect("one");
     let all = level(&run, "all");
     assert_eq!(all["recovery"], "after_fault");
-    // The last second of the backlog causes slow responses instead of timeouts.
+    // Recovery may come somewhat after the last failed request, because the tail of the backlog
+    // causes slow responses rather than timeouts.
     let recovered = 20_000_000 + number(&all["recovery_us"]);
     assert!(last_failed > 21_000_000, "{last_failed}");
     assert!(
@@ -288,7 +291,8 @@ fn a_queue_reports_the_backlog_that_its_rates_imply() {
     "#;
     let path = scenario("queue", services, r#"Kill(node: Node("worker"))"#, "");
     let queue = &run_json(&path, &[])["queues"]["jobs"];
-    // 40 messages a second for 10 s, and the consumer takes over 100 a second afterwards.
+    // The backlog grows by 40 messages per second for 10 s, to about 400. The restarted consumer
+    // then drains over 100 per second.
     assert!((340..520).contains(&number(&queue["peak_backlog"])), "{queue}");
     assert!((21_000_000..30_000_000).contains(&number(&queue["drained_at_us"])), "{queue}");
     assert!((9_000_000..13_000_000).contains(&number(&queue["age_p99_us"])), "{queue}");

@@ -70,7 +70,8 @@ fn talk_opens_with_its_goal_and_reveals_no_answer_early() {
             assert!(last.contains(compared), "{name}: {compared} is missing in {last}");
         }
         for shown in shown.iter().filter(|shown| shown.stop.phase == Phase::Begins) {
-            // The run's result so far would often reveal the answer.
+            // While a question is open, the run's outcome must be hidden, because it could reveal
+            // the answer.
             assert!(!shown.text().contains("FAILURE"), "{name}: {}", shown.text());
             let question = talk.beats[shown.stop.beat].asks.as_ref().unwrap();
             for answer in &question.answers {
@@ -315,7 +316,7 @@ fn killed_talk_resumes_at_the_same_step() {
         if number > 0 {
             pty.send(PAGE_DOWN);
             if talk.at(stop) > talk.at(Stop::begins(stop.beat)) {
-                // Skip the playback and jump to its end.
+                // Press the key again to skip the playback and jump to the end of the step.
                 pty.send(PAGE_DOWN);
             }
         }

@@ -43,7 +43,7 @@ fn first_steps_match_the_home_screen_instructions() {
     pty.wait_text("Crash the leader.");
     pty.send("1");
     pty.wait_text("Crash-stop");
-    // Simulated time advances by itself until another node detects the crash.
+    // Wait for the crash to be detected; the simulation keeps running without further input.
     pty.wait_text(" after ");
     pty.send(",");
     pty.wait_text("PAST");
@@ -142,7 +142,7 @@ fn mouse_selects_and_capture_is_released_on_exit() {
     pty.send(" ");
     pty.wait_text("paused");
     click(&mut pty, "n3");
-    // The fault menu targets the leader unless a node is selected.
+    // The fault menu must target the clicked node instead of its default, the leader.
     pty.send("8");
     pty.wait_text("target: n3");
     pty.send("\x1b");
@@ -186,7 +186,8 @@ fn ctrl_z_suspends_and_fg_resumes() {
     for key in ["\x1a", ":\x1a"] {
         pty.send(key);
         pty.wait_text("Stopped");
-        // The shell's line editor enables bracketed paste itself, so that mode is not checked.
+        // Do not check bracketed paste mode here, because the shell's line editor enables it
+        // itself.
         pty.assert_given_back();
         pty.send("clear; fg\n");
         pty.wait("the lab again", |screen| {
@@ -246,9 +247,10 @@ fn unterminated_escape_sequence_does_not_block_input() {
     pty.send("\x1b:");
     pty.wait_gone("Inject and heal");
     pty.wait_text(" Search ");
-    // An unterminated paste is flushed by the next key, which is also handled.
+    // Start a bracketed paste and never terminate it. The next key must flush it and be handled
+    // too.
     pty.send("\x1b[200~home");
-    // Input that follows immediately would still count as part of the paste.
+    // Wait, because input that follows immediately would still count as part of the paste.
     std::thread::sleep(Duration::from_millis(300));
     pty.send(" ");
     pty.wait_text("home screen");
@@ -341,8 +343,8 @@ fn screen_is_redrawn_after_an_external_sigstop() {
     });
     pty.send("\x1a");
     pty.wait_text("Stopped");
-    // The shell sends SIGCONT so that the killed job can exit. The program must not take over the
-    // terminal again.
+    // Kill the suspended job. The shell sends it SIGCONT so that it can exit, and it must not take
+    // over the terminal again.
     pty.send("clear; kill %1; sleep 1\n");
     pty.wait_text("Exit 143");
     pty.assert_given_back();

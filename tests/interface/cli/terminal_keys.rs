@@ -13,31 +13,32 @@ fn events(bytes: &[u8]) -> Vec<Event> {
     events.iter().map(Event::from).collect()
 }
 
-/// The sequences are from the terminfo entries named in the comments.
+/// Each terminal's escape sequence must parse as exactly one key. The sequences come from the
+/// terminfo entries named below.
 #[test]
 fn each_key_sequence_is_one_key() {
     let both = Held { shift: true, ..Held::CONTROL };
     let table: &[(&[u8], Code, Held)] = &[
-        // rxvt-unicode
+        // Sequences sent by rxvt-unicode.
         (b"\x1b[8$", Code::End, Held::SHIFT),
         (b"\x1b[6$", Code::PageDown, Held::SHIFT),
         (b"\x1b[3^", Code::Delete, Held::CONTROL),
         (b"\x1b[7@", Code::Home, both),
         (b"\x1b[d", Code::Left, Held::SHIFT),
         (b"\x1bOc", Code::Right, Held::CONTROL),
-        // konsole-xf4x, gnome and mlterm2
+        // Sequences from the terminfo entries `konsole-xf4x`, `gnome` and `mlterm2`.
         (b"\x1bO2R", Code::F(3), Held::SHIFT),
         (b"\x1bO1;6P", Code::F(1), both),
         (b"\x1bO1;5D", Code::Left, Held::CONTROL),
-        // linux and putty
+        // Sequences sent by the Linux console and PuTTY.
         (b"\x1b\t", Code::Tab, Held::SHIFT),
         (b"\x1b[[E", Code::F(5), Held::NONE),
         (b"\x1b[11~", Code::F(1), Held::NONE),
-        // iTerm2.app and nsterm
+        // Sequences sent by iTerm2 and macOS Terminal (`nsterm`).
         (b"\x1b\x1b[D", Code::Left, Held::ALT),
         (b"\x1b\x1b[6~", Code::PageDown, Held::ALT),
         (b"\x1bb", Code::Char('b'), Held::ALT),
-        // xterm-8bit
+        // Sequences sent by xterm in 8-bit mode.
         (b"\x9b6~", Code::PageDown, Held::NONE),
         (b"\x8fA", Code::Up, Held::NONE),
     ];

@@ -1,4 +1,4 @@
-//! Writing a talk: the template, mistakes in it, comparisons, and the handout.
+//! Tests of authoring a talk file: the template, error reports, side-by-side runs and the handout.
 
 #![allow(clippy::unwrap_used)]
 
@@ -11,7 +11,8 @@ use super::commands::{ends, file, refused, unwrapped};
 const TEMPLATE: &str = include_str!("../../../assets/start/talk.ron");
 const DOCS: &str = include_str!("../../../docs/teaching.md");
 
-/// Returns a talk with one beat. Its extra fields are on line 4, and start in column 1.
+/// Returns the text of a talk file with one step. `fields` is added to that step at line 4, column
+/// 1, so that tests can check error positions.
 fn one_beat(scenario: &str, fields: &str) -> String {
     format!(
         "Talk(title: \"T\", goal: \"G\",\n\
@@ -205,7 +206,8 @@ fn text_from_the_file_is_never_markup() {
                 rendered += &part;
             }
         }
-        // Seven times on the question sheet, and nine times on the answer sheet.
+        // The text must appear verbatim in every place: seven times on the question sheet and nine
+        // times on the answer sheet.
         assert_eq!(rendered.matches(text).count(), 16, "{page}");
         let html = ends(&["handout", path.to_str().unwrap(), "--html"], 0);
         assert!(["<Entry>", "<!-- x", "<b>"].iter().all(|tag| !html.contains(tag)), "{html}");

@@ -1,4 +1,5 @@
-//! Standard names are accepted as aliases of the released names of switches.
+//! Tests that a protocol option can be given by its standard name as well as by the name under
+//! which it was released.
 
 use faultlab::lab::scenario::overrides;
 use faultlab::lab::{Scenario, Session, read_scenario};

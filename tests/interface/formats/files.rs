@@ -14,7 +14,7 @@ use proptest::prelude::*;
 
 mod documented_examples;
 
-/// A valid file from which each invalid one is derived.
+/// A valid scenario file. Each invalid test case is made by editing it.
 const GOOD: &str = r#"Scenario(
     title: "A good one",
     protocol: Raft(election_timeout: "150ms..300ms", heartbeat: "50ms"),
@@ -222,7 +222,8 @@ fn typo_suggests_the_nearest_name() {
     assert!(!shown.contains("did you mean"), "{shown}");
 }
 
-/// If a well-known mechanism is configured outside `mechanisms`, the error shows the right setting.
+/// If `mechanisms` lists a mechanism that is configured in another field, the error names that
+/// field.
 #[test]
 fn misplaced_mechanism_error_shows_the_right_setting() {
     for (name, place) in [
@@ -242,7 +243,8 @@ fn misplaced_mechanism_error_shows_the_right_setting() {
     }
 }
 
-/// If a type name is written where the format has none, the error shows the right syntax.
+/// If a file has a type name where only a parenthesised list of fields is allowed, the error shows
+/// the right syntax.
 #[test]
 fn unexpected_type_name_error_shows_the_right_syntax() {
     let shown = |new| parse_error(&GOOD.replace("nodes: 5,", new)).to_string();
@@ -290,7 +292,7 @@ fn parser_accepts_unambiguous_variations() {
         }
         let read = read_scenario("good.ron", &text).unwrap_or_else(|report| panic!("{report}"));
         assert_eq!(read, good, "{new}");
-        // The position of a later error refers to the text as the user wrote it.
+        // Check that an error further down is still reported at its position in the original text.
         let (line, column) = (19, 12);
         let report = parse_error(&text.replace("until: \"20s\"", "until: \"20\""));
         assert_eq!((report.line, report.column), (line, column), "{new}");
@@ -312,7 +314,8 @@ fn wrong_verdict_for_a_property_suggests_the_right_one() {
     }
 }
 
-/// A variant that wraps a struct has one pair of parentheses, or two as in standard RON.
+/// An enum variant that wraps a struct may be written with one pair of parentheses, or with two as
+/// in standard RON.
 #[test]
 fn parentheses_are_written_once_or_twice() {
     for (old, new) in [

@@ -31,8 +31,8 @@ const HEADERS: [&str; 4] = [
     "#![schema = \"./a]b.ron\"]\n",
 ];
 
-/// Runs the program in a folder that holds one file and is also its configuration folder. Returns
-/// all its output.
+/// Runs the program in a temporary folder that contains only the given file, and returns its
+/// standard output and error. The folder also serves as the configuration folder.
 fn with_file(name: &str, content: &[u8], arguments: &[&str]) -> String {
     let folder = tempfile::tempdir().expect("a folder for the test");
     fs::write(folder.path().join(name), content).expect("written");

@@ -16,7 +16,8 @@ fn built_in(name: &str) -> Lesson {
     find(name).expect("it is built in").expect("it is valid")
 }
 
-/// Returns the linter's errors for a version 2 lesson that has one more step.
+/// Inserts `step` into the small test lesson, marks it as format version 2, and returns the
+/// linter's errors.
 fn errors_with(step: &str) -> Vec<String> {
     let text = SMALL.replacen("Lesson(", "Lesson(version: 2,", 1);
     let text = text.replacen("Predict(", &format!("{step}, Predict("), 1);
@@ -97,7 +98,7 @@ fn progress_stored_before_the_lessons_were_rewritten_keeps_its_meaning() {
             (&now.answers, &now.due, now.finished),
             (&kept.answers, &kept.due, kept.finished)
         );
-        // The case study's questions differ from those in the stored progress.
+        // Skip the `facebook` lesson, whose questions differ from those in the stored progress.
         for (step, answer) in kept.answers.iter().filter(|_| name != "facebook") {
             let at = lesson.beats.iter().position(|beat| beat.name() == step);
             let at = at.unwrap_or_else(|| panic!("{name} has lost its question `{step}`"));
@@ -144,7 +145,8 @@ fn a_review_asks_for_terms_even_if_every_answer_was_right() {
     assert_eq!(due(&lessons, 100), []);
 }
 
-/// Sits the exam, failing the questions on one lesson. Returns the seeds and the last page.
+/// Takes the exam, answering wrongly only the questions about the lesson `weak`. Returns the seeds
+/// of the exam's runs and the text of its last page.
 fn sit_exam(attempt: u32, weak: &str) -> (Vec<u64>, String) {
     let kept = LessonProgress { finished: attempt, ..LessonProgress::default() };
     let (mut tutor, mut run) = Tutor::begin(built_in("exam"), kept);

@@ -35,7 +35,7 @@ fn review_repeats_a_question_on_a_new_run() {
     assert!(Tutor::review(&lesson, "nothing", 7).is_none());
 }
 
-/// The stored progress of the test's learner.
+/// In-memory storage for the simulated learner's lesson progress.
 static STORED_PROGRESS: Mutex<Option<LessonProgress>> = Mutex::new(None);
 
 fn learner() -> Options {
@@ -45,7 +45,7 @@ fn learner() -> Options {
     *STORED_PROGRESS.lock().expect("one test alone") = Some(begun);
     Options {
         kept: |name| {
-            // There is no progress for other lessons.
+            // Return the stored progress for the first lesson, and empty progress for any other.
             let kept = STORED_PROGRESS.lock().expect("one test alone").clone();
             Ok(kept.filter(|_| name == FIRST).unwrap_or_default())
         },

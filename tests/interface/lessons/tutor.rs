@@ -211,7 +211,8 @@ fn task_accepts_any_solution_and_ignores_harmless_faults() {
             FaultSpec::ForgetfulDisk { node: n1, disk: CrashDurability::Wiped },
             FaultSpec::CrashStop { node: Target::Node(Address::Node(3)) },
         ],
-        // A crash-recovery also counts, because the node is down for the time being.
+        // A crash-recovery also solves the task of stopping a follower, because the node is down
+        // for a while.
         &[FaultSpec::CrashRecovery {
             node: Target::Node(Address::Node(3)),
             disk: CrashDurability::Durable,
@@ -264,7 +265,7 @@ fn returning_to_a_step_restores_its_state() {
         assert_eq!(session.digest(), *digest, "beat {at}");
         assert_eq!(tutor.screen(&session), *page, "beat {at}");
     }
-    // Repeating the same steps from there finishes the lesson again.
+    // After going back to the first step, the lesson can be completed a second time.
     while !tutor.is_over() {
         complete_step(&lesson, &mut tutor, &mut session);
     }
@@ -317,7 +318,8 @@ fn lesson_resumes_at_the_same_step() {
     }
 }
 
-/// Simulates progress saved by an engine version that used more steps and records for the same run.
+/// Resumes from progress whose saved positions are shifted, as if it came from a simulator version
+/// that takes more steps for the same run.
 #[test]
 fn lesson_resumes_after_an_engine_change() {
     for (lesson, names) in [
@@ -391,7 +393,7 @@ fn live_reload_shows_edits_and_errors() {
     let file = folder.path().join("mine.ron");
     let mut state = author(&file);
     let edits = [
-        // Old text, new text, and what the current step must show afterwards.
+        // Each edit is the old text, the new text, and what the lesson must show after reloading.
         ("Stop a follower.", "Stop one, any one.", "Stop one, any one."),
         ("minutes: 2", "minutez: 2", "line 5, column 5: `minutez` isn't a field"),
         ("minutes: 2", "minutes: 3", "Stop a follower."),

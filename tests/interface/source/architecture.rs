@@ -72,7 +72,8 @@ const NOT_BELOW_TUI: &[&str] = &[
 /// Identifiers banned in the TUI. Only `main` and `cli` access the operating system.
 const NOT_IN_TUI: &[&str] = &["std::fs", "std::env", "SystemTime", "HashMap", "HashSet"];
 
-/// Each catalogue as its folder, the file with its list, and the declaration of that list.
+/// The folders in which every module must be registered in a list. Each entry is the folder, the
+/// file that has the list, and the start of its declaration.
 const CATALOGUES: &[(&str, &str, &str)] = &[
     ("src/faults/classes", "src/faults/mod.rs", "static FAULTS:"),
     ("src/oracles/errors", "src/oracles/mod.rs", "static CATALOGUE:"),
@@ -84,15 +85,15 @@ const CATALOGUES: &[(&str, &str, &str)] = &[
     ("src/cli/commands", "src/cli/mod.rs", "enum Command "),
 ];
 
-/// Modules in a catalogue's folder that are deliberately not in its list.
+/// Modules that are deliberately missing from their folder's registration list (see `CATALOGUES`).
 const UNLISTED: &[&str] = &[
     // Listed in `INCIDENTS`, because it takes much longer than the other experiments.
     "src/experiments/studies/incident_what_ifs",
-    // Has no key, so it is not in the released `FAULTS` array.
+    // This class has no key binding, so it is not in the public `FAULTS` array.
     "src/faults/classes/software_bug",
-    // Variants of other classes, for service graphs only.
+    // Defines only extra variants of other fault classes, for service graphs.
     "src/faults/classes/fail_fast",
-    // Shared code.
+    // Helper modules, which define nothing to register.
     "src/oracles/progress/partition_sides",
     "src/protocols/common",
     "src/protocols/descriptions",
@@ -167,7 +168,8 @@ fn modules_import_only_lower_layers() {
         for mention in mentions(code) {
             let ["crate", room, ..] = mention.path[..] else { continue };
             seen += 1;
-            // Old names are re-exported from `compat` by a glob.
+            // Allow glob imports from `compat`, which is how a module re-exports its deprecated
+            // names.
             let is_old_name = room == "compat" && mention.binds == Some("*");
             if room != source.top_module() && !is_old_name && !below.contains(&room) {
                 wrong.push(format!("{}: {}", source.path, mention.path.join("::")));
@@ -369,10 +371,11 @@ fn tokens(code: &str) -> Vec<&str> {
 /// A path as its segments, such as `["tui", "lab", "Lab"]`.
 type Segments<'a> = Vec<&'a str>;
 
-/// A path that a module mentions.
+/// A Rust path, such as `crate::sim::Span`, that occurs in a module's source.
 struct Mention<'a> {
     path: Segments<'a>,
-    /// The name that it brings into scope, if it is part of a `use`. A glob has the name `*`.
+    /// The name that this path brings into scope, if it is in a `use` declaration. A glob has the
+    /// name `*`.
     binds: Option<&'a str>,
 }
 
@@ -446,8 +449,8 @@ impl<'a> Modules<'a> {
         Modules(sources.iter().map(read).collect())
     }
 
-    /// Returns the module that defines what `path` names in the module `from`. Follows imports and
-    /// at most `hops` re-exports, except for globs.
+    /// Returns the module that defines the item to which `path` refers from within the module
+    /// `from`. Follows at most `hops` imports or re-exports, and ignores globs.
     fn resolve(&self, from: &[&'a str], path: &[&'a str], hops: u8) -> Segments<'a> {
         let mut module = from.to_vec();
         for (index, name) in path.iter().copied().enumerate() {
@@ -462,7 +465,8 @@ impl<'a> Modules<'a> {
                         name != "*" && import.binds == Some(name) && import.path[0] != name
                     };
                     let import = self.0[&module].iter().find(imports_name);
-                    // The limit ends a loop between a function and a module of the same name.
+                    // Limit the recursion with `hops`, because a function and a module of the same
+                    // name would otherwise resolve to each other forever.
                     let Some(import) = import.filter(|_| hops > 0) else { break };
                     return self.resolve(
                         &module,
@@ -544,9 +548,9 @@ fn a_cycle_is_found_however_its_import_is_written() {
 
 #[test]
 fn no_unfinished_code_or_ignored_tests() {
-    // Split in two so that this file does not match its own search.
+    // Each banned marker is split in two, so that this file does not match its own search.
     let banned = [["to", "do!("], ["unimple", "mented!("], ["#[ign", "ore"], ["FIX", "ME"]];
-    // Long sweeps are exempt because CI runs them.
+    // Allow tests that are ignored only for being slow, because CI still runs them.
     let sweep = ["#[ign", "ore = \"a long sweep\"]"].concat();
     let ci = std::fs::read_to_string(".ci/run").expect("the CI script is text");
     assert!(ci.contains("--tests -- --ignored"), "CI does not run the long sweeps");

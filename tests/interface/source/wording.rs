@@ -17,7 +17,7 @@ use faultlab::tui::widgets::event_text::describe;
 /// Maximum simulated time and number of steps for each scenario.
 const RUN_LIMIT: (Instant, u64) = (Instant(5_000_000), 5_000);
 
-/// Number of records of each kind that are checked per scenario.
+/// Number of trace records of each kind whose descriptions are checked per scenario.
 const EACH: usize = 8;
 
 /// Banned phrases, each with a suggested replacement.
@@ -86,8 +86,8 @@ fn wrong(text: &str) -> Option<String> {
     Some(format!("`{phrase}` (better: {better}) in: {text}"))
 }
 
-/// Returns whether a record is among the first `EACH` of its kind. Descriptions of one kind differ
-/// only in names and numbers.
+/// Returns whether a trace record is among the first `RECORDS_PER_KIND` of its kind. The rest are
+/// skipped, since their descriptions differ only in names and numbers.
 fn is_new(what: &EventKind, kinds: &mut BTreeMap<String, usize>) -> bool {
     let kind = match what {
         EventKind::Sent { detail, .. } | EventKind::Delivered { detail, .. } => {
@@ -183,10 +183,11 @@ fn string_literals_have_no_banned_phrases() {
             if path.is_dir() {
                 folders.push(path);
             } else if !path.ends_with("tests.rs") && !path.ends_with("lint/style.rs") {
-                // The style checker is skipped because it lists banned phrases itself.
+                // `lint/style.rs` is excluded above, because it contains a list of banned phrases
+                // itself.
                 let said = quoted(&std::fs::read_to_string(&path).expect("it is text"));
                 read += said.len();
-                // A question may begin with `Who`.
+                // Exempt questions, because they may legitimately begin with the banned word `Who`.
                 let said = said.iter().filter(|text| !text.ends_with('?'));
                 let wrong = said.filter_map(|text| wrong(text));
                 wrongs.extend(wrong.map(|wrong| format!("{}: {wrong}", path.display())));

@@ -22,7 +22,7 @@ fn letter(state: &mut State, letter: char) {
     press(state, KeyCode::Char(letter));
 }
 
-/// Ticks until the board has finished all its runs.
+/// Advances the UI until the open table has finished all its background simulations.
 fn wait(state: &mut State) {
     for _ in 0..100_000 {
         if !state.is_busy() {
@@ -50,7 +50,8 @@ fn matrix_is_computed_and_a_cell_opens_its_run() {
         assert!(shown.contains(", as expected.") && !shown.contains("NOT as"), "{shown}");
         press(&mut state, KeyCode::Right);
     }
-    // Move up to the first protocol. Its first violated cell opens at the time of the violation.
+    // Move up to the first protocol, then right to a cell with a violation. Opening that cell must
+    // pause its run at the violation.
     for _ in 0..count {
         press(&mut state, KeyCode::Up);
     }

@@ -1,4 +1,4 @@
-//! The lab with a protocol and an oracle from another crate.
+//! Tests of the interactive lab with a protocol and an oracle from another crate.
 
 #[expect(dead_code, reason = "the example's `main` is not called")]
 #[path = "../../../examples/custom_protocol.rs"]

@@ -1,4 +1,5 @@
-//! The `w` panel names the fault, the error and the failure, in that order.
+//! Tests that the explanation panel (key `w`) names the fault, the error and the failure, in that
+//! order.
 
 #![allow(clippy::unwrap_used)]
 
@@ -31,7 +32,7 @@ fn advance(state: &mut State, span: Span) {
     lab.refresh();
 }
 
-/// Finishes the analysis and returns the screen.
+/// Waits for the background cause analysis to finish and returns the screen's text.
 fn screen(state: &mut State, (width, height): (u16, u16)) -> String {
     app::tick(state, 0, &mut || true);
     while state.is_busy() {

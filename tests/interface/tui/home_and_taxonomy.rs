@@ -1,4 +1,5 @@
-//! The home screen, the taxonomy, the search and the variant menu, used with keys and the mouse.
+//! Tests of the home screen, the taxonomy screen, the search and the fault variant menu, driven by
+//! keys and the mouse.
 
 use std::collections::BTreeMap;
 
@@ -79,7 +80,8 @@ fn the_home_screen_shows_everything_without_scrolling() {
                   graphs, Your files, Start with lesson 1, GitHub 2018, DynamoDB 2015";
     for size in [(80, 24), (100, 30), (200, 60), (44, 51)] {
         let mut state = at_home(size);
-        // An open run adds an entry.
+        // Check both before and after opening a run, since an open run adds an entry to the home
+        // screen.
         for keys in ["up", "enter H"] {
             press(&mut state, keys);
             let shown =
@@ -183,7 +185,8 @@ fn the_taxonomys_table_is_computed_and_a_cell_opens_its_worst_run() {
     press(&mut state, "T 6 tab");
     let raft = |state: &mut State| screen(state).lines().nth(3).unwrap_or_default().to_owned();
     assert!(raft(&mut state).starts_with("Raft") && !raft(&mut state).contains("unsafe"));
-    // The runs of the selected class come first, so any result here belongs to it.
+    // Wait for an `unsafe` result in Raft's row. The selected class (Byzantine) is simulated first,
+    // so the result belongs to it.
     for _ in 0..1_000 {
         if raft(&mut state).contains("unsafe") {
             break;

@@ -1,4 +1,5 @@
-//! The incident view, driven by keys: the Facebook replay, its what-ifs, its talk and its exam.
+//! Tests of the incident screen, driven by keys: the Facebook outage replay, its what-if variants,
+//! its talk and its exam.
 
 use faultlab::talks;
 use faultlab::tui::app::talk_rehearsal::Pace;

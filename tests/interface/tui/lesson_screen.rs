@@ -30,14 +30,14 @@ fn wait(state: &mut State) {
     panic!("time runs and the lesson does not go on:\n{}", text(state, 120, 36));
 }
 
-/// Returns the key for the first action that the page offers.
+/// Returns the key for the first action that the current lesson page offers.
 fn next_key(state: &State) -> Option<KeyCode> {
     let offers = &guide(state).page.offers;
     let skip = offers.iter().find(|offer| offer.input == Input::Skip);
     let first = offers.first()?;
     Some(match first.input {
         Input::Digit(_) => KeyCode::Char('1'),
-        // Enter submits the input line for a reason.
+        // A prompt for the learner's reasoning is also submitted with Enter.
         Input::Next | Input::Reason(_) => KeyCode::Enter,
         Input::Hint => KeyCode::Char('i'),
         _ if skip.is_some() => KeyCode::Char('x'),
@@ -58,7 +58,8 @@ fn offered_keys_are_enough_to_finish_every_lesson() {
             assert!(pressed < 300, "{name} does not end:\n{}", text(&mut state, 120, 36));
             press(&mut state, key);
             if guide(&state).runs() && pressed % 2 == 0 {
-                // Sometimes the run is watched rather than skipped.
+                // After every second key, let the simulation play for a frame, to cover watching as
+                // well as skipping.
                 app::tick(&mut state, 30_000, &mut || false);
             }
             text(&mut state, 80, 24);

@@ -28,7 +28,7 @@ fn shown(lab: &Lab) -> String {
             text += row.iter().map(Cell::symbol).collect::<String>().trim_end();
         }
     };
-    // The log is shared between all tests of the process.
+    // Skip the log pane, because it shows a process-wide log that other tests also write to.
     for view in views::VIEWS.iter().filter(|view| view.pane() != Pane::Log) {
         add(&|area, buf| view.render(&moment, &options, area, buf, &mut Vec::new()));
     }
@@ -45,8 +45,8 @@ fn shown(lab: &Lab) -> String {
     text
 }
 
-/// Injects a fault for 4 s, and returns what is shown every 400 ms until well after its end, and
-/// whether an oracle reported a gray failure.
+/// Injects a fault for 4 s and samples the screen every 400 ms for 8 s. Returns the text of each
+/// frame, and whether an oracle reported a gray failure.
 fn frames(fault: FaultSpec) -> (Vec<String>, bool) {
     let text = builtin::find("steady").expect("it is built in");
     let mut session = Session::new(read_scenario("steady", text).expect("it is valid"), 1);

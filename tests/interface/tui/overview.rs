@@ -1,4 +1,5 @@
-//! The lab's overview names what was injected, and no frame of any run contradicts itself.
+//! Tests that the lab's overview screen names the injected fault, and that no frame of a run
+//! contradicts itself.
 
 use faultlab::faults::FAULTS;
 use faultlab::lab::scenario::builtin;
@@ -50,7 +51,7 @@ fn press(state: &mut State, keys: &str) {
     }
 }
 
-/// A drawn frame.
+/// The text of one rendered screen, and the run's status headline at that moment.
 struct Frame {
     rows: Vec<Vec<char>>,
     text: String,
@@ -71,7 +72,8 @@ impl Frame {
         }
     }
 
-    /// Returns the row of the chain's titles, and the column at which each title begins.
+    /// Returns the row of the FAULT, ERROR and FAILURE headings, and the column at which each
+    /// begins.
     fn chain_position(&self) -> (usize, [usize; 3]) {
         let find = |row: &[char], title: &str| {
             let title: Vec<char> = title.chars().collect();
@@ -83,7 +85,7 @@ impl Frame {
         found.unwrap_or_else(|| panic!("no chain in\n{}", self.text))
     }
 
-    /// Returns the name and the detail of the fault, the error and the failure.
+    /// Returns the two lines (name and detail) under each of the FAULT, ERROR and FAILURE headings.
     fn chain(&self) -> [[String; 2]; 3] {
         let (y, [fault, error, failure]) = self.chain_position();
         [fault..error, error..failure, failure..self.rows[y].len()].map(|columns| {
@@ -92,7 +94,8 @@ impl Frame {
         })
     }
 
-    /// Returns everything above the chain.
+    /// Returns the rows above the FAULT, ERROR and FAILURE headings, which contain the cluster
+    /// diagram.
     fn picture(&self) -> String {
         let rows = self.rows[..self.chain_position().0].iter();
         rows.map(|row| row.iter().collect::<String>() + "\n").collect()
@@ -239,7 +242,8 @@ fn a_member_reports_silence_only_for_the_period_that_was_searched() {
     frame.check(!frame.text.contains("no message received"), "n1 did respond once");
 }
 
-/// Checks the rules that hold for every frame of the details view.
+/// Asserts that the details view shows no outdated scenario title and does not clip the
+/// fault-error-failure chain.
 fn check_details(frame: &Frame, state: &State) {
     let lab = state.lab.as_ref().expect("an open run");
     if lab.faults.iter().any(|(fault, _)| fault.origin == Origin::Hand) {
@@ -254,7 +258,8 @@ fn check_details(frame: &Frame, state: &State) {
     frame.check(!rows.any(|row| row[..width].contains(&'…')), "the chain is clipped");
 }
 
-/// Checks the rules that hold for every frame of the overview.
+/// Asserts that the overview screen is consistent: its headline, its fault-error-failure chain and
+/// its cluster diagram must agree.
 fn check_overview(frame: &Frame, state: &State) {
     for (digit, class) in ('1'..='9').zip(CLASSES) {
         frame.check(frame.text.contains(&format!("{digit} {class}")), "all classes are listed");
@@ -294,7 +299,8 @@ fn check_overview(frame: &Frame, state: &State) {
     }
 }
 
-/// Checks the rules that hold in every view.
+/// Asserts rules common to all views: no number is clipped, no latency is ambiguous, and nothing is
+/// labelled gray unless `may_be_gray` is set.
 fn check_any(frame: &Frame, may_be_gray: bool) {
     let text = &frame.text;
     let is_number = |word: &str| word.trim_end_matches('.').parse::<f64>().is_ok();
@@ -333,7 +339,8 @@ fn no_frame_of_a_random_run_contradicts_itself() {
     for seed in 0..66_u64 {
         let mut random = Xoshiro256PlusPlus::seed_from_u64(seed);
         let name = scenarios[(seed % scenarios.len() as u64) as usize];
-        // Some runs have only crashes and partitions, so that nothing in them may be called gray.
+        // Inject only crashes and partitions in some runs, so that any "gray" label in them is a
+        // mistake.
         let is_clean = name == "steady" && seed % 3 != 2;
         let mut state = open(name, seed);
         for _ in 0..16 {

@@ -1,4 +1,5 @@
-//! Presenting a talk: the keys of presentation remotes, votes, key bindings and the notes window.
+//! Tests of presenting a talk: presentation remotes, audience votes, key bindings and the notes
+//! window.
 
 #![allow(clippy::unwrap_used)]
 
@@ -15,7 +16,7 @@ use faultlab::tui::{State, app};
 
 use crate::common::text;
 
-/// The first question of `silence`.
+/// The position of the first audience question in the built-in talk `silence`.
 const QUESTION: Stop = Stop::begins(1);
 
 fn open(name: &str, stop: Stop, keys: &str) -> State {

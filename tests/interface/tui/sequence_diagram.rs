@@ -53,8 +53,8 @@ fn scrolling_reaches_the_first_and_latest_events() {
         if here == last {
             break;
         }
-        // Messages in flight are listed last, although they may have been sent before the rows
-        // above.
+        // Moving up must reach earlier events. In-flight messages (the highest ids) are exempt,
+        // since they are listed last whenever they were sent.
         assert!(here < last || here.0 > 9_000, "{here} lies above {last}");
         last = here;
     }

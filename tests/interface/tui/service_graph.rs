@@ -1,4 +1,5 @@
-//! The picture of a service graph shows every call, and blames the right service.
+//! Tests that the service graph diagram shows every dependency and attributes failures to the right
+//! service.
 
 use faultlab::lab::read_scenario;
 use faultlab::sim::Instant;
@@ -14,7 +15,8 @@ const SMALL: (u16, u16) = (80, 24);
 const MEDIUM: (u16, u16) = (120, 36);
 const LARGE: (u16, u16) = (200, 60);
 
-/// Twelve services and 16 edges, of which several skip a column.
+/// A service graph with twelve nodes and 16 edges. Several edges span more than one column of the
+/// diagram.
 const SHOP: &str = r#"
     "visitors": (rate: "20/s", mix: {"order": 0.05}, depends_on: ["storefront"]),
     "storefront": (
@@ -45,7 +47,7 @@ fn open(services: &str, fault: &str, rest: &str) -> State {
     State::new(Start::lab(scenario, 1, "t"), Options::default()).expect("default keys")
 }
 
-/// Runs until a time and draws the screen.
+/// Advances the simulation to `second` and returns the screen's text.
 fn screen(state: &mut State, second: u64, size: (u16, u16)) -> String {
     let lab = state.lab.as_mut().expect("an open run");
     lab.session.advance_to(Instant(second * 1_000_000), u64::MAX);
@@ -57,7 +59,8 @@ fn screen(state: &mut State, second: u64, size: (u16, u16)) -> String {
     rows.map(|row| row.iter().map(Cell::symbol).collect::<String>() + "\n").collect()
 }
 
-/// Returns the top left corner of a service's box, and its first line.
+/// Finds a service's box on the screen. Returns its top left corner character, which shows the
+/// border style, and its first line of text.
 fn service(screen: &str, name: &str) -> (char, String) {
     let rows: Vec<Vec<char>> = screen.lines().map(|row| row.chars().collect()).collect();
     let is_box = |row: &[char], x: usize| {

@@ -65,7 +65,8 @@ pub(crate) fn warnings(scenario: &Scenario, text: &str) -> Vec<Problem> {
         .collect()
 }
 
-/// Returns why a listed mechanism has no effect, and what would correct that.
+/// If an enabled mechanism has no effect in this scenario, returns the reason and what to write
+/// instead.
 fn why_unused(scenario: &Scenario, mechanism: Mechanism) -> Option<(String, String)> {
     let unsupported = |reason: String| (reason, format!("a list without `{mechanism:?}`"));
     let needs_probe = |probe: Probe| {

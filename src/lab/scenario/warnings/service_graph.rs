@@ -7,7 +7,7 @@ use crate::lab::scenario::{Mechanism, Scenario, services};
 use crate::protocols::mesh::{Layout, NeedSpec, Part, PartSpec};
 use crate::sim::Span;
 
-/// Why something has no effect, and what to write instead.
+/// The two texts of a warning: why a fault or setting has no effect, and what to write instead.
 type Advice = (&'static str, &'static str);
 
 pub(super) fn warnings(scenario: &Scenario) -> Vec<Problem> {
@@ -47,7 +47,8 @@ pub(super) fn of_mechanism(scenario: &Scenario, mechanism: Mechanism) -> Option<
         Mechanism::CircuitBreaker => (per_dependency, "`circuit_breaker: ()` in `depends_on`"),
         Mechanism::Checksum | Mechanism::Scrub => NO_DATA,
         Mechanism::DiskWatchdog if !has_queue => NO_DISK,
-        // With `service`, these three apply to the queue that it puts in front of each instance.
+        // If the scenario sets `service`, each instance gets a queue, so deadlines, bulkheads and
+        // load shedding do have an effect.
         _ if scenario.service.is_some() => return None,
         Mechanism::Deadlines => (per_dependency, "`deadline: \"3s\"` in `depends_on`"),
         Mechanism::Bulkhead => (per_dependency, "a small `pool` in `depends_on`"),
@@ -120,7 +121,8 @@ fn of_fault(layout: &Layout, fault: &FaultSpec) -> Option<Advice> {
     }
 }
 
-/// Lists the settings of a traffic source that apply only to services.
+/// Lists the settings given to a traffic source that have no effect, because they apply only to
+/// services.
 fn of_source(part: &Part) -> impl Iterator<Item = (&'static str, Advice)> {
     let (spec, default) = (&part.spec, PartSpec::default());
     let changed = [

@@ -82,7 +82,8 @@ fn alternative_spellings_are_equivalent() {
     }
 }
 
-/// A heading such as `disk: (…)` shows where the fields in its table belong.
+/// Checks each default value in the tables of `docs/scenarios.md`. A section heading such as `disk:
+/// (…)` says where in a scenario that table's fields belong.
 #[test]
 fn documented_defaults_are_correct() {
     let page = page();
@@ -113,7 +114,8 @@ fn documented_defaults_are_correct() {
     }
 }
 
-/// The error for an unknown name lists all valid names, which are compared with the page.
+/// Checks that `docs/scenarios.md` lists every field and variant. The valid names are taken from
+/// the parser's error for an unknown name.
 #[test]
 fn every_field_and_variant_is_documented() {
     let page = page();
