@@ -11,7 +11,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::svg::{Paper, Print, escaped};
 
-/// Returns the HTML for each row of a frame.
+/// Returns one HTML string per row of a frame, using the colours in `paper`.
 pub fn rows(buffer: &Buffer, paper: &Paper) -> Vec<String> {
     let columns = usize::from(buffer.area.width).max(1);
     buffer.content.chunks(columns).map(|cells| row(cells, paper)).collect()

@@ -17,22 +17,22 @@ pub(super) const CELL_WIDTH: usize = 9;
 pub(super) const CELL_HEIGHT: usize = 19;
 /// Distance from the top of a cell to the text baseline.
 const BASELINE: usize = 14;
-/// Font size.
+/// Font size, in SVG units.
 const TEXT_SIZE: usize = 15;
 
 /// The default colours and palette for an export, which a terminal would otherwise supply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Paper {
-    /// The default text colour.
+    /// The default text colour, as `0xRRGGBB`.
     pub foreground: u32,
-    /// The default background colour.
+    /// The default background colour, as `0xRRGGBB`.
     pub background: u32,
     /// The 16 ANSI colours, as 24-bit RGB values.
     pub palette: [u32; 16],
 }
 
 impl Paper {
-    /// The dark palette.
+    /// Light text on a dark background.
     pub const DARK: Paper = Paper {
         foreground: 0xd8_dee9,
         background: 0x14_181f,
@@ -41,7 +41,7 @@ impl Paper {
             0x6b_7280, 0xff_8a93, 0xa5_e08a, 0xff_d98f, 0x86_c5ff, 0xe6_a8f5, 0x74_e0ea, 0xff_ffff,
         ],
     };
-    /// The light palette.
+    /// Dark text on a white background.
     pub const LIGHT: Paper = Paper {
         foreground: 0x20_2428,
         background: 0xff_ffff,
@@ -108,7 +108,7 @@ impl Paper {
     }
 }
 
-/// The resolved colours and modifiers of a cell.
+/// A terminal cell's style, with its colours resolved to `0xRRGGBB` and reverse video applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Print {
     pub(super) foreground: u32,

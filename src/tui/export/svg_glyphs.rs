@@ -8,8 +8,8 @@ use super::svg::{CELL_HEIGHT, CELL_WIDTH};
 const THIN: &str = "1.3";
 const THICK: &str = "3.2";
 
-/// Returns the arms of a box-drawing glyph as up, right, down and left: 0 is absent, 1 thin and 2
-/// thick.
+/// Returns the line weight on each side of a box-drawing glyph, as `[up, right, down, left]`: 0 for
+/// no line, 1 for thin and 2 for thick.
 const fn arms(glyph: char) -> Option<[u8; 4]> {
     Some(match glyph {
         '─' | '╌' => [0, 1, 0, 1],
@@ -38,7 +38,7 @@ const fn arms(glyph: char) -> Option<[u8; 4]> {
     })
 }
 
-/// Returns whether a glyph is drawn as a shape.
+/// Returns whether a glyph is exported as an SVG shape instead of as text.
 pub(super) const fn is_shape(glyph: char) -> bool {
     arms(glyph).is_some()
         || matches!(glyph, '▁'..='█' | '▀' | '■' | '□' | '╭' | '╮' | '╰' | '╯')

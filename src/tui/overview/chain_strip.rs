@@ -1,7 +1,9 @@
-//! The fault → error → failure chain: three columns, each with a name and a detail.
+//! The overview's fault → error → failure strip: three columns, each with a name and a line of
+//! detail.
 //!
-//! A column's rule is thick and coloured once the chain has reached it. Every text comes in several
-//! lengths, and the longest that fits is shown, so nothing is cut.
+//! A column's title line turns thick and coloured once that fault, error or failure has occurred.
+//! Every text comes in several lengths, and the longest that fits is shown, so nothing is
+//! truncated.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -28,19 +30,19 @@ use crate::tui::widgets::text::capitalised;
 use crate::tui::widgets::theme::StyleRole;
 
 pub(super) const HEIGHT: u16 = 3;
-/// The switch that makes clients retry.
+/// Name of the on/off setting that enables client retries.
 const RETRY: &str = "retry";
 
-/// The content of the fault, error or failure column. Its name and detail each have several
-/// wordings, from longest to shortest.
+/// The content of the fault, error or failure column. `name` and `detail` each list alternative
+/// texts, longest first; the first that fits is drawn.
 #[derive(Debug, Default)]
 struct Column {
     reached: bool,
-    /// The standard name of the error, in the ERROR column.
+    /// The standard name of the error, such as "lost messages". Set only for the ERROR column.
     error: Option<&'static str>,
     name: Vec<String>,
     detail: Vec<String>,
-    /// What a click selects.
+    /// The trace event that is selected when the user clicks the column, if any.
     target: Selection,
 }
 
@@ -117,8 +119,8 @@ fn fault(summary: &RunSummary<'_>, shown: Option<&ShownFault<'_>>, width: u16) -
     let is_short = name.width() <= usize::from(width);
     let variant = if is_short { "" } else { faults::variant(spec).title() };
     let short = if is_short { "" } else { descriptions::mark(spec) };
-    // For a crash-recovery that keeps the disk, the text "restarts in …" already describes the
-    // fault, so the variant's name is the first thing dropped when space is short.
+    // For an active crash-recovery fault with a durable disk, "restarts in …" already describes the
+    // fault, so its subtype name is the first text to drop when space is short.
     let is_plain = matches!(spec, FaultSpec::CrashRecovery { disk: CrashDurability::Durable, .. });
     let is_implied = is_plain && broken.stage == FaultStatus::Active;
     let is_other = |(fault, stage): &&(Fault, FaultStatus)| {
@@ -172,10 +174,10 @@ fn fault_state(summary: &RunSummary<'_>, broken: &ShownFault<'_>) -> String {
 /// error under the same name.
 #[derive(Debug)]
 pub(in crate::tui) struct ShownError {
-    /// The fault in the FAULT column.
+    /// The fault shown in the overview's FAULT column, if any.
     pub fault: Option<FaultId>,
     pub name: &'static str,
-    /// The column's text as one phrase.
+    /// The error's name and detail as one phrase, with the detail in parentheses.
     pub text: String,
 }
 
@@ -220,8 +222,8 @@ fn error(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Column {
     }
 }
 
-/// Describes the state that a crash erased from a faulty disk, if that is the error to show. Later
-/// errors follow from it, and which of them occur depends on timing.
+/// Returns the ERROR column's detail text if a crash wiped a node's disk. The lost data takes
+/// priority over later errors, which are only its timing-dependent consequences.
 fn lost_state(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<String> {
     let cause = summary.unsafe_fault(diagnosis.violation());
     let fault = cause.as_ref().or(summary.fault.as_ref())?;
@@ -246,7 +248,8 @@ fn lost_state(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Str
     }
 }
 
-/// Names the violation of a property, with the node, key or entry that it concerns.
+/// Returns a long and a short label for a property violation. The long one names the affected node
+/// or key.
 pub(super) fn violation(property: &'static str, subject: Subject) -> Vec<String> {
     let name = errors::as_error(property);
     let full = match (property, subject) {

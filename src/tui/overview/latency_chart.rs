@@ -15,34 +15,35 @@ use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::event_text::{exact, over, span};
 use crate::tui::widgets::theme::StyleRole;
 
-/// The width from which the chart has axis labels, and the width of those labels.
+/// Minimum chart width for showing axis labels, which take up `GUTTER` columns.
 const LABELLED_FROM: u16 = 50;
 const GUTTER: u16 = 11;
 /// The number of columns reserved to the left of a narrow chart for the SLO label, so that bars
 /// cannot hide it.
 const NARROW_GUTTER: u16 = 4;
-/// The durations that one column may cover, in milliseconds.
+/// Candidate bucket sizes, in milliseconds. Each column of the chart shows one bucket.
 const BUCKETS: [u64; 10] = [20, 25, 50, 100, 200, 250, 500, 1_000, 2_000, 5_000];
-/// The shortest and longest period that the chart covers.
+/// Lower and upper bounds on the time range that the chart aims to cover.
 const PERIOD: (Span, Span) = (Span::millis(4_250), Span::secs(60));
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Bucket {
-    /// The highest latency of a response in this period.
+    /// The highest latency among the responses in this time bucket.
     slowest: Span,
     timed_out: bool,
 }
 
-/// Fixed axes, shared by charts that are compared.
+/// A fixed time range and latency scale, so that the charts of two runs can be compared.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Axes {
     pub start: Instant,
     pub end: Instant,
-    /// The highest latency that must fit.
+    /// The highest latency that the vertical axis must be able to show.
     pub peak: Span,
 }
 
-/// Returns the columns to the left of the plot in a chart of this width.
+/// Returns the number of columns reserved for labels to the left of the plot, in a chart of the
+/// given width.
 pub(super) fn gutter(width: u16, has_slo: bool) -> u16 {
     match has_slo {
         _ if width >= LABELLED_FROM => GUTTER,
@@ -56,7 +57,8 @@ pub(super) fn gutter(width: u16, has_slo: bool) -> u16 {
 struct Series {
     start: Instant,
     step: Span,
-    /// Whether faults are labelled with ids, which the overview introduces and a lesson does not.
+    /// Whether fault markers are labelled with ids such as `F1`. False in lessons, which do not
+    /// explain those ids.
     has_ids: bool,
     buckets: Vec<Bucket>,
 }
@@ -117,7 +119,7 @@ fn scale(peak: Span, slo: Option<Span>, rows: u16) -> (u64, Option<u16>) {
     (top(row).max(peak.0).max(1), Some(row))
 }
 
-/// Draws a title row, the plot and an axis row.
+/// Draws the latency chart for the last few seconds: a title row, the plot and the time axis.
 pub(super) fn draw(
     summary: &RunSummary<'_>,
     diagnosis: &Diagnosis<'_>,
@@ -240,7 +242,7 @@ fn title(
     }
 }
 
-/// Marks the faults and, on a wide chart, the times below the plot.
+/// Draws the time axis: a marker for each injected fault and, on a wide chart, time labels.
 fn axis(
     summary: &RunSummary<'_>,
     series: &Series,

@@ -19,9 +19,9 @@ use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::event_text::{ago, instant, span};
 use crate::tui::widgets::theme::StyleRole;
 
-/// Minimum width of a run that is drawn beside another.
+/// Minimum width per run for drawing runs side by side. With less width, they are stacked.
 const LANE_MIN: u16 = 34;
-/// Width of the name column.
+/// Width of the column of node names.
 const NAMES: u16 = 11;
 /// A node that is silent for longer than this (a few heartbeats) is highlighted.
 const SILENCE: Span = Span::millis(150);
@@ -29,7 +29,7 @@ const SILENCE: Span = Span::millis(150);
 /// A set of observers that pool their knowledge, with a caption for the view.
 #[derive(Clone, Debug)]
 pub struct Known {
-    /// The observing members.
+    /// The nodes, clients or monitors whose combined knowledge is shown.
     pub members: Vec<Address>,
     /// Caption that describes what the observers see in all of the runs.
     pub told: String,
@@ -53,7 +53,7 @@ pub fn whole(
     side_by_side(&[lane], &known, options, controls, area, buf, hits);
 }
 
-/// Draws runs side by side, each as observed by the members in `known`.
+/// Draws runs side by side, showing for each only what the given observers know.
 pub fn side_by_side(
     lanes: &[Lane<'_>],
     known: &Known,
@@ -94,7 +94,8 @@ pub fn side_by_side(
     }
 }
 
-/// Draws the combined knowledge of `members`, followed by their most recent events.
+/// Draws what the observers in `members` know about each node, followed by their own most recent
+/// events.
 pub(super) fn draw(
     run: &RunView<'_>,
     members: &[Address],
@@ -144,7 +145,8 @@ pub(super) fn draw(
         put_fitting(&mut canvas, (area.x + NAMES.min(area.width / 6), y), text, style);
         y += 1;
     }
-    // If a monitor is the only observer, its reports already appear beside each node.
+    // List each observer's client status, except for a monitor that is the only observer: its
+    // health reports already appear beside each node.
     let is_told = |told: &client_status::ClientStatus| {
         members.contains(&told.client) && !(monitor.is_some() && members.len() == 1)
     };
@@ -173,7 +175,7 @@ fn silence_text(session: &Session) -> Vec<String> {
     vec![format!("?  no message in the last {period}"), "?  no recent message".to_owned()]
 }
 
-/// Describes a node's own state.
+/// Returns the style and text for an observer's own role and term, or "not running".
 fn own_state(session: &Session, node: &NodeSnapshot) -> (StyleRole, String) {
     if node.life != ProcessState::Up {
         return (StyleRole::Muted, "not running".to_owned());

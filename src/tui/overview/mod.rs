@@ -49,19 +49,21 @@ use crate::sim::{Address, EventId};
 use crate::tui::views::cluster_title;
 use crate::tui::widgets::paragraphs::wrapped;
 
-/// Minimum size of the overview, as (columns, rows). Smaller terminals show the panes instead.
+/// Minimum size of the overview, as (columns, rows). Smaller terminals show the multi-pane layout
+/// instead.
 pub const LEAST: (u16, u16) = (78, 22);
-/// Minimum screen size for tall headline letters.
+/// Minimum screen size, as (columns, rows), for drawing the headline in `Size::Tall` block letters.
 const TALL_FROM: (u16, u16) = (100, 28);
-/// Minimum screen size for the largest headline letters. They are used only if the explanation
-/// still fits.
+/// Minimum screen size, as (columns, rows), for drawing the headline in the largest block letters.
+/// A long headline still uses smaller letters, to leave room for its explanation.
 const HUGE_FROM: (u16, u16) = (150, 44);
 /// Minimum number of free rows needed to show the bar of failure classes. The bar is omitted if a
 /// lesson's text leaves fewer.
 const CLASSES_FROM: u16 = 14;
-/// The height from which blank rows separate the parts of the screen.
+/// Minimum screen height at which blank rows are inserted between the sections of the overview.
 const SPACED_FROM: u16 = 32;
-/// Minimum combined height of the diagram and the chart for the chart to span the screen.
+/// Minimum combined height of the cluster diagram and the latency chart for the chart to get the
+/// full screen width. Below this height, the chart moves into the sidebar.
 const WIDE_CHART_FROM: u16 = 20;
 
 /// The diagram that the overview shows.
@@ -73,31 +75,33 @@ pub enum Picture {
     /// The sequence diagram, with time running downwards. Holds the event that identifies the
     /// collapsed group of messages that the user has expanded, if any.
     SpaceTime(Option<EventId>),
-    /// The service levels of a service graph.
+    /// The table of success rates, latencies and SLOs for a service graph.
     ServiceLevels,
 }
 
 /// The user interface state that the overview shows in addition to the run.
 #[derive(Clone, Debug)]
 pub struct Controls<'a> {
-    /// The key bindings, used to name keys.
+    /// The key bindings, used to show the right key in each on-screen hint.
     pub keymap: &'a Keymap,
-    /// The target of the next fault.
+    /// The target of the next fault that the user injects.
     pub aim: Target,
-    /// The diagram to show.
+    /// The diagram to draw in the main area of the overview.
     pub picture: Picture,
-    /// A notice for the user, shown in place of the suggestion.
+    /// A status message for the user, shown in the footer in place of the suggested next action.
     pub said: Option<String>,
-    /// The currently available keys, each with its label.
+    /// Key hints for the footer, as (key, label), for the actions that are currently available.
     pub keys: Vec<(String, String)>,
     /// Playback status: `paused`, or the speed and the reason for it.
     pub time: String,
-    /// The caption of a talk, shown in place of the suggestion.
+    /// The current slide's caption during a talk. If set, the footer omits the suggested next
+    /// action.
     pub card: Option<Card>,
 }
 
 impl Controls<'_> {
-    /// Returns the node that is marked as the target of the next fault. A talk marks none.
+    /// Returns the node to highlight as the target of the next fault. Returns `None` during a talk,
+    /// or if the target is not a specific node.
     fn aimed_node(&self) -> Option<Address> {
         match &self.aim {
             Target::Node(node) if self.card.is_none() => Some(*node),
@@ -126,7 +130,7 @@ pub fn draw(
     let diagnosis = Diagnosis::of(&summary);
     let verdict = Headline::of(&summary, &diagnosis);
     let size = size(area);
-    // A margin on both sides keeps the letters off the edge.
+    // Leave a one-column margin on each side, so that text does not touch the screen edge.
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
     let gap = u16::from(area.height >= SPACED_FROM);
     let mut rows = Rows { left: area };
@@ -143,7 +147,8 @@ pub fn draw(
     footer(&summary, options, controls, &mut rows, buf);
     rows.bottom(gap);
     let levels = summary.levels.as_ref().filter(|_| controls.picture == Picture::ServiceLevels);
-    // On a small screen, the table of service levels needs the rows of the chain.
+    // On a short screen, omit the fault → error → failure strip if the service level table is
+    // shown, because the table needs those rows.
     if !options.asks && (levels.is_none() || gap > 0) {
         let at = rows.bottom(chain_strip::HEIGHT);
         chain_strip::draw(&summary, &diagnosis, &verdict, options, at, buf, hits);
@@ -162,7 +167,8 @@ pub fn draw(
     options.theme.finish(buf.area, buf);
 }
 
-/// Draws the suggestion or notice, the failure classes and the keys.
+/// Draws the footer: a status message or suggested next action, the failure class bar and the key
+/// hints.
 fn footer(
     summary: &RunSummary<'_>,
     options: &ViewOptions<'_>,
@@ -171,8 +177,8 @@ fn footer(
     buf: &mut Buffer,
 ) {
     let width = usize::from(rows.left.width);
-    // A notice that needs two rows also uses the row of key hints, so that the rest of the screen
-    // does not move.
+    // A status message that wraps to two rows replaces the row of key hints, so that the rest of
+    // the screen does not move.
     let is_long =
         controls.said.as_ref().is_some_and(|said| options.theme.tell(said).width() > width);
     if !is_long {
@@ -201,7 +207,7 @@ fn classes(
     }
 }
 
-/// Draws the diagram, the sidebar and the latency chart.
+/// Draws the main area of the overview: the cluster diagram, the sidebar and the latency chart.
 fn body(
     summary: &RunSummary<'_>,
     diagnosis: &Diagnosis<'_>,
@@ -243,7 +249,8 @@ fn body(
     show(summary, options, controls.aimed_node(), rows.left, buf, hits);
 }
 
-/// Draws a service graph. The service levels and the sidebar get the room that it leaves.
+/// Draws the main area for a service graph scenario. The graph has priority; the service level
+/// table and the sidebar appear only if there is space left.
 fn services_body(
     summary: &RunSummary<'_>,
     diagnosis: &Diagnosis<'_>,
@@ -256,14 +263,15 @@ fn services_body(
     let levels = summary.levels.as_ref().filter(|_| !options.asks);
     let panel = levels.map_or(1, |levels| service_levels::height(levels, area.width) + 1);
     let side = if area.width >= 148 { 42 } else { 31 };
-    // Each choice has the rows below the graph, the sidebar's width and the least height of a box.
+    // Candidate layouts, best first: (rows below the graph, sidebar width, minimum box height).
     let choices = [(panel, side, 5), (panel, 0, 4), (1, side, 5)];
     let graph = |(below, side, _): (u16, u16, u16)| Rect {
         width: area.width.saturating_sub(if side > 0 { side + 2 } else { 0 }),
         height: area.height.saturating_sub(below),
         ..area
     };
-    // Edges need room for their labels, so a sidebar must leave more than the graph's minimum.
+    // Subtract the sidebar's width a second time when testing the fit, so that a sidebar is shown
+    // only if the graph also has room for its edge labels.
     let areas = choices.map(|choice| {
         let at = graph(choice);
         (Rect { width: at.width.saturating_sub(choice.1), ..at }, choice.2)
@@ -289,7 +297,7 @@ fn services_body(
     show(summary, options, controls.aimed_node(), at, buf, hits);
 }
 
-/// Chooses the letter size of the headline.
+/// Returns the largest block letter size for the headline that a screen of this size allows.
 fn size(area: Rect) -> Size {
     let has = |least: (u16, u16)| area.width >= least.0 && area.height >= least.1;
     match (has(HUGE_FROM), has(TALL_FROM)) {
@@ -405,7 +413,7 @@ fn header(
     let subtitle = subtitle.iter().find(|form| form.width() + wide <= room);
     let from = subtitle.map_or(from, |form| canvas.put(from + 3, area.y, form, StyleRole::Muted));
     let mut end = area.right();
-    // Draw from right to left until space runs out.
+    // Draw the header's status fields from right to left until space runs out.
     for (style, text) in pieces.into_iter().rev() {
         let begin = end.saturating_sub(text.width() as u16);
         if begin < from + 2 {
@@ -453,8 +461,8 @@ fn headline(
     let room = usize::from(area.right().saturating_sub(x));
     let says = verdict.says.each_ref().map(|text| options.theme.tell(text).into_owned());
     let lines = sentences(&says, room, usize::from(area.height));
-    // If there is room, skip the top row, which the letters only half fill. Beside the largest
-    // letters, centre the text vertically.
+    // Position the explanation vertically: centre it beside the largest letters, and otherwise
+    // start one row down if possible, because the block letters fill only half of their top row.
     let free = area.height.saturating_sub(lines.len() as u16);
     let top = if size == Size::Huge { free.div_ceil(2) } else { free.min(1) };
     for (row, (style, line)) in (top..area.height).zip(lines) {
@@ -476,7 +484,7 @@ fn sentences([first, second]: &[String; 2], room: usize, rows: usize) -> Vec<(St
     tries.find(|lines| lines.len() <= rows).unwrap_or_default()
 }
 
-/// Draws the notice if there is one, otherwise the suggestion.
+/// Draws the status message `text` if there is one, otherwise the suggested next action.
 fn ask(text: Option<&str>, next: &Next, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
     let mut canvas = Canvas { buf, theme: options.theme, area };
     if let Some(text) = text {
@@ -497,7 +505,7 @@ fn ask(text: Option<&str>, next: &Next, options: &ViewOptions<'_>, area: Rect, b
     canvas.longest(rest, std::slice::from_ref(hint), StyleRole::Muted);
 }
 
-/// Draws the currently available keys.
+/// Draws a row of key hints, omitting those that do not fit.
 fn keys(controls: &Controls<'_>, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
     let mut canvas = Canvas { buf, theme: options.theme, area };
     let mut x = area.x;

@@ -22,9 +22,9 @@ use crate::tui::widgets::event_text::{describe, instant, over};
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::widgets::{big_text, text};
 
-/// Minimum width of a run that has a diagram.
+/// Minimum width per run for showing diagrams side by side.
 const LANE_MIN: u16 = 38;
-/// Rows for the headline's explanation.
+/// Number of rows reserved for the explanation below each run's headline.
 const EXPLANATION_ROWS: u16 = 3;
 /// How far the comparison run must lag behind the main run before it is reported as catching up. A
 /// small lag is normal during playback.
@@ -33,7 +33,7 @@ const CATCH_UP_LAG: Span = Span::secs(1);
 const BIG_FROM: u16 = 11;
 /// Minimum height at which a single run gets a client status row.
 const CLIENTS_FROM: u16 = 8;
-/// Height of a run without a diagram.
+/// Rows per run in the compact layout, which has no diagrams.
 const SUMMARY_ROWS: u16 = 3;
 
 /// One of the runs being compared.
@@ -45,7 +45,8 @@ pub struct Lane<'a> {
     pub moment: RunView<'a>,
 }
 
-/// Describes how long two runs were identical, and where they diverge.
+/// Returns a caption that says when and how `run` diverges from the comparison run, or that they
+/// are identical so far.
 pub fn shared(run: &RunView<'_>, comparison: &ComparisonRun) -> String {
     let (clock, there) = (run.session.clock(), comparison.session.clock());
     if clock.since(there) > CATCH_UP_LAG {
@@ -121,7 +122,7 @@ pub(crate) fn captioned(
     }
     caption::draw(card, options, &mut rows, buf);
     rows.top(1);
-    // The headlines would give away the answer to an open question.
+    // Hide the runs' headlines while the slide asks a question, since they would reveal the answer.
     let options = ViewOptions { asks: card.page == Some(Page::Asks), ..options.clone() };
     draw_lanes(lanes, &accounts, &options, controls.picture, rows.left, buf, hits);
 }
@@ -191,7 +192,7 @@ pub fn alone(
     options.theme.finish(buf.area, buf);
 }
 
-/// Draws the selected diagram.
+/// Draws the sequence diagram, or else the cluster or service graph, as `picture` selects.
 fn draw_diagram(
     summary: &RunSummary<'_>,
     options: &ViewOptions<'_>,
@@ -208,7 +209,7 @@ fn draw_diagram(
     }
 }
 
-/// Draws a run with its diagram.
+/// Draws one run as a column: its name, headline, diagram and request totals.
 fn tall(
     name: &str,
     summary: &RunSummary<'_>,
@@ -273,7 +274,8 @@ fn short(
     put_fitting(&mut canvas, (area.x + 2, area.y + 1), [&verdict.says[0]], StyleRole::Text);
 }
 
-/// Writes the first of several wordings that fits the rest of the row, or else clips the last.
+/// Draws the first of the alternative texts that fits the rest of the row. If none fits, clips the
+/// last.
 pub(super) fn put_fitting<T: AsRef<str>>(
     canvas: &mut Canvas<'_>,
     (x, y): (u16, u16),
@@ -285,7 +287,8 @@ pub(super) fn put_fitting<T: AsRef<str>>(
     canvas.put(x, y, &fitting, style)
 }
 
-/// Summarises the requests of the whole run, in wordings from long to short.
+/// Returns a style and a summary of the run's request counts, as alternative texts from longest to
+/// shortest.
 fn request_totals(summary: &RunSummary<'_>) -> (StyleRole, Vec<String>) {
     let totals = summary.moment.session.panel().truth().history().totals();
     let slowest = over(totals.slowest, summary.calls.promised);

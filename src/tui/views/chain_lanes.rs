@@ -20,29 +20,30 @@ use crate::tui::widgets::theme::StyleRole;
 use crate::tui::widgets::{event_text, text};
 use crate::{causes, faults, mechanisms};
 
-/// Minimum width for three lanes side by side.
+/// Minimum pane width for showing the fault, error and failure columns side by side.
 const LANES_FROM: u16 = 60;
 /// Maximum number of faults listed, newest first.
 const FAULTS_MAX: usize = 32;
 /// Maximum number of recent findings searched for an error that has ended.
 const FINDINGS_MAX: usize = 2_000;
-/// The rows of one fault: its class, then its variant and target.
+/// Number of rows per fault: one for its failure class, and one for its subtype and target.
 const FAULT_ROWS: usize = 2;
 
 /// The pane that shows the fault → error → failure chain.
 #[derive(Debug)]
 pub struct Chain;
 
-/// One fault, error or failure in the pane. `name` and `detail` each list alternative wordings,
-/// from longest to shortest.
+/// One fault, error or failure in the pane. `name` and `detail` each list alternative texts, from
+/// longest to shortest.
 #[derive(Debug)]
 struct Entry {
     ink: StyleRole,
-    /// Alternative wordings of the entry's name. If none fits, the last one is wrapped.
+    /// Alternative names for the fault, error or failure, longest first. If none fits, the last one
+    /// is wrapped.
     name: Vec<String>,
-    /// Alternative wordings of the text after the name. It is left out if none fits.
+    /// Alternative texts to show after the name, longest first. Omitted if none fits.
     detail: Vec<String>,
-    /// What a click selects.
+    /// The trace event that is selected when the user clicks this row, if any.
     target: Selection,
 }
 
@@ -51,7 +52,7 @@ impl Entry {
         Entry { ink: style, name: name.into_iter().collect(), detail: Vec::new(), target }
     }
 
-    /// An empty row, which aligns the next entry with another lane.
+    /// Creates an empty row, used to keep the fault, error and failure columns aligned.
     fn blank() -> Entry {
         Entry::new(StyleRole::Text, [], Selection::Nothing)
     }
@@ -60,7 +61,8 @@ impl Entry {
         self.name.is_empty()
     }
 
-    /// Lays the entry out without cutting any text.
+    /// Formats the name and detail as rows of at most `width` columns, wrapping instead of
+    /// truncating.
     fn rows<'a>(&self, options: &ViewOptions<'a>, width: u16) -> Vec<(Row<'a>, Selection)> {
         let width = usize::from(width);
         let row = |text: &str| Row::new(options.theme).say(self.ink, text.to_owned());
@@ -77,7 +79,7 @@ impl Entry {
     }
 }
 
-/// The entries of the fault, error and failure lanes, top first.
+/// The contents of the pane's fault, error and failure columns, each from top to bottom.
 type Lanes = [Vec<Entry>; 3];
 
 impl View for Chain {
@@ -228,7 +230,8 @@ fn summary<'a>(run: &RunView<'_>, options: &ViewOptions<'a>) -> Row<'a> {
     row
 }
 
-/// Stacks the lanes vertically, failures first, and labels each entry with its lane.
+/// Draws the narrow layout: a single list of failures, errors and faults, with each row labelled by
+/// its kind.
 fn one_lane(
     lanes: &Lanes,
     options: &ViewOptions<'_>,
@@ -248,14 +251,15 @@ fn one_lane(
     }
 }
 
-/// Returns the active findings, except those that merely reflect a node's outage and would mislabel
-/// it.
+/// Returns the active findings, except those that only reflect a node being crashed, paused or
+/// partitioned.
 fn standing<'a>(run: &RunView<'a>) -> Vec<&'a Finding> {
     let all = run.standing.iter().copied();
     all.filter(|finding| !outage_classification::explains(run.session, finding)).collect()
 }
 
-/// Fills the lanes with the computed chains, followed by the remaining faults and active findings.
+/// Builds the fault, error and failure columns: first the analysed causal chains, then the
+/// remaining faults and active findings.
 fn lanes(run: &RunView<'_>) -> Lanes {
     let names = Names::read(run);
     let mut lanes = Lanes::default();
@@ -313,8 +317,8 @@ fn note(text: &str) -> Entry {
     Entry::new(StyleRole::Muted, [text.to_owned()], Selection::Nothing)
 }
 
-/// Adds findings that no chain explains to their lane, aligned with `faults`. A finding is never
-/// placed beside a fault that was injected after it.
+/// Appends findings that no causal chain explains to a column, aligned with the rows of `faults`. A
+/// finding is never placed beside a fault that was injected after it.
 fn unexplained(findings: &[&Finding], faults: &[&(Fault, FaultStatus)], lane: &mut Vec<Entry>) {
     let is_later = |fault: &Fault, finding: &Finding| fault.at > finding.at;
     // Group the findings raised between the same two faults, newest group first.
@@ -339,8 +343,8 @@ const fn is_failure(grade: Severity) -> bool {
     matches!(grade, Severity::Failure | Severity::Stall)
 }
 
-/// Adds the rows of one chain, and pads all lanes to equal length so that the next chain starts
-/// below it.
+/// Appends one causal chain to the fault, error and failure columns, then pads them to equal length
+/// so that the next chain starts below it.
 fn explained(names: &Names<'_>, chain: &causes::Chain, lanes: &mut Lanes) {
     lanes[0].extend(chain.faults.iter().flat_map(|named| cause_entries(names, *named)));
     let is_mislabel = |error: &&Finding| {
@@ -373,7 +377,8 @@ fn fault_now(names: &Names<'_>, fault: &Fault, stage: FaultStatus) -> [Entry; FA
     [head, variant(names, fault, stage, target)]
 }
 
-/// Names the variant of a fault, followed by its description or, with less room, its target.
+/// Returns a row with a fault's subtype, followed by its description or, if that does not fit, its
+/// target.
 fn variant(names: &Names<'_>, fault: &Fault, stage: FaultStatus, target: Selection) -> Entry {
     let session = names.moment.session;
     let targets = session.targets_of(fault.id).filter(|nodes| !nodes.is_empty());
@@ -386,11 +391,11 @@ fn variant(names: &Names<'_>, fault: &Fault, stage: FaultStatus, target: Selecti
     }
 }
 
-/// The context needed to describe each fault.
+/// The data needed to describe each fault and link it to its injection event.
 #[derive(Debug)]
 struct Names<'a> {
     moment: &'a RunView<'a>,
-    /// The record of each injection.
+    /// The id of the trace event at which each fault was injected.
     injected: BTreeMap<FaultId, EventId>,
 }
 
@@ -437,7 +442,7 @@ fn contained(stop: &Containment) -> [Entry; 2] {
     [Entry::new(StyleRole::Contained, [name], target), rerun(proof, target)]
 }
 
-/// Describes the result of a rerun without a fault or a mechanism.
+/// Returns an indented row with the result of a counterfactual rerun, such as "passes without it".
 fn rerun(wordings: [&str; 2], target: Selection) -> Entry {
     Entry::new(StyleRole::Muted, wordings.map(|form| format!("   {form}")), target)
 }

@@ -13,9 +13,10 @@ use crate::tui::widgets::{event_text, text};
 /// Number of recent requests that count towards a client's success rate.
 pub(super) const RECENT: usize = 8;
 
-/// Minimum width at which the success count is followed by "completed".
+/// Minimum row width at which the success count is followed by the word "completed".
 const COUNTED_FROM: usize = 90;
-/// A request that has been pending this long is shown before the last finished one.
+/// A request that has been pending for at least this long is listed first in its client's row,
+/// ahead of the last finished request.
 const LONG: Span = Span::millis(250);
 
 /// The pane that lists the clients.
@@ -38,11 +39,11 @@ pub(super) enum State {
 pub(super) struct Call {
     pub id: CallId,
     pub state: State,
-    /// The operation, if the record of the request's start or end was found.
+    /// The requested operation, if the request's start or end is among the trace records scanned.
     pub op: Option<Op>,
-    /// The start time, if that record was found.
+    /// When the request was sent, if its start is among the trace records scanned.
     pub began: Option<Instant>,
-    /// The time of the request's newest record.
+    /// The time of the newest trace record about this request.
     pub last: Instant,
 }
 
@@ -99,7 +100,8 @@ impl View for Clients {
     }
 }
 
-/// Draws the monitors' reports in at most half of the rows, and returns the remaining area.
+/// Draws one row per health monitor at the top of the pane, using at most half of its height.
+/// Returns the remaining area.
 fn monitors(
     run: &RunView<'_>,
     options: &ViewOptions<'_>,
@@ -195,7 +197,7 @@ fn row<'a>(
     row
 }
 
-/// Appends the outcome of a finished request.
+/// Appends the outcome and latency of a finished request to `row`.
 pub(super) fn told(row: &mut Row<'_>, call: &Call, run: &RunView<'_>) {
     let op = call.op.map_or_else(|| call.id.to_string(), |op| op.to_string());
     let took = call.began.map(|began| event_text::span(call.last.since(began)));
@@ -228,7 +230,8 @@ pub(super) fn waiting(row: &mut Row<'_>, call: &Call, now: Instant) {
     }
 }
 
-/// Shows the outcomes of the recent requests, oldest first, and counts those that got a response.
+/// Builds a row with a `✓` or `✖` for each recent request, oldest first, and the number that got a
+/// response.
 fn share<'a>(calls: &Calls, options: &ViewOptions<'a>, width: usize) -> Row<'a> {
     let ended = calls.iter().filter(|call| call.state != State::Waits).take(RECENT);
     let ended: Vec<bool> = ended.map(|call| call.state != State::GivenUp).collect();

@@ -37,7 +37,7 @@ impl RunView<'_> {
     }
 }
 
-/// The selected item.
+/// The node, client, link or trace event that the user has selected.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Selection {
     /// Nothing is selected.
@@ -54,12 +54,12 @@ pub enum Selection {
 /// A pane of the lab.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Pane {
-    /// The cluster by zone and rack.
+    /// The cluster's nodes, grouped by zone and rack.
     #[default]
     Grid,
     /// The fault → error → failure chain.
     Chain,
-    /// Details of one node.
+    /// Details of the selected node, client, link or event.
     Inspector,
     /// Clients and their last results.
     Clients,
@@ -67,12 +67,12 @@ pub enum Pane {
     Events,
     /// Log messages from the engine and the program.
     Log,
-    /// Markers on the simulated time axis.
+    /// A time axis with markers for faults, elections and failures.
     Timeline,
 }
 
 impl Pane {
-    /// All panes, in `Tab` order.
+    /// All panes, in the order in which the Tab key cycles through them.
     pub const ALL: [Pane; 7] = [
         Pane::Grid,
         Pane::Chain,
@@ -111,7 +111,7 @@ impl<'a> ViewOptions<'a> {
 pub struct Pace {
     /// Whether simulated time is advancing.
     pub running: bool,
-    /// The speed relative to real time, such as `1/10 of real time`. Empty if there is none.
+    /// The playback speed as text, such as `1/10 of real time`. Empty if no speed should be shown.
     pub speed: String,
 }
 
@@ -128,14 +128,14 @@ pub struct ViewOptions<'a> {
     pub event: Option<EventId>,
     /// How far the focused pane is scrolled, in rows.
     pub scroll: usize,
-    /// Whether messages jump from hop to hop rather than slide.
+    /// Whether to draw messages in flight at a fixed position instead of animating them.
     pub reduced_motion: bool,
     /// How long a message stays visible after it arrived or was lost, in simulated time.
     pub glow: Span,
     /// The current playback state.
     pub pace: Pace,
-    /// Whether a question about the run is open. If so, the overview hides anything that would
-    /// reveal the answer.
+    /// Whether a lesson or talk question is awaiting an answer. If so, the overview hides anything
+    /// that would reveal the answer.
     pub asks: bool,
 }
 
@@ -154,7 +154,7 @@ pub struct Hit {
 pub trait View: Sync {
     /// Returns the pane that this view fills.
     fn pane(&self) -> Pane;
-    /// Returns the title shown on its border.
+    /// Returns the title shown on the pane's top border.
     fn title(&self) -> &'static str;
     /// Draws the view, including its title, and adds its clickable regions to `hits`.
     fn render(
@@ -172,7 +172,7 @@ pub trait View: Sync {
 pub struct Drawn {
     /// Clickable regions of the lab, topmost last.
     pub hits: Vec<Hit>,
-    /// The area and index of each visible list row.
+    /// The screen area and list index of each visible row in a menu or list, for mouse clicks.
     pub rows: Vec<(Rect, usize)>,
     /// The position of the text cursor.
     pub cursor: Option<Position>,

@@ -18,21 +18,22 @@ use crate::tui::widgets::text::{Row, count, rows};
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::widgets::{event_text, text};
 
-/// Number of records read after the selected event, if it is far in the past.
+/// If the selected event is far in the past, the list starts this many trace records after it
+/// instead of at the newest record.
 const AFTER_SELECTED: u32 = 400;
 
 /// The pane that lists events.
 #[derive(Debug)]
 pub struct Events;
 
-/// One row of the list.
+/// One row of the event list.
 #[derive(Debug)]
 enum Line<'a> {
     /// A notable record, which gets its own row.
     Loud(&'a Record),
-    /// An oracle finding raised at a record.
+    /// An error or failure that an oracle found, with the id of the trace record that raised it.
     Found(EventId, &'a Milestone),
-    /// A run of routine records, shown as counts.
+    /// Consecutive routine records, collapsed into one row of counts.
     Quiet(Quiet),
 }
 
@@ -110,7 +111,8 @@ fn first_shown(lines: &[Line<'_>], event: Option<EventId>, scroll: usize, height
     .min(last_page)
 }
 
-/// Builds rows, newest first, until there are enough and they include the selected event.
+/// Builds the event list, newest first, stopping once it has more than `enough` rows and includes
+/// the selected event.
 fn lines(session: &Session, selected: Option<EventId>, enough: usize) -> Vec<Line<'_>> {
     let next = session.next_record();
     // If the selected event is too old for one frame's read limit, read the records around it
@@ -145,8 +147,8 @@ fn lines(session: &Session, selected: Option<EventId>, enough: usize) -> Vec<Lin
     lines
 }
 
-/// Returns rows for the milestones before the record `oldest`. They continue the event list after
-/// the limit on records read per frame has been reached.
+/// Returns rows for the milestones (notable events) before the record `oldest`. They continue the
+/// event list beyond the limit on trace records read per frame.
 fn earlier(session: &Session, oldest: EventId) -> impl Iterator<Item = Line<'_>> {
     let loud = milestones_so_far(session).skip_while(move |milestone| milestone.record >= oldest);
     loud.filter(|milestone| milestone.kind() != Kind::Commit).filter_map(
@@ -171,7 +173,8 @@ fn found_at<'a>(
     at
 }
 
-/// Returns whether a record gets its own row.
+/// Returns whether a trace record gets its own row in the event list, instead of being counted as
+/// routine.
 fn is_notable(record: &Record) -> bool {
     match &record.what {
         EventKind::Sent { .. }
@@ -189,7 +192,8 @@ fn is_notable(record: &Record) -> bool {
             let by_node = record.who.is_some_and(crate::sim::Address::is_node);
             is_caused_by_absence(record) && by_node && *timer != "period"
         }
-        // The proposer role rotates, so only the new proposer of each round is shown.
+        // The proposer role rotates every round, so list only the new proposer and not each change
+        // back to validator.
         EventKind::Noted(ProtocolEvent::Role { role: Role::Validator, .. }) => false,
         EventKind::Noted(note) => {
             use ProtocolEvent::{Appended, Contained, Decided, Holds, Prepared, Stored};
@@ -261,7 +265,8 @@ impl Quiet {
         messages + self.writes + self.timers + notes + calls
     }
 
-    /// Pushes the counts as a row, if there are any, and resets them.
+    /// Appends the accumulated counts of routine records to `lines` as one row, if there are any,
+    /// and resets them.
     fn settle(&mut self, lines: &mut Vec<Line<'_>>) {
         if self.total() > 0 {
             lines.push(Line::Quiet(*self));
@@ -330,7 +335,8 @@ impl Line<'_> {
                     // so it needs no prefix.
                     Kind::Failure if is_classified => (StyleRole::Failure, ""),
                     Kind::Failure => (StyleRole::Failure, "failure: "),
-                    // The text of a gray failure needs no prefix.
+                    // A gray failure's description is self-explanatory, so it gets no "error: "
+                    // prefix.
                     Kind::Gray => (StyleRole::Error, ""),
                     _ => (StyleRole::Error, "error: "),
                 };

@@ -19,7 +19,7 @@ use crate::tui::widgets::event_text::group;
 use crate::tui::widgets::text::{Row, count, first_fit};
 use crate::tui::widgets::theme::StyleRole;
 
-/// Minimum width for the wide form of the table.
+/// Minimum width at which the health table includes the columns of durations.
 const WIDE: u16 = 79;
 /// The widths of the status column and of each time column in the wide table.
 const STATUS: usize = 24;
@@ -54,19 +54,21 @@ const fn rank(cell: Cell) -> u8 {
     }
 }
 
-/// What the views of clients and one monitor mean, given the actual state of the node.
+/// A node's health status, derived from what clients experience, what one monitor reports and the
+/// node's actual state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Status {
     Healthy,
     /// The node is unavailable or fails requests, and the monitor has not noticed yet.
     Undetected,
-    /// The node runs and fails requests, and the monitor has had time to notice.
+    /// Gray failure: the node is running but fails requests, and the monitor still reports it
+    /// healthy after having had time to notice.
     Gray,
     Detected,
-    /// The monitor reports a node that has a fault, but clients are not affected.
+    /// The monitor reports a faulty node as unhealthy, but clients are not affected.
     Masked,
     FalseAlarm,
-    /// The reports still describe an outage that has ended.
+    /// The node's outage has ended, but the monitor's or the clients' view still reflects it.
     Recovering,
 }
 
@@ -226,9 +228,9 @@ pub(super) fn of_monitor<'a>(
     lines
 }
 
-/// The column in which values start.
+/// The screen column at which the value starts in a "name value" row.
 const VALUE_COLUMN: usize = 15;
-/// The table column in which the probe result starts.
+/// The screen column at which the probe result starts in the health table.
 const PROBE_COLUMN: usize = 14;
 
 /// Builds the table's header row.
@@ -245,8 +247,8 @@ fn heading<'a>(options: &ViewOptions<'a>, name: &str, size: Size) -> Row<'a> {
     row
 }
 
-/// Shows a monitor's report on a node and the node's status. The wide table adds how long each side
-/// has seen a problem.
+/// Builds a health table row with a monitor's probe result and the node's status. A wide table adds
+/// how long a problem was seen by neither, the monitor, the clients or both.
 fn entry<'a>(
     options: &ViewOptions<'a>,
     name: &str,
@@ -277,8 +279,8 @@ fn seconds(span: Span) -> String {
     }
 }
 
-/// The statuses that a monitor's row lists, in order, each with a description of the probe's
-/// result.
+/// The node statuses listed in a monitor's summary row, in display order, each with the text that
+/// follows the probe's name.
 const REPORTS: [(Status, &str); 6] = [
     (Status::Gray, "passes, client requests fail"),
     (Status::Undetected, "has not raised an alarm"),

@@ -1,5 +1,5 @@
-//! The inspector pane: details of the selected node, client, link or record. With no selection, it
-//! shows the verdicts.
+//! The inspector pane: details of the selected node, client, link or trace record. With no
+//! selection, it shows whether each checked property holds.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Rect, Size};
@@ -21,10 +21,10 @@ use crate::{faults, mechanisms};
 
 /// Number of log entries requested from a node, which is more than fit on screen.
 const LOG_ROWS: usize = 64;
-/// The column in which values start.
+/// The screen column at which the value starts in a "name value" row.
 const VALUES: usize = 15;
 
-/// The column in which verdicts start.
+/// The screen column at which a check's result, such as "held", starts in its row.
 const VERDICTS: usize = 27;
 
 /// The pane that shows details of the selection.
@@ -347,7 +347,8 @@ fn record_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, id: EventId) ->
     lines
 }
 
-/// Lists the verdicts so far and the state of each switch.
+/// Builds the rows shown when nothing is selected: the result of each property check so far, and
+/// each on/off setting.
 fn run_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, size: Size) -> Vec<Row<'a>> {
     let mut verdicts = run.session.verdicts();
     verdicts.retain(|verdict| !is_only_outages(run.session, verdict));

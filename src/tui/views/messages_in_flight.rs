@@ -17,9 +17,10 @@ use crate::tui::widgets::{event_text, text};
 
 /// How long a dropped message stays listed, in simulated time.
 const LOST_SHOWN: Span = Span::millis(400);
-/// With more nodes than this, messages with the same sender and kind share a row.
+/// In a cluster with more nodes than this, in-flight messages with the same sender and kind share a
+/// row.
 const MERGED_FROM: usize = 12;
-/// Maximum number of distinct losses collected.
+/// Maximum number of rows of dropped messages collected per frame, after merging duplicates.
 const LOSSES_MAX: usize = 64;
 /// Minimum length, in cells, of the line drawn from a message's sender to its receiver.
 const TRACK_MIN: usize = 5;

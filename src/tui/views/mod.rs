@@ -4,7 +4,7 @@
 //! helpers are in `widgets`.
 //!
 //! To add a view, create a module with a type that implements `View`, add a `Pane` variant, list
-//! the type in `VIEWS`, and give it a position in `layout`.
+//! the type in `VIEWS`, and give it a position in `pane_layout`.
 
 pub mod chain_lanes;
 pub mod clients;
@@ -35,7 +35,7 @@ use crate::sim::EventId;
 use crate::sim::{CrashDurability, NodeSnapshot};
 use crate::tui::widgets::text::capitalised;
 
-/// All views, in `Tab` order.
+/// All views, in the order in which the Tab key cycles through them.
 pub static VIEWS: [&dyn View; 7] = [
     &grid::Grid,
     &chain_lanes::Chain,
@@ -46,9 +46,10 @@ pub static VIEWS: [&dyn View; 7] = [
     &timeline::Timeline,
 ];
 
-/// Maximum number of records that a view reads per frame. Older ones are ignored.
+/// Maximum number of trace records that a view reads per frame. Older ones are ignored.
 pub(super) const RECORDS_READ_MAX: usize = 6_000;
-/// Maximum number of milestones that a view reads per frame.
+/// Maximum number of milestones (notable events, such as elections and faults) that a view reads
+/// per frame.
 const MILESTONES_READ_MAX: usize = 20_000;
 
 /// Returns the view of a pane.
@@ -164,14 +165,16 @@ fn open(
     Rect { y: area.y + 1, height: area.height - 1, ..area }
 }
 
-/// Returns the number of columns available for a note on a pane's border.
+/// Returns the number of columns available for text to the right of the title on a pane's top
+/// border.
 fn note_room(view: &dyn View, area: Rect) -> usize {
     // Subtract the title and seven columns of padding: four around the title, two before the note
     // and one after it.
     usize::from(area.width).saturating_sub(view.title().len() + 7)
 }
 
-/// Lists the milestones up to the current position, newest first.
+/// Iterates over the run's milestones (notable events) up to the playback position, newest first.
+/// Skips findings that merely reflect a node's outage.
 fn milestones_so_far(session: &Session) -> impl Iterator<Item = &Milestone> {
     let next = session.next_record();
     let newest_first = session.milestones().rev().take(MILESTONES_READ_MAX);
@@ -179,8 +182,8 @@ fn milestones_so_far(session: &Session) -> impl Iterator<Item = &Milestone> {
     so_far.filter(|milestone| !milestone.is_explained_by_outage(session))
 }
 
-/// Lists the errors and failures found up to the current position, newest first, each with the
-/// record at which it was raised.
+/// Iterates over the errors and failures found up to the playback position, newest first, each with
+/// the id of the trace record that raised it.
 fn found_so_far(session: &Session) -> impl Iterator<Item = (EventId, &Milestone)> {
     milestones_so_far(session)
         .filter(|milestone| matches!(milestone.kind(), Kind::Error | Kind::Failure | Kind::Gray))
@@ -216,7 +219,8 @@ pub(super) fn phase(run: &RunView<'_>, node: &NodeSnapshot) -> Phase {
     run.session.call_meter().map_or(Phase::Running, |meter| meter.instance(node.address).phase)
 }
 
-/// Returns whether a node's disk is worth a row. For a service, only a faulty one is.
+/// Returns whether to show a node's disk status. For a service instance, it is shown only if the
+/// disk is faulty.
 fn has_disk(run: &RunView<'_>, node: &NodeSnapshot) -> bool {
     run.session.scenario().services().is_none() || node.mood != CrashDurability::Durable
 }

@@ -25,8 +25,9 @@ pub fn title(area: Rect) -> Rect {
     Rect { height: area.height.min(1), ..area }
 }
 
-/// Lists the panes that fit in an area, with their positions. In the narrow layout, one slot shows
-/// the focused pane, or the events pane if the focused one is already visible.
+/// Returns the panes that fit in an area, with their positions. The narrow layout has room for only
+/// one of the inspector, clients, events and log panes: it shows the focused one, or else the
+/// events pane.
 pub fn panes(area: Rect, focus: Pane) -> Vec<(Pane, Rect)> {
     if too_small(area) {
         return Vec::new();
@@ -49,7 +50,8 @@ fn cut_left(area: Rect, width: u16) -> (Rect, Rect) {
     (left, Rect { x, width: area.right() - x, ..area })
 }
 
-/// The one-column layout: the grid, one switchable pane, the chain as a strip, and the timeline.
+/// The one-column layout, from top to bottom: the cluster pane, one pane chosen by `focus`, the
+/// fault → error → failure chain and the timeline.
 fn narrow(body: Rect, focus: Pane) -> Vec<(Pane, Rect)> {
     let timeline = if body.height >= 14 { 2 } else { 1 };
     let strip = match body.height {
@@ -68,7 +70,8 @@ fn narrow(body: Rect, focus: Pane) -> Vec<(Pane, Rect)> {
     vec![(Pane::Grid, grid), (shown, switched), (Pane::Chain, chain), (Pane::Timeline, timeline)]
 }
 
-/// The two-column layout: state and causes on the left, details on the right.
+/// The two-column layout: the cluster, chain and clients panes on the left, the inspector, events
+/// and log on the right, and the timeline below.
 fn wide(body: Rect) -> Vec<(Pane, Rect)> {
     let timeline = if body.height >= 50 { 3 } else { 2 };
     let (rest, timeline) = cut_bottom(body, timeline);

@@ -1,4 +1,4 @@
-//! The timeline pane: milestones along simulated time, and the current position.
+//! The timeline pane: a time axis with markers for notable events and the playback position.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -29,7 +29,8 @@ struct Axis {
 }
 
 impl Axis {
-    /// Chooses the period to show: the whole run, or a part that contains the current position.
+    /// Chooses the time range to show: the whole run if it fits, or else a window around the
+    /// playback position.
     fn of(session: &Session, width: u16) -> Axis {
         let clock = session.clock();
         let end = session.frontier().at.max(clock);
@@ -96,7 +97,8 @@ impl View for Timeline {
     }
 }
 
-/// Returns the priority of a milestone kind when several share a cell.
+/// Returns the priority of an event marker on the timeline. If several fall in the same column, the
+/// highest is drawn.
 const fn weight(kind: Kind) -> u8 {
     match kind {
         Kind::Commit => 1,
@@ -163,7 +165,7 @@ fn draw_axis(
     }
 }
 
-/// Marks the instant of the selected event.
+/// Highlights the selected event's position on the time axis.
 fn mark_selected(
     run: &RunView<'_>,
     options: &ViewOptions<'_>,

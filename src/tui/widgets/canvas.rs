@@ -11,13 +11,13 @@ use super::theme::{StyleRole, Theme};
 /// The border style of a box.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BorderStyle {
-    /// A group such as a zone. The round corners distinguish it from a node.
+    /// Rounded corners, which distinguish a group such as a zone from a node.
     Round,
-    /// A node.
+    /// A thin border, for an ordinary node.
     Plain,
-    /// A node that considers itself leader.
+    /// A thick border, for a node that considers itself leader.
     Thick,
-    /// A node that is not running.
+    /// A dashed border, for a node that is not running.
     Dashed,
 }
 
@@ -66,8 +66,8 @@ impl Canvas<'_> {
         self.buf.set_stringn(x, y, text, room, style).0
     }
 
-    /// Writes the first of several alternative wordings that fits in the top row of `at`. Writes
-    /// nothing if none fits.
+    /// Writes the first of the alternative texts that fits in the top row of `at`. Writes nothing
+    /// if none fits.
     pub(crate) fn longest(&mut self, at: Rect, wordings: &[String], style: StyleRole) {
         let fits = |form: &&String| self.theme.tell(*form).width() <= usize::from(at.width);
         if let Some(form) = wordings.iter().find(fits) {

@@ -1,5 +1,5 @@
 //! Glyphs and styles for trace records, shared so that every view marks a record the same way. The
-//! words come from `lab::text`.
+//! text descriptions come from `lab::text`.
 
 use super::theme::StyleRole;
 use crate::lab::Session;

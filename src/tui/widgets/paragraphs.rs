@@ -22,7 +22,7 @@ impl<'a> Prose<'a> {
         Prose { theme, width: usize::from(width), paragraphs: Vec::new() }
     }
 
-    /// Adds a paragraph.
+    /// Adds a paragraph. If space is short, paragraphs with a higher `rank` are omitted first.
     pub(crate) fn text(&mut self, rank: u8, style: StyleRole, text: &str) {
         self.hanging(rank, (style, ""), 0, (style, text));
     }
@@ -50,7 +50,7 @@ impl<'a> Prose<'a> {
         self.paragraphs.push((rank, rows));
     }
 
-    /// Adds all paragraphs of another text.
+    /// Appends all paragraphs of `other`.
     pub(crate) fn append(&mut self, other: Prose<'a>) {
         self.paragraphs.extend(other.paragraphs);
     }

@@ -6,7 +6,7 @@
 use unicode_segmentation::UnicodeSegmentation;
 use unicode_width::UnicodeWidthStr;
 
-/// Punctuation that belongs to the text after it.
+/// Opening brackets and quotes, which must not be separated from the text that follows them.
 const OPENING: &str = "([{<“‘«（［｛〈《「『【〔";
 /// The preferred places to break a URL, a path or an identifier are after these characters.
 const SEPARATORS: [char; 7] = [' ', '/', '\\', '-', '_', '&', '?'];

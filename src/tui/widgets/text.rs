@@ -82,8 +82,8 @@ impl<'a> Row<'a> {
         }
     }
 
-    /// Draws the row right-aligned in `area`, unless that would leave fewer than `beside` columns
-    /// free.
+    /// Draws the row right-aligned in `area`. Draws nothing if that would leave fewer than `beside`
+    /// columns free on its left.
     pub fn draw_right(&self, area: Rect, beside: usize, buf: &mut Buffer) {
         let area = area.intersection(buf.area);
         if area.is_empty() || self.width + beside > usize::from(area.width) {
@@ -110,7 +110,8 @@ pub(crate) fn clip(text: &str, width: usize) -> Cow<'_, str> {
     }
 }
 
-/// Returns the first of several wordings that fits a width, or else the last one, clipped.
+/// Returns the first of the alternative texts that fits in `width` columns. If none fits, returns
+/// the last one, clipped.
 pub(crate) fn first_fit<T: AsRef<str>>(
     wordings: impl IntoIterator<Item = T>,
     width: usize,
@@ -125,8 +126,8 @@ pub(crate) fn first_fit<T: AsRef<str>>(
     last.map_or_else(String::new, |form| clip(form.as_ref(), width).into_owned())
 }
 
-/// Returns the part of a text that fits a width, and whether words were left out. If they were,
-/// one column stays free for an ellipsis. A number stays with the word after it, which is its unit.
+/// Returns the longest prefix of whole words that fits in `width` columns, and whether any were
+/// dropped. If so, leaves one column free for an ellipsis. Never separates a number from its unit.
 fn whole_words(text: &str, width: usize) -> (&str, bool) {
     if text.width() <= width {
         return (text, false);

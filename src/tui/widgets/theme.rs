@@ -47,9 +47,9 @@ pub enum StyleRole {
     Active,
     /// A fault that has been healed.
     Healed,
-    /// An error: a tolerated deviation or an invariant violation.
+    /// An internal error: a tolerated anomaly or an invariant violation.
     Error,
-    /// A failure, or a stall.
+    /// A client-visible failure, or a lack of progress.
     Failure,
     /// A contained error, and the mechanism that contained it.
     Contained,
@@ -227,9 +227,9 @@ impl Theme {
         self
     }
 
-    /// Replaces node IDs with display names, such as `db` for n7, and a service graph's keys with
-    /// request kinds. This is applied to all drawn text. Call it before wrapping text, because a
-    /// name can be wider than the ID.
+    /// Replaces node IDs in `text` with display names, such as `db` for n7, and a service graph's
+    /// key IDs with the request types that they stand for. This is applied to all drawn text. Call
+    /// it before wrapping text, because a name can be wider than the ID.
     pub fn tell<'a>(&self, text: impl Into<Cow<'a, str>>) -> Cow<'a, str> {
         let text = text.into();
         if self.names.is_empty() {

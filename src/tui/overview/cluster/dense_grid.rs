@@ -20,10 +20,10 @@ const SIZES: [(u16, u16); 6] = [(6, 2), (6, 1), (4, 2), (3, 1), (2, 1), (1, 1)];
 /// The glyph for a node state, with its legend text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Square {
-    /// Sort order in the legend. Also selects the style.
+    /// Sort order in the legend. Also determines the glyph's colour.
     rank: u8,
     pub glyph: char,
-    /// Legend text.
+    /// The description of this node state in the legend, such as "crashed".
     pub means: &'static str,
 }
 
@@ -32,7 +32,7 @@ impl Square {
         Square { rank, glyph, means }
     }
 
-    /// Returns the style role of the glyph.
+    /// Returns the theme style in which to draw the glyph.
     pub const fn ink(self) -> StyleRole {
         match self.rank {
             0 => StyleRole::Title,
@@ -112,7 +112,7 @@ impl Squares {
         }
     }
 
-    /// Counts the nodes of each kind.
+    /// Counts the nodes in each displayed state, for the legend.
     pub fn counts(&self, nodes: &[NodeSnapshot]) -> BTreeMap<Square, usize> {
         let mut counts = BTreeMap::new();
         for node in nodes {
@@ -122,13 +122,13 @@ impl Squares {
     }
 }
 
-/// A zone with its nodes.
+/// An availability zone's name and the indices of its nodes.
 struct Group {
     name: String,
     nodes: Vec<usize>,
 }
 
-/// Draws the nodes, zone by zone.
+/// Draws each node as one glyph, inside a frame for its availability zone.
 pub(super) fn draw(
     summary: &RunSummary<'_>,
     target: Option<Address>,

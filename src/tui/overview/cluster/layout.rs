@@ -10,13 +10,13 @@ use ratatui::layout::Rect;
 
 use crate::sim::Place;
 
-/// The largest cluster in which each node gets a box.
+/// The maximum cluster size for drawing each node as a box. Larger clusters use one glyph per node.
 pub(super) const BOXES_MAX: usize = 9;
 /// Widths of a node box in columns: the minimum, the width at which every label fits, and the
 /// maximum.
 pub(super) const BOX_WIDTH: (u16, u16, u16) = (12, 18, 30);
-/// Columns between adjacent node boxes: the gap to reserve before the boxes are widened, and the
-/// maximum gap.
+/// Horizontal gap between adjacent node boxes, as (preferred, maximum). Boxes grow beyond their
+/// normal width only once the preferred gap fits.
 const GAP: (u16, u16) = (8, 34);
 const BAND_MAX: u16 = 11;
 
@@ -29,11 +29,12 @@ pub(super) struct Zone {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Plan {
-    /// Empty if the cluster has no zones or there is no room for frames.
+    /// The frames drawn around availability zones. Empty if the cluster has no zones or the frames
+    /// do not fit.
     pub zones: Vec<Zone>,
     /// The box of each node, in node order.
     pub boxes: Vec<Rect>,
-    /// The rows between the upper and the lower boxes.
+    /// The screen rows between the upper and lower node boxes, in which messages are drawn.
     pub band: Range<u16>,
 }
 
@@ -45,7 +46,8 @@ struct Column {
 }
 
 impl Plan {
-    /// Places the nodes, or returns `None` if they are too many for boxes.
+    /// Lays out one box per node in `area`. Returns `None` if there are too many nodes or the boxes
+    /// do not fit.
     pub(super) fn fit(places: &[Place], nodes: usize, area: Rect) -> Option<Plan> {
         if nodes == 0 || nodes > BOXES_MAX {
             return None;
@@ -71,7 +73,7 @@ impl Plan {
     }
 }
 
-/// Names a node's zone, with its region.
+/// Returns the label of a node's availability zone, as `region/zone`.
 pub(super) fn zone(place: &Place) -> String {
     let parts = [place.region.as_str(), place.zone.as_str()];
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("/")
@@ -107,7 +109,8 @@ fn plain_columns(nodes: usize) -> Vec<Column> {
     (0..count).map(column).collect()
 }
 
-/// Places columns of boxes in the area, with a frame around each group if `zones` names them.
+/// Computes the position of each node box in `area`, with a frame around each zone unless `zones`
+/// is empty. Returns `None` if the boxes do not fit.
 fn place(columns: &[Column], zones: &[String], nodes: usize, area: Rect) -> Option<Plan> {
     let (count, frame) = (columns.len() as u16, u16::from(!zones.is_empty()));
     let (width, height) = (area.width.checked_sub(2 * frame)?, area.height.checked_sub(2 * frame)?);

@@ -11,7 +11,8 @@ use super::messages::{Message, WAY};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
-/// Bit flags for the contents of a cell.
+/// Bit flags for what occupies a screen cell: a horizontal line, a vertical line, or a box or
+/// label.
 const ACROSS: u8 = 1;
 const DOWN: u8 = 2;
 const SOLID: u8 = 4;
@@ -19,13 +20,15 @@ const SOLID: u8 = 4;
 /// flag for the line's direction.
 const MESSAGE: u8 = 8;
 
-/// The corners of a path, including both ends.
+/// A message line's route on screen: its start point, each bend and its end point.
 type Corners = Vec<Position>;
 
-/// One cell of a path, with the directions in which the line runs through it.
+/// One screen cell of a message line, with its direction flags (`ACROSS`, `DOWN`, or both at a
+/// bend).
 type Step = (Position, u8);
 
-/// The occupied cells of the diagram.
+/// Tracks which screen cells are occupied by boxes, labels and lines, so that new message lines can
+/// avoid them.
 struct Grid {
     area: Rect,
     cells: Vec<u8>,
@@ -66,7 +69,8 @@ impl Grid {
         }
     }
 
-    /// Returns whether a path is free, apart from lines that it crosses at a right angle.
+    /// Returns whether a line can be drawn along `path` without overlapping anything. It may cross
+    /// zone frames at a right angle, and other messages' lines too if `may_cross` is set.
     fn allows(&self, path: &[Step], may_cross: bool) -> bool {
         let blocked = if may_cross { SOLID } else { SOLID | MESSAGE };
         path.iter().all(|(at, runs)| self.get(*at) & (blocked | runs) == 0)
@@ -111,7 +115,8 @@ pub(super) fn draw(plan: &Plan, messages: &[Message], canvas: &mut Canvas<'_>) {
     }
 }
 
-/// Lists paths from one box to another, simplest and shortest first.
+/// Lists the possible routes for a line between two node boxes, sorted by number of bends and then
+/// by length.
 fn candidates(plan: &Plan, from: Rect, to: Rect) -> Vec<Corners> {
     let at = Position::new;
     let ports = |of: Rect| [of.x + 1, of.x + 4, of.right() - 5, of.right() - 2];
@@ -149,7 +154,8 @@ fn candidates(plan: &Plan, from: Rect, to: Rect) -> Vec<Corners> {
     paths
 }
 
-/// Expands corners into cells. Legs alternate between horizontal and vertical.
+/// Expands a route's corner points into every cell along it. Its segments alternate between
+/// horizontal and vertical.
 fn steps(corners: &Corners, sender: Rect) -> Vec<Step> {
     let leaves_sideways = !(sender.x..sender.right()).contains(&corners[0].x);
     let mut runs = if leaves_sideways { ACROSS } else { DOWN };

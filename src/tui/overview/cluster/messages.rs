@@ -13,7 +13,7 @@ use crate::sim::{
     Address, CausalParent, EventKind, Instant, MessageClass, MessageSummary, Span, WorldSnapshot,
 };
 
-/// The most messages shown at once.
+/// The maximum number of messages shown in the cluster diagram at once.
 const MESSAGES_MAX: usize = 12;
 /// If both the node count and the message count exceed this, only the leader's messages are shown.
 const ALL_TO_ALL_MAX: usize = 5;
@@ -31,7 +31,8 @@ pub(super) struct Message {
     pub lost: bool,
     /// Whether the message is still in flight.
     pub travels: bool,
-    /// Orders messages by significance, and then by the time of sending.
+    /// Display priority: (is a control message, rank of its message class, is in flight or lost,
+    /// send time). The highest values are kept.
     weight: (bool, u8, bool, Instant),
 }
 
@@ -103,7 +104,7 @@ fn message(session: &Session, now: Instant, path: &MessagePath) -> Message {
     Message { from, to, labels, progress: progress.min(WAY), lost, travels, weight }
 }
 
-/// Finds the message whose delivery caused this one, if any.
+/// Returns the message whose delivery caused the message in `path` to be sent, if any.
 fn cause<'a>(session: &'a Session, path: &MessagePath) -> Option<&'a MessageSummary> {
     let sent = session.record(path.sent)?;
     sent.because.iter().find_map(|because| match (because, session.record(because.id())) {

@@ -29,12 +29,14 @@ pub(super) fn least_rows(nodes: usize) -> u16 {
     if nodes <= BOXES_MAX { nodes as u16 } else { 6 }
 }
 
-/// Returns whether the nodes can be listed one per row.
+/// Returns whether the run is a cluster (not a service graph) with few enough nodes to list one per
+/// row.
 pub(super) fn has_list(run: &RunView<'_>) -> bool {
     !super::is_system(run) && run.scene.nodes.len() <= BOXES_MAX
 }
 
-/// Returns whether a list shows more detail than the boxes that would fit in this area.
+/// Returns whether node boxes would be too small in `area`, so that a list with one row per node
+/// would show more detail.
 pub(super) fn needs_list(run: &RunView<'_>, area: Rect) -> bool {
     let plan = Plan::fit(&run.scene.places, run.scene.nodes.len(), area);
     !plan.is_some_and(|plan| plan.boxes[0].width >= BOX_WIDTH.1 && plan.boxes[0].height > 3)
@@ -75,7 +77,7 @@ pub(super) fn draw_list(
     }
 }
 
-/// Returns whether every node gets its own box in this area.
+/// Returns whether `area` is large enough to draw each node as a box instead of a single glyph.
 pub(super) fn has_boxes(summary: &RunSummary<'_>, area: Rect) -> bool {
     let scene = summary.moment.scene;
     Plan::fit(&scene.places, scene.nodes.len(), area).is_some()

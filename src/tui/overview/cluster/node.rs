@@ -22,12 +22,13 @@ use crate::tui::widgets::canvas::{BorderStyle, Canvas};
 use crate::tui::widgets::event_text::span;
 use crate::tui::widgets::theme::StyleRole;
 
-/// The number of missing entries from which a log counts as lagging rather than catching up.
+/// A node's log is highlighted as lagging if it is at least this many entries behind the longest
+/// log.
 const LAGGING: u64 = 4;
 /// The minimum inner width of a node box for showing the term beside the role. Narrower boxes show
 /// it on the bottom border.
 const WIDE: usize = 19;
-/// The most log entries shown.
+/// The maximum number of log entries shown in a node's box.
 const ENTRIES_MAX: usize = 12;
 
 /// The protocol timers that detect failures, as (timer name, label for narrow boxes). A node's box
@@ -53,7 +54,7 @@ fn width(line: &Line) -> usize {
     line.iter().map(|(_, text)| text.width()).sum()
 }
 
-/// Returns the first of several alternative wordings that fits in `room` columns.
+/// Returns the first of the alternative texts that fits in `room` columns, as a styled line.
 fn fitting(wordings: &[&str], room: usize, style: StyleRole) -> Option<Line> {
     let form = wordings.iter().find(|form| form.width() <= room)?;
     Some(vec![(style, (*form).to_owned())])
@@ -68,11 +69,11 @@ fn append_right(line: &mut Line, text: &str, room: usize, style: StyleRole) -> b
     blanks > 0
 }
 
-/// State shared by all node boxes in one frame.
+/// Draws node boxes, and holds the cluster-wide state that they all need for one rendered frame.
 #[derive(Debug)]
 pub(super) struct Painter<'a> {
     account: &'a RunSummary<'a>,
-    /// The target of the next fault.
+    /// The node that the user has selected as the target of the next fault.
     aim: Option<Address>,
     /// The leader of the highest term.
     leader: Option<&'a NodeSnapshot>,
@@ -98,8 +99,8 @@ impl<'a> Painter<'a> {
         }
     }
 
-    /// Returns the newest unhealed fault at a node. Extra load is attributed to the leader and to
-    /// nodes with a queue.
+    /// Returns the newest unhealed fault that affects `node`. An overload fault counts as affecting
+    /// the leader and any node with queued messages.
     fn fault(&self, node: &NodeSnapshot) -> Option<&'a FaultSpec> {
         let session = self.account.moment.session;
         let affects = |(fault, stage): &&(Fault, FaultStatus)| {
@@ -115,7 +116,8 @@ impl<'a> Painter<'a> {
         self.leader.is_some_and(|leader| leader.address == node.address)
     }
 
-    /// Returns the border, its style role, and labels for the node's role from longest to shortest.
+    /// Returns a node's border style, its colour, and alternative labels for its role from longest
+    /// to shortest.
     fn role(&self, node: &NodeSnapshot) -> (BorderStyle, StyleRole, Vec<String>) {
         let role = node.glance.role;
         let word = self.account.moment.words().role(role);
@@ -150,7 +152,8 @@ impl<'a> Painter<'a> {
         (wall, style, wordings)
     }
 
-    /// Draws the newest log entries: `■` is committed, `□` is not, and `·` is missing here.
+    /// Returns a line that shows a node's newest log entries: `■` is committed, `□` is uncommitted,
+    /// and `·` is an entry that only other nodes have.
     fn log(&self, node: &NodeSnapshot, room: usize) -> Option<Line> {
         let (terms, status) = (self.account.moment.words(), node.glance);
         if terms.length.is_empty() {
@@ -188,7 +191,7 @@ impl<'a> Painter<'a> {
         append_right(&mut line, &length, room, style).then_some(line)
     }
 
-    /// Draws a timer as a bar that fills up until the timer expires.
+    /// Returns a progress bar for a node's main timer, which fills up as the timer nears expiry.
     fn timer(&self, node: &NodeSnapshot, room: usize) -> Option<Line> {
         let timers = self.account.moment.session.timers(node.address);
         let detecting = DETECTING_TIMERS.iter().find_map(|(name, label)| {
@@ -221,7 +224,8 @@ impl<'a> Painter<'a> {
         (width(&line) <= room).then_some(line)
     }
 
-    /// Lists what is unusual about a node, most important first.
+    /// Returns status lines for a node's box, such as a long queue or clock skew, most important
+    /// first.
     fn notes(&self, node: &NodeSnapshot, room: usize) -> Vec<Line> {
         let mut notes = Vec::new();
         let mut note =
@@ -286,7 +290,7 @@ impl<'a> Painter<'a> {
     }
 
     /// Writes the name of the node's fault on the top border of its box, or the zone if there is no
-    /// fault. If only the fault's class fits there, returns the fault's variant as a line to draw
+    /// fault. If only the fault's class fits there, returns its subtype name as a line to draw
     /// inside the box.
     fn top_border(
         &self,
@@ -313,7 +317,7 @@ impl<'a> Painter<'a> {
         None
     }
 
-    /// Describes a node in one row: its role, then as much as fits, most important first.
+    /// Returns a one-row summary of a node: its name and role, then as many other details as fit.
     pub fn row(&self, node: &NodeSnapshot, zone: &str, room: usize, names_fault: bool) -> Line {
         let (_, style, roles) = self.role(node);
         let name =
@@ -333,7 +337,8 @@ impl<'a> Painter<'a> {
         let zone = muted(if zone.is_empty() { String::new() } else { format!("zone {zone}") });
         let log = (terms.length == "log").then(|| format!("log {}", node.glance.length));
         let (epoch, log) = (muted(terms.epoch(node.glance.epoch)), log.and_then(muted));
-        // If only one of them fits, the term matters only after a second election.
+        // If the term and the log length do not both fit, drop the term while the cluster is still
+        // in its first term.
         let both: usize = epoch.iter().chain(&log).map(|part| width(part) + 2).sum();
         let is_first_term = self.account.moment.scene.nodes.iter().all(|it| it.glance.epoch <= 1);
         let omits_epoch = log.is_some() && is_first_term && width(&line) + both > room;
@@ -385,7 +390,7 @@ impl<'a> Painter<'a> {
         let running = (node.life == ProcessState::Up).then(running).flatten();
         let notes: Vec<Line> = variant.into_iter().chain(self.notes(node, room)).collect();
         // If the box has too few rows, drop the timer line and then the log line to make room for
-        // the notes.
+        // status lines such as "in doubt".
         let state = self.log(node, room).into_iter().chain(running);
         let state = state.take(rows.saturating_sub(1 + notes.len()));
         // A fault's name replaces the zone on the top border, so show the zone inside the box

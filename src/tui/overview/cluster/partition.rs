@@ -17,7 +17,7 @@ use crate::tui::widgets::theme::StyleRole;
 /// The maximum number of sides in the partition diagram. A partition with more sides is shown in
 /// the ordinary cluster diagram.
 const SIDES_MAX: usize = 3;
-/// The size of a node's box.
+/// The size of a node's box, as (columns, rows).
 const BOX: (u16, u16) = (22, 5);
 
 /// The cut links between nodes, and the groups of nodes that have the same links cut.
@@ -41,7 +41,8 @@ impl Partition {
         let bridge = sides.remove(&BTreeSet::new());
         let mut sides: Vec<Vec<Address>> = sides.into_values().collect();
         sides.sort();
-        // The nodes that still reach both sides are drawn between them.
+        // Draw the nodes that have no cut links in the middle, between the two sides that they
+        // bridge.
         if let Some(bridge) = bridge {
             sides.insert(sides.len().min(1), bridge);
         }
@@ -81,7 +82,8 @@ pub(in crate::tui::overview) fn sides(run: &RunView<'_>) -> usize {
     Partition::of(run).map_or(0, |partition| partition.sides.len())
 }
 
-/// Returns the minimum height of the diagram, or `None` if the network is not partitioned.
+/// Returns the minimum height of the partition diagram, or `None` if the network is not
+/// partitioned.
 pub(in crate::tui::overview) fn least_rows(run: &RunView<'_>) -> Option<u16> {
     let largest = Partition::of(run)?.sides.iter().map(Vec::len).max()?;
     Some(largest.clamp(2, 4) as u16 + 3)

@@ -1,4 +1,4 @@
-//! The nine failure classes with their keys, shown at the bottom of the lab.
+//! The footer bar that lists the nine failure classes, each with the key that injects it.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -14,7 +14,7 @@ use crate::tui::widgets::theme::{StyleRole, Theme};
 
 const GAP: u16 = 2;
 
-/// One class and its position in the bar.
+/// A failure class's label and key, with its position in the bar.
 struct Item {
     digit: char,
     key: String,
@@ -39,7 +39,7 @@ fn lay_out(keymap: &Keymap, width: u16) -> Vec<Item> {
     ('1'..='9').filter_map(item).collect()
 }
 
-/// Returns the number of rows that the bar needs at this width.
+/// Returns the number of rows that the failure class bar needs at the given width.
 pub(crate) fn height(keymap: &Keymap, width: u16) -> u16 {
     lay_out(keymap, width).last().map_or(0, |item| item.row + 1)
 }

@@ -23,7 +23,7 @@ const TRIALS: [(char, &str); 9] = [
     ('9', "Send ten times as many requests. What fails first?"),
 ];
 
-/// Suggestions for a service graph, in the same format as `TRIALS`.
+/// Suggested faults for a service graph, in the same format as `PROMPTS`.
 const SERVICE_TRIALS: [(char, &str); 9] = [
     ('4', "Slow # down. Which service is affected first?"),
     ('2', "Crash and restart #. Does the system recover by itself?"),
@@ -36,14 +36,14 @@ const SERVICE_TRIALS: [(char, &str); 9] = [
     ('6', "Make # return wrong responses. Is it detected?"),
 ];
 
-/// A suggested next step.
+/// A suggestion in the footer for what the user could try next.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Next {
     /// The keys to press, or empty if there are none.
     pub key: String,
-    /// The question shown to the user.
+    /// The prompt shown to the user, such as "Heal n1. What changes?".
     pub asks: String,
-    /// An additional hint. May be empty.
+    /// A secondary hint shown after the prompt. May be empty.
     pub hint: String,
 }
 
@@ -110,7 +110,8 @@ pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Action) ->
         selected => selected.to_string(),
     };
     let pressed = key(Action::Class(digit));
-    // A class with several variants opens a menu, and pressing the key again picks the first.
+    // A failure class with several fault types opens a menu, in which pressing the same key picks
+    // the first type, so suggest pressing the key twice.
     let twice = action::offered(digit, Some(summary.moment.session.scenario())).nth(1).is_some();
     Next {
         key: if twice { format!("{pressed} {pressed}") } else { pressed },

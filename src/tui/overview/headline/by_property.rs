@@ -1,4 +1,4 @@
-//! The oracles' headlines, in the order in which they take precedence.
+//! The headline shown for each violated property, in tables ordered by priority.
 
 use crate::oracles::CATALOGUE;
 use crate::oracles::display_names::HeadlineGroup::{self, Detector, Ongoing, Safety};
@@ -8,25 +8,27 @@ use crate::oracles::display_names::HeadlineGroup::{self, Detector, Ongoing, Safe
 pub struct Kind {
     /// The property's id.
     pub property: &'static str,
-    /// The headline.
+    /// The headline text in capitals, such as "STALE READ".
     pub word: &'static str,
     /// What the violation means for users of the system.
     pub means: &'static str,
 }
 
-/// Safety violations, most serious first.
+/// Headlines for safety violations, most serious first.
 pub static BROKEN: &[Kind] = &ranked::<{ count(Safety) }>(Safety);
-/// Liveness violations and lasting errors, most serious first.
+/// Headlines for liveness violations and ongoing errors, most serious first.
 pub static MILD: &[Kind] = &ranked::<{ count(Ongoing) }>(Ongoing);
-/// Mistakes of failure detectors. They are shown only for protocols without a leader.
+/// Headlines for failure detector mistakes, such as a false suspicion. Shown only for leaderless
+/// protocols.
 pub static BELIEFS: &[Kind] = &ranked::<{ count(Detector) }>(Detector);
 
-/// Violations that no repair can undo.
+/// Properties whose violation is permanent: healing the fault does not undo the damage.
 pub(crate) const LOST: [&str; 4] = ["durable", "no lost update", "no lost write", "AC1 agreement"];
-/// Violations in which nodes hold different entries at the same log index.
+/// Properties that are violated when nodes store different entries at the same log index.
 pub(crate) const FORKS: [&str; 5] =
     ["agreement", "state machine safety", "one certificate a number", "IC1", "log matching"];
-/// Properties of a service's recent responses, whose oracles report when they hold again.
+/// Properties measured over a service's recent responses. They can hold again after a violation,
+/// and their oracles report when they do.
 pub(crate) const RATES: [&str; 4] = ["served", "whole", "fresh", "responsive"];
 
 /// Properties that have no entry in the headline tables above, because their headline is computed
@@ -51,7 +53,8 @@ const fn count(group: HeadlineGroup) -> usize {
     count
 }
 
-/// Sorts a group's headlines by rank. It is a `const fn` because the tables are released statics.
+/// Returns the headlines of one group, sorted by rank. This is a `const fn` because the public API
+/// exposes the results as statics.
 const fn ranked<const N: usize>(group: HeadlineGroup) -> [Kind; N] {
     let mut kinds = [const { Kind { property: "", word: "", means: "" } }; N];
     let (mut step, mut filled) = (0, 0);

@@ -1,4 +1,5 @@
-//! Headlines of release 0.1, which talk files still name in `shows:`.
+//! Maps the headlines of release 0.1 to the current ones, so that older talk files can still name
+//! them in `shows:`.
 
 /// The headlines of a run that is serving its clients or has just recovered.
 const SERVING: &[&str] = &["HEALTHY", "TOLERATED", "LATENT", "FAILOVER", "RECOVERED", "RECOVERING"];

@@ -31,10 +31,11 @@ use crate::tui::widgets::event_text::{are_equals, awaits_leader, exact, over, sp
 use crate::tui::widgets::text::capitalised;
 use crate::tui::widgets::theme::StyleRole;
 
-/// Time after the last slow or failed request until a run counts as recovered, absent other
-/// evidence.
+/// How long after the last slow or failed request a run is reported as recovered, unless other
+/// signs of failure remain.
 const SETTLED: Span = Span::secs(1);
-/// How long clients may take to find a new leader.
+/// Time allowed for clients to find the new leader after a failover or repair. Requests that start
+/// within it do not count as an ongoing failure.
 const GRACE: Span = Span::millis(300);
 /// How long a cluster has to serve clients under a fault before the fault counts as tolerated.
 const PROVEN: Span = Span::millis(500);
@@ -42,12 +43,12 @@ const PROVEN: Span = Span::millis(500);
 /// The headline of a run with no active fault and no failure.
 pub(super) const HEALTHY: &str = "HEALTHY";
 
-/// The headline and the sentences beside it.
+/// A short status in large letters, such as "NO LEADER", and the two sentences that explain it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Headline {
-    /// The headline, in capitals.
+    /// The short status text in capitals, such as "NO LEADER".
     pub word: String,
-    /// The style role of the headline.
+    /// The theme style in which to draw the headline, which conveys its severity.
     pub ink: StyleRole,
     /// Two explanatory sentences: what happened, and its consequence.
     pub says: [String; 2],
@@ -58,7 +59,7 @@ impl Headline {
         Headline { word: word.to_owned(), ink: style, says: [first, second] }
     }
 
-    /// Returns whether the failure that clients saw has ended, whatever errors remain.
+    /// Returns whether the client-visible failure has ended, even if internal errors remain.
     pub(super) fn has_recovered(
         &self,
         summary: &RunSummary<'_>,
@@ -200,12 +201,14 @@ fn cause(summary: &RunSummary<'_>) -> Option<String> {
         }
         (FaultStatus::Healed, Some(at)) => format!("the {class} fault ended {}", ago(summary, at)),
         (FaultStatus::Healed, None) => format!("the {class} fault has ended"),
-        // Its description includes the present state, which has no time.
+        // The description of a `Kill` fault includes the node's current state, so do not append how
+        // long ago it happened.
         (FaultStatus::Active, _) if matches!(broken.fault.spec, FaultSpec::Kill { .. }) => {
             broken.did.clone()
         }
         (FaultStatus::Active, _) if descriptions::is_sudden(&broken.fault.spec) => {
-            // A fault that waited for its target acted later than it was injected.
+            // Report when the fault took effect. That is later than its injection time if it had to
+            // wait for a target, such as a leader.
             let session = summary.moment.session;
             let acted = session.activation_of(broken.fault.id).and_then(|id| session.record(id));
             format!("{} {}", broken.did, ago(summary, acted.map_or(broken.at, |record| record.at)))
@@ -221,7 +224,7 @@ fn ago(summary: &RunSummary<'_>, at: Instant) -> String {
     }
 }
 
-/// Reports that there is no leader, or more than one.
+/// Returns a headline if the cluster has no leader or more than one.
 fn leadership(summary: &RunSummary<'_>) -> Option<Headline> {
     let mut running =
         summary.moment.scene.nodes.iter().filter(|node| node.life == ProcessState::Up);
@@ -269,7 +272,7 @@ fn leaderless(summary: &RunSummary<'_>) -> Headline {
     Headline::new("NO LEADER", StyleRole::Error, first, next)
 }
 
-/// Reports a queue that has built up under injected load.
+/// Returns the "OVERLOAD" headline if an active load fault has caused a node's queue to build up.
 fn overloaded(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headline> {
     active(summary).filter(|broken| Symptom::of(&broken.fault.spec) == Symptom::ExtraLoad)?;
     let Some(Error::Backlog { node, .. }) = diagnosis.error else { return None };
@@ -282,7 +285,7 @@ fn overloaded(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Hea
     Some(Headline::new("OVERLOAD", style, cause(summary)?, format!("{who} cannot keep up.")))
 }
 
-/// Reports that more nodes have crashed than the protocol tolerates.
+/// Returns a headline if more nodes have crashed than the protocol tolerates.
 fn quorum_lost(summary: &RunSummary<'_>) -> Option<Headline> {
     let deciders = summary.moment.session.scenario().deciders(&summary.moment.scene.nodes);
     let (all, spare) = (deciders.nodes.len(), deciders.spare);
@@ -296,7 +299,7 @@ fn quorum_lost(summary: &RunSummary<'_>) -> Option<Headline> {
     })
 }
 
-/// Reports that requests are timing out or missing the SLO.
+/// Returns a headline if requests are timing out or missing the SLO.
 fn failing(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headline> {
     if let Some(levels) = &summary.levels {
         return services::failing(summary, diagnosis, levels);
@@ -360,13 +363,15 @@ fn has_overdue_since(summary: &RunSummary<'_>, since: Instant, slo: Span) -> boo
     open.any(|request| request.called_at >= since && summary.ago(request.called_at) > slo)
 }
 
-/// Returns whether a fault keeps doing harm, unlike a crash that the cluster adapts to once.
+/// Returns whether a fault causes harm for as long as it is active. A crash or a pause does not,
+/// because the cluster adapts to it once.
 fn keeps_harming(broken: &ShownFault<'_>) -> bool {
     !matches!(Symptom::of(&broken.fault.spec), Symptom::NodesDown | Symptom::Paused)
 }
 
-/// Returns a headline that names a newly injected fault. It applies until the cluster has failed
-/// over, failed its clients or shown that it tolerates the fault.
+/// Returns a headline that names a newly injected fault, such as "CRASHED". Returns `None` once a
+/// failover or a client-visible failure has occurred, or the fault has been tolerated for long
+/// enough.
 fn injected(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headline> {
     let broken = active(summary)?;
     let is_proven = summary.ago(broken.at) > PROVEN && summary.calls.ended > 0;
@@ -390,7 +395,7 @@ fn injected(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headl
     Some(Headline::new(descriptions::loud(spec), StyleRole::Active, cause(summary)?, second))
 }
 
-/// Reports how far the newest update has spread in a gossip protocol.
+/// For a gossip protocol, returns a headline that says how many nodes have the newest update.
 fn rumour(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headline> {
     let nodes = &summary.moment.scene.nodes;
     let informed = Squares::of(summary).informed(nodes)?;
@@ -400,7 +405,8 @@ fn rumour(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headlin
     Some(Headline::new(word, StyleRole::Leader, first, second))
 }
 
-/// The headline when clients are being served.
+/// Returns the default headline, such as "HEALTHY" or "TOLERATED", for a run that is serving its
+/// clients.
 fn working(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Headline {
     let leader = summary.leaders().first().copied().filter(|node| node.glance.role.is_alone());
     let fault = active(summary);
@@ -445,7 +451,7 @@ fn working(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Headline {
     Headline::new(word, StyleRole::Leader, first, second)
 }
 
-/// Describes how clients are being served, when no request is overdue.
+/// Returns a sentence about client latency or recovery, for use when no request is overdue.
 fn service(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> String {
     match (diagnosis.failure, diagnosis.slo) {
         _ if summary.moment.scene.clients == 0 => "This run has no clients.".to_owned(),

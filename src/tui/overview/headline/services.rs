@@ -17,7 +17,8 @@ pub(super) fn failing(
 ) -> Option<Headline> {
     let session = summary.moment.session;
     let last = session.requests().last_bad(session.next_record());
-    // A system that failed some requests before the fault has recovered although it still does.
+    // Treat a recent bad request as a sign of ongoing failure only if no requests failed before the
+    // fault. Otherwise it may be the normal background error rate.
     let is_unusual = levels.measured.overall().before.failed() == 0;
     let is_recent = |at| summary.fault.is_none() || is_unusual && summary.ago(at) <= SETTLED;
     let fails_now = last.is_some_and(|last| last.at >= summary.since() && is_recent(last.at));
@@ -27,7 +28,8 @@ pub(super) fn failing(
     };
     let ongoing = if active(summary).is_some() { "DEGRADED" } else { "RECOVERING" };
     let (word, second) = match (diagnosis.failure?, backlog(summary)) {
-        // The chain counts all failed requests, so say the same unless one group stands out.
+        // Report the overall count of failed requests, to match the overview's FAILURE column,
+        // unless one request type is worse than the rest.
         (Failure::TimedOut, _) if levels.is_degraded() && levels.worst().group == Group::All => {
             ("DEGRADED", failed())
         }
@@ -46,7 +48,8 @@ pub(super) fn failing(
     Some(Headline::new(word, StyleRole::Failure, first, second))
 }
 
-/// Says which requests fail while the success rate is too low, or `None` if most succeed again.
+/// Returns a sentence about which requests are failing during an outage, or `None` if most requests
+/// succeed again.
 pub(super) fn unserved(summary: &RunSummary<'_>) -> Option<String> {
     let degraded = summary.levels.as_ref().filter(|levels| levels.is_degraded());
     let mut sources = summary.flow.iter().flat_map(|flow| flow.visits.values());
@@ -58,7 +61,7 @@ pub(super) fn unserved(summary: &RunSummary<'_>) -> Option<String> {
     }
 }
 
-/// Describes what has happened to the group of requests that fares worst.
+/// Returns a sentence about the failures or added latency in the worst-affected group of requests.
 pub(super) fn harm(levels: &Levels) -> String {
     let level = levels.worst();
     let (during, after, requests) = (level.during, level.after, text::requests(level));

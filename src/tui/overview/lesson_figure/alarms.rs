@@ -1,4 +1,5 @@
-//! Two timelines: what the monitors reported, and what clients experienced.
+//! A lesson figure with two timelines: the health monitors' alarms, and the clients' slow or failed
+//! requests.
 
 use std::collections::BTreeSet;
 

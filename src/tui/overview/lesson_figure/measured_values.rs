@@ -1,4 +1,5 @@
-//! The measured quantities of a run. The first is in block digits if there is room.
+//! Draws the measurements in a lesson figure, such as a count of failed requests. The first is
+//! shown in large block digits if there is room.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -11,7 +12,7 @@ use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
-/// A piece of text, with its column and row.
+/// Positioned text, as (column, row, style, text).
 type Piece = (u16, u16, StyleRole, String);
 
 /// Splits a measurement into its number and the label shown beside it. Returns `None` if it has no
@@ -26,7 +27,8 @@ fn parts(reading: &Reading) -> Option<(String, String)> {
     }
 }
 
-/// Lays out a reading in block digits, or returns `None` if it does not fit.
+/// Lays out a measurement in large block digits, or returns `None` if it has no value or does not
+/// fit.
 fn big(reading: &Reading, width: u16) -> Option<Vec<Piece>> {
     let (digits, label) = parts(reading)?;
     let x = big_text::width(&digits, Size::Small) + 1;
@@ -42,7 +44,7 @@ pub(super) fn can_be_big(readings: &[Reading], width: u16, theme: &Theme) -> boo
     !theme.ascii && readings.first().is_some_and(|first| big(first, width).is_some())
 }
 
-/// Lays out readings from left to right, wrapping into further rows.
+/// Lays out measurements from left to right, wrapping onto further rows.
 fn lay_out(readings: &[Reading], width: u16, is_big: bool) -> Vec<Piece> {
     let first = readings.first().filter(|_| is_big).and_then(|first| big(first, width));
     let skipped = usize::from(first.is_some());

@@ -25,19 +25,19 @@ use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::event_text::instant;
 use crate::tui::widgets::theme::StyleRole;
 
-/// Minimum heights of a chart, a sequence diagram and a service graph.
+/// Minimum heights, in rows, of the latency chart, the sequence diagram and the service graph.
 const CHART_MIN: u16 = 5;
 const DIAGRAM_MIN: u16 = 7;
 const GRAPH_MIN: u16 = 8;
-/// In a narrower panel, the cluster is drawn instead of a sequence diagram.
+/// Minimum panel width for a sequence diagram. A narrower panel shows the cluster diagram instead.
 const DIAGRAM_WIDTH_MIN: u16 = 34;
-/// Heights of the cluster diagram in rows: the height at which node boxes show all details, and the
-/// maximum.
+/// Heights of the cluster diagram in rows, as (height needed for fully detailed node boxes, maximum
+/// height).
 const BOXES: (u16, u16) = (13, 25);
 const CHART_MAX: u16 = 14;
-/// The columns that the caption keeps free for the clock.
+/// Number of columns reserved for the simulated time at the right of the figure's caption.
 const CLOCK: u16 = 14;
-/// The columns between two runs.
+/// Number of blank columns between side-by-side panels.
 const GUTTER: u16 = 3;
 
 /// One panel of a figure, which shows a single simulation run.
@@ -50,11 +50,11 @@ pub(crate) struct Panel<'a> {
 pub(crate) struct Figure<'a> {
     pub picture: Picture,
     pub panels: Vec<Panel<'a>>,
-    /// The period that a time axis covers.
+    /// The start and end of the time axis in the figure's charts.
     pub period: (Instant, Instant),
     /// The target of the next fault, if the learner may inject one.
     pub aim: Option<Address>,
-    /// If set, only what these members can observe is drawn.
+    /// If set, the figure shows only what these nodes, clients or monitors can observe.
     pub observers: Option<Vec<Address>>,
     /// Whether to hide the fault → error → failure chain, because it would give away the answer to
     /// the current question.
@@ -74,8 +74,9 @@ impl Figure<'_> {
         !options.asks && self.observers.is_none() && self.picture != Picture::Symptoms
     }
 
-    /// Returns whether the figure compares faults by a measurement, and no run has a symptom yet.
-    /// Calling them all healthy would contradict the text about those faults.
+    /// Returns whether the figure compares measurements of several faulty runs whose headlines all
+    /// still say "HEALTHY". Those headlines are then hidden, as they would contradict the lesson
+    /// text.
     fn is_before_any_failure(&self) -> bool {
         let is_quiet = |panel: &Panel<'_>| {
             !panel.readings.is_empty()
@@ -234,8 +235,8 @@ impl Figure<'_> {
             // Do not append the headline's second sentence if the panel shows measurements, because
             // the two may count requests over different periods and appear to disagree.
             let both = panel.readings.is_empty().then(|| says.join(" "));
-            // Skip the first sentence if it names one queue or cut link but the diagram shows
-            // several.
+            // Skip the headline's first sentence if the diagram shows backlogged queues or a
+            // three-way partition, because the sentence would name only one queue or cut link.
             let skipped = usize::from(self.shows_several(&panel.moment));
             let wordings: Vec<String> = both
                 .filter(|_| skipped == 0)

@@ -1,4 +1,4 @@
-//! Each node's queue as a bar.
+//! A lesson figure that shows the length of each node's message queue as a bar.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -10,7 +10,7 @@ use crate::tui::views::context::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
-/// The width from which a row names the node's role.
+/// Minimum width at which each node's row also shows its role.
 const WIDE: u16 = 44;
 const BAR_MAX: u16 = 75;
 

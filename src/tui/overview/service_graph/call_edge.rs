@@ -1,4 +1,4 @@
-//! Describes the calls on an edge: their rate, and why they fail or wait.
+//! Labels for the edges of the service graph: the call rate, and why calls fail or wait.
 
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
@@ -10,7 +10,8 @@ use crate::lab::text::service_events::failure;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
-/// Labels an edge with its call rate and its trouble, as far as there is room.
+/// Labels an edge with its call rate and, if its calls fail or stall, the reasons. Omits what does
+/// not fit.
 pub(super) fn label(edge: &Edge, is_troubled: bool, route: &Route, canvas: &mut Canvas<'_>) {
     let calls = rate(edge.calls.per_second(edge.calls.counts.sent));
     let calls = (StyleRole::Muted, vec![format!("{calls} req/s"), format!("{calls}/s")]);
@@ -18,7 +19,7 @@ pub(super) fn label(edge: &Edge, is_troubled: bool, route: &Route, canvas: &mut 
     let at = route.label;
     let line = at.y + at.height.saturating_sub(1) / 2;
     let mut put = |y: u16, (style, wordings): (StyleRole, Vec<String>)| {
-        // Leave some of the line visible on both sides.
+        // Keep the label short enough that the edge's line stays visible beside it.
         let room = usize::from(at.width.saturating_sub(if y == line { 2 } else { 1 }));
         if let Some(text) = wordings.iter().find(|form| form.width() <= room) {
             canvas.put(at.right() - u16::from(y == line) - text.width() as u16, y, text, style);
@@ -33,7 +34,8 @@ pub(super) fn label(edge: &Edge, is_troubled: bool, route: &Route, canvas: &mut 
     }
 }
 
-/// Lists what is wrong with an edge, each in several wordings.
+/// Lists the reasons why calls on an edge fail or wait. Each reason has alternative texts, longest
+/// first.
 fn troubles(edge: &Edge) -> Vec<Vec<String>> {
     let counts = &edge.calls.counts;
     let finished = f64::from(counts.succeeded + counts.failures());
@@ -58,8 +60,8 @@ fn troubles(edge: &Edge) -> Vec<Vec<String>> {
     troubles
 }
 
-/// Lists the troubled edges, those nearest to the origin first, so that their reasons are shown
-/// even if the edges have no room for a label or are out of view.
+/// Draws a row that lists the edges with failing or stalled calls, nearest to the root cause first.
+/// This shows their reasons even if an edge is hidden or has no room for a label.
 pub(super) fn list(condition: &Condition, area: Rect, canvas: &mut Canvas<'_>) {
     let Condition { services, edges } = condition;
     let mut troubled: Vec<&Edge> = edges.iter().filter(|it| it.is_troubled(services)).collect();

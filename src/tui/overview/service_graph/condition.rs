@@ -1,4 +1,5 @@
-//! The current state of each service and each edge, and which services are to blame.
+//! The current health of each service and call edge in a service graph, and which services are the
+//! root cause of failures.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +23,7 @@ pub(super) enum InstanceStatus {
     Crashed,
     Paused,
     Starting,
-    /// Not needed by the autoscaler.
+    /// Scaled down by the autoscaler, and not receiving requests.
     Standby,
 }
 
@@ -39,9 +40,10 @@ pub(super) struct Edge {
     pub caller: usize,
     pub callee: usize,
     pub calls: Calls,
-    /// The connections in use and the size of the pools.
+    /// Connection pool usage as (connections in use, pool size), summed over the caller's
+    /// instances.
     pub pool: (u64, u64),
-    /// Number of calls that wait for a connection.
+    /// Number of calls waiting for a connection from the pool.
     pub waiting: u64,
 }
 
@@ -56,12 +58,14 @@ impl Edge {
         self.is_failing() || self.waiting > 0 || hangs
     }
 
-    /// Counts the attempts that say something about the callee.
+    /// Returns the call counts that reflect the callee's health. Excludes failures on the caller's
+    /// side, such as an open circuit breaker or a pool timeout.
     fn at_callee(&self) -> Counts {
         let mut counts = self.calls.counts.clone();
         counts.failed.remove(&CallFailure::BreakerOpen);
         counts.failed.remove(&CallFailure::PoolTimeout);
-        // If the callee did respond, the wait for a connection is what used up the timeout.
+        // If the pool is exhausted and the callee's responses arrive late, blame the timeouts on
+        // the wait for a connection, and count those responses as successes.
         if self.waiting > 0 && counts.late > 0 {
             counts.failed.remove(&CallFailure::Timeout);
             counts.failed.remove(&CallFailure::Deadline);
@@ -75,25 +79,28 @@ fn is_failing(counts: &Counts) -> bool {
     counts.failed_percent().is_some_and(|percent| percent >= BAD_PERCENT)
 }
 
-/// A service or a traffic source.
+/// The current state of one node of the service graph: a service or a traffic source.
 #[derive(Clone, Debug)]
 pub(super) struct Service {
     pub name: String,
     pub instances: Vec<Instance>,
     pub is_traffic_source: bool,
-    /// The requests that it received, or that it sent if it is a traffic source.
+    /// Outcomes of the recent requests that the service received, or that it sent if it is a
+    /// traffic source.
     pub counts: Counts,
-    /// Those requests per second.
+    /// Requests per second that the service receives, or sends if it is a traffic source.
     pub rate: f64,
-    /// Number of those requests that are open while none succeeds.
+    /// Number of requests awaiting a response on call edges where no request has recently
+    /// succeeded.
     pub stalled: usize,
     /// Number of restarts by the liveness probe.
     pub restarts: u32,
-    /// Number of unacknowledged messages, if it is a message queue.
+    /// Number of unacknowledged messages, if the service is a message queue.
     pub backlog: Option<u32>,
     /// Short label of the newest unhealed fault on any instance.
     pub fault: Option<&'static str>,
-    /// Whether the trouble starts here, and does not come from a dependency.
+    /// Whether this service is a root cause of the failures, rather than a victim of a failing
+    /// dependency.
     pub is_origin: bool,
 }
 
@@ -111,7 +118,8 @@ impl Service {
                 _ if out.contains(&who) => InstanceStatus::Unhealthy,
                 _ => InstanceStatus::Ready,
             };
-            // An instance that is not running still reports its last state.
+            // A crashed or standby instance still reports its last utilisation, so show zero
+            // instead.
             let is_idle = matches!(status, InstanceStatus::Crashed | InstanceStatus::Standby);
             let utilisation = session.pressure(who).filter(|_| !is_idle).unwrap_or_default();
             Instance { who, status, utilisation }
@@ -141,7 +149,7 @@ impl Service {
         self.instances.iter().filter(|instance| instance.status == status).count()
     }
 
-    /// Returns the number of instances that should be serving.
+    /// Returns the desired number of instances: all except those on standby.
     pub fn wanted(&self) -> usize {
         self.instances.len() - self.count(InstanceStatus::Standby)
     }
@@ -155,7 +163,8 @@ impl Service {
         is_failing(&self.counts)
     }
 
-    /// Returns whether requests fail, an instance is lost, or requests queue for a worker.
+    /// Returns whether the service is failing requests, is saturated, or has an unhealthy or
+    /// stopped instance.
     pub fn is_impaired(&self) -> bool {
         let lost = [InstanceStatus::Unhealthy, InstanceStatus::Crashed, InstanceStatus::Paused];
         self.is_failing()
@@ -164,7 +173,8 @@ impl Service {
             || self.is_saturated()
     }
 
-    /// Returns whether the workers are busy and the queue is longer than chance explains.
+    /// Returns whether at least 90% of the workers are busy and the queue is full or holds at least
+    /// 10 requests, which is more than a random burst would cause.
     pub fn is_saturated(&self) -> bool {
         let ((busy, workers), (queued, capacity)) = (self.workers(), self.sum(|it| it.queue));
         workers > 0 && busy * 10 >= workers * 9 && queued >= capacity.min(10)
@@ -189,7 +199,7 @@ impl Service {
 /// The state of a whole service graph.
 #[derive(Clone, Debug)]
 pub(super) struct Condition {
-    /// In file order.
+    /// The services, in the order in which the scenario file declares them.
     pub services: Vec<Service>,
     pub edges: Vec<Edge>,
 }
@@ -241,7 +251,7 @@ fn out_of_rotation(summary: &RunSummary<'_>, flow: &Flow, index: usize) -> BTree
     let session = summary.moment.session;
     let part = &flow.layout.parts[index];
     let mut out = BTreeSet::new();
-    // A caller that is not running has only an outdated opinion.
+    // Ignore callers that are not running, because their health check results are stale.
     let is_running = |who: &&Address| {
         let node = summary.moment.scene.nodes.get(who.index());
         node.is_some_and(|node| node.life == ProcessState::Up)

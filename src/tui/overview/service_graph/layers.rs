@@ -5,29 +5,31 @@
 
 use ascii_dag::{Graph, LayoutConfig};
 
-/// Edges that share a line: a node's calls to later columns, or one call that closes a cycle.
+/// A group of edges drawn as one branching line (a "net", as in circuit routing): all of a node's
+/// calls to later columns, or a single call that closes a cycle.
 #[derive(Clone, Debug)]
 pub(super) struct Net {
-    /// The node at the left end.
+    /// The graph node at the left end of the line, from which its branches start.
     pub node: usize,
-    /// The index of each edge, with the node at its right end.
+    /// The branches of the line, as (edge index, graph node at the edge's right end).
     pub branches: Vec<(usize, usize)>,
 }
 
-/// An entry of a column.
+/// An item in a column of the graph layout: a node, or a line that passes through the column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Slot {
     Node(usize),
-    /// A row on which this net crosses the column.
+    /// A row reserved for a line that passes through the column. Holds the line's index in
+    /// `Layers::nets`.
     Pass(usize),
 }
 
 /// A graph in columns, with callers to the left of their dependencies.
 #[derive(Clone, Debug)]
 pub(super) struct Layers {
-    /// The entries of each column, from top to bottom.
+    /// The nodes and pass-through lines in each column, from top to bottom.
     pub columns: Vec<Vec<Slot>>,
-    /// The column of each node.
+    /// The column index of each graph node.
     pub column_of: Vec<usize>,
     pub nets: Vec<Net>,
     /// The caller and the callee of each edge.
@@ -35,7 +37,8 @@ pub(super) struct Layers {
 }
 
 impl Layers {
-    /// Arranges the nodes `0..count`. Cycles are broken so that earlier nodes stay on the left.
+    /// Assigns the graph nodes `0..count` to columns. Cycles are broken so that lower-numbered
+    /// nodes stay on the left.
     pub fn new(count: usize, edges: Vec<(usize, usize)>) -> Layers {
         let mut graph = Graph::new();
         for node in 0..count {
@@ -67,12 +70,12 @@ impl Layers {
         Layers { columns, column_of, nets, edges }
     }
 
-    /// Returns whether a net is the call of a node to itself.
+    /// Returns whether the line with index `net` is a self-loop: a service that calls itself.
     pub fn is_loop(&self, net: usize) -> bool {
         self.nets[net].branches[0].1 == self.nets[net].node
     }
 
-    /// Lists the nets that enter an entry from the left.
+    /// Returns the indices of the lines that enter a node or pass-through row from the left.
     pub fn entering(&self, slot: Slot) -> Vec<usize> {
         let node = match slot {
             Slot::Pass(net) => return vec![net],
@@ -82,7 +85,8 @@ impl Layers {
         (0..self.nets.len()).filter(ends_here).filter(|net| !self.is_loop(*net)).collect()
     }
 
-    /// Lists the nets that leave an entry to the right. A loop is listed twice, since it returns.
+    /// Returns the indices of the lines that leave a node or pass-through row to the right. A
+    /// self-loop is listed twice, because both of its ends are on that side.
     pub fn leaving(&self, slot: Slot) -> Vec<usize> {
         let node = match slot {
             Slot::Pass(net) => return vec![net],

@@ -1,7 +1,8 @@
 //! Positions the nodes of a layered graph on the character grid, and routes its edges.
 //!
-//! Lines of different callers never share a cell, except to cross, and every edge ends in a row of
-//! its own. In the gap between two columns, each net has a vertical track from which it branches.
+//! The edges from one caller are drawn as one branching line, called a net. Different nets never
+//! share a cell, except to cross, and every edge ends in a row of its own. In the gap between two
+//! columns, each net has a vertical run, called a track, from which it branches.
 
 use std::collections::BTreeMap;
 
@@ -9,21 +10,22 @@ use ratatui::layout::{Rect, Size};
 
 use super::layers::{Layers, Slot};
 
-/// The width up to which spare room is given to a column, and to the labels in a gap.
+/// Maximum width to which a column of services grows if there is spare room. `LABEL_WIDTH` is the
+/// same limit for the edge labels between two columns.
 const COLUMN_WIDTH: u16 = 21;
 const LABEL_WIDTH: u16 = 23;
-/// Maximum number of blank rows between the entries of a column.
+/// Maximum number of blank rows between the services or lines stacked in one column.
 const SPACING_MAX: u16 = 2;
 
-/// The line of one edge.
+/// The on-screen path of one call edge, and the space for its label.
 #[derive(Clone, Debug)]
 pub(super) struct Route {
     pub edge: usize,
     pub net: usize,
-    /// The corners, from the caller to the arrowhead.
+    /// The corner points of the path as (x, y), from the caller to the arrowhead.
     pub path: Vec<(u16, u16)>,
-    /// The free cells left of the line's right end. They span several rows if no other line ends at
-    /// that node.
+    /// The area available for the edge's label, just left of the node at its right end. It spans
+    /// the node's full height if no other line ends there.
     pub label: Rect,
 }
 
@@ -34,18 +36,20 @@ pub(super) struct Placement {
     pub routes: Vec<Route>,
 }
 
-/// The part of a net between two columns.
+/// The part of one caller's branching line that lies in the gap between two adjacent columns.
 #[derive(Clone, Debug, Default)]
 struct Segment {
-    /// The rows at which it touches the left column.
+    /// The screen rows at which this line segment leaves the column on its left.
     left: Vec<u16>,
-    /// The rows at which it touches the right column.
+    /// Where this line segment ends in the column on its right, as (node or pass-through, screen
+    /// row).
     right: Vec<(Slot, u16)>,
-    /// Its vertical track, counted from 1. A straight line has none.
+    /// The position of this segment's vertical run within the gap, counted from 1 at the left. It
+    /// is 0 for a straight horizontal segment.
     track: u16,
 }
 
-/// The segments between two columns, by net.
+/// The line segments in the gap between two columns, keyed by index into `Layers::nets`.
 type Gap = BTreeMap<usize, Segment>;
 
 impl Segment {
@@ -53,13 +57,14 @@ impl Segment {
         self.right.iter().map(|(_, row)| *row)
     }
 
-    /// Returns the first and the last row.
+    /// Returns the top and bottom screen rows that this line segment touches.
     fn span(&self) -> (u16, u16) {
         let rows = self.right_rows().chain(self.left.iter().copied());
         rows.fold((u16::MAX, 0), |(top, bottom), row| (top.min(row), bottom.max(row)))
     }
 
-    /// Counts the crossings that result if this track is left of the other.
+    /// Counts the line crossings that result if this segment's vertical run is placed to the left
+    /// of the one in `other`.
     fn crossings(&self, other: &Segment) -> i32 {
         let crosses = |row: u16, (top, bottom): (u16, u16)| (top..=bottom).contains(&row);
         let outgoing = self.right_rows().filter(|row| crosses(*row, other.span())).count();
@@ -67,8 +72,8 @@ impl Segment {
     }
 }
 
-/// Places nodes of the given minimum sizes, with at least `spacing` rows between them. Returns
-/// `None` if they do not fit.
+/// Positions graph nodes of the given minimum sizes, at least `spacing` rows apart, and routes
+/// their edges. Returns `None` if they do not fit in `area`.
 pub(super) fn place(
     layers: &Layers,
     sizes: &[Size],
@@ -76,7 +81,8 @@ pub(super) fn place(
     area: Rect,
 ) -> Option<Placement> {
     let mut nodes = vec![Rect::default(); sizes.len()];
-    // Gap `k` is left of column `k`. The last one holds only loops.
+    // `gaps[k]` holds the line segments to the left of column `k`. The gap after the last column
+    // holds only self-loops.
     let mut gaps = vec![Gap::new()];
     for column in &layers.columns {
         let height = |slot: &Slot| match *slot {
@@ -114,13 +120,15 @@ pub(super) fn place(
     Some(Placement { routes: routes.collect::<Option<_>>()?, nodes })
 }
 
-/// Gives each net a row in the middle of one side of an entry.
+/// Assigns consecutive rows to the lines attached to one side of a node, centred vertically. Yields
+/// (line index, row).
 fn ports(nets: Vec<usize>, top: u16, height: u16) -> impl Iterator<Item = (usize, u16)> {
     let first = top + (height - nets.len() as u16) / 2;
     nets.into_iter().zip(first..)
 }
 
-/// Chooses the top rows of a column's entries, and routes the gap to its left.
+/// Positions a column's nodes and pass-through lines vertically, and routes the lines that enter it
+/// from the left. Returns each item's top row and the routed lines.
 fn arrange(
     layers: &Layers,
     column: &[Slot],
@@ -143,7 +151,8 @@ fn arrange(
     });
     let wanted: Vec<i32> = wanted.collect();
     let spacings = (least_spacing..=SPACING_MAX).rev();
-    // Two nets that swap rows cannot be routed. Moving the column by a row resolves that.
+    // Two lines that swap rows between columns cannot be routed without overlapping, so also try
+    // shifting the column up or down by one or two rows.
     let mut tries = spacings.flat_map(|spacing| [0, 1, -1, 2, -2].map(|shift| (spacing, shift)));
     tries.find_map(|(spacing, shift)| {
         let wanted: Vec<i32> = wanted.iter().map(|row| row + shift).collect();
@@ -159,8 +168,9 @@ fn arrange(
     })
 }
 
-/// Stacks entries in order, each as near to its wanted top row as the others allow. This is
-/// isotonic regression by pooling adjacent violators.
+/// Returns the top row of each item in a column, keeping their order and placing each as near to
+/// its row in `wanted` as possible without overlap. This is isotonic regression, solved with the
+/// pool-adjacent-violators algorithm.
 fn stack(
     column: &[Slot],
     wanted: &[i32],
@@ -174,10 +184,12 @@ fn stack(
         end += height + spacing;
     }
     let free = (area.height + spacing).checked_sub(end)?;
-    // Each pool has a weighted sum of shifts, the sum of the weights, and a number of entries.
+    // A pool is a run of adjacent items that shift together: (weighted sum of their desired shifts,
+    // total weight, item count).
     let mut pools: Vec<(i32, i32, usize)> = Vec::new();
     for ((slot, wanted), offset) in column.iter().zip(wanted).zip(&offsets) {
-        // A line that moves gets two more corners, so nodes give way to lines.
+        // Weight lines that pass through this column above service boxes, because shifting such a
+        // line adds two bends.
         let weight = if matches!(slot, Slot::Pass(_)) { 16 } else { 1 };
         let mut pool = (weight * (wanted - i32::from(area.y + offset)), weight, 1);
         while let Some(above) = pools.pop_if(|above| above.0 * pool.1 > pool.0 * above.1) {
@@ -191,13 +203,15 @@ fn stack(
     Some(shifts.zip(offsets).map(|(shift, offset)| area.y + offset + shift).collect())
 }
 
-/// Assigns tracks from left to right. Returns `None` if two nets would have to share a row.
+/// Orders the vertical runs of the lines between two columns from left to right, preferring fewer
+/// crossings. Returns `None` if two lines would have to overlap in a row.
 fn assign_tracks(gap: &mut Gap) -> Option<()> {
     let bends = |net: &usize| gap[net].span().0 < gap[net].span().1;
     let mut open: Vec<usize> = gap.keys().copied().filter(bends).collect();
     while !open.is_empty() {
         let others = |net: usize| open.iter().filter(move |it| **it != net).map(|it| &gap[it]);
-        // A net can only branch into a row after the net that starts in that row has left it.
+        // Avoid overlaps: a line that ends in a row must turn further right than any other line
+        // that starts in that row.
         let is_free = |net: &usize| {
             others(*net).all(|other| gap[net].right_rows().all(|row| !other.left.contains(&row)))
         };
@@ -218,11 +232,11 @@ fn tracks(gap: &Gap) -> u16 {
     gap.values().map(|segment| segment.track).max().unwrap_or(0)
 }
 
-/// The horizontal extent of the columns.
+/// The x position and width of each column of services.
 struct Columns {
     left: Vec<u16>,
     widths: Vec<u16>,
-    /// The distance between two tracks.
+    /// The horizontal distance, in cells, between adjacent vertical lines in a gap between columns.
     pitch: u16,
 }
 
@@ -233,7 +247,8 @@ impl Columns {
         for (node, column) in nodes.iter().zip(&layers.column_of) {
             widths[*column] = node.width.max(widths[*column]);
         }
-        // The gap to the right of a column holds a stub, the tracks and an arrowhead.
+        // Minimum width of the gap after a column: a short horizontal lead-out, the vertical lines
+        // and an arrowhead.
         let after = |column: usize, pitch: u16| match tracks(&gaps[column + 1]) * pitch {
             0 if column + 1 == count => 0,
             tracks => (tracks + 2).max(3),
@@ -256,13 +271,15 @@ impl Columns {
         Some(Columns { left, widths, pitch })
     }
 
-    /// Returns the x coordinate of a track right of a column. Track 0 touches the column.
+    /// Returns the x coordinate of the `track`-th vertical line position to the right of a column.
+    /// Position 0 is adjacent to the column.
     fn track(&self, column: usize, track: u16) -> u16 {
         self.left[column] + self.widths[column] + track * self.pitch
     }
 }
 
-/// Follows a net from its left end to the end of one branch.
+/// Builds the on-screen path of one edge by following its line through each gap between columns, up
+/// to the node `end`.
 fn route(
     layers: &Layers,
     net: usize,

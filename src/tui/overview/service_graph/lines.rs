@@ -8,13 +8,14 @@ const UP: usize = 1;
 const RIGHT: usize = 2;
 const DOWN: usize = 4;
 const LEFT: usize = 8;
-/// The glyph for each combination of arms.
+/// Box-drawing characters, indexed by a bit mask of `UP`, `RIGHT`, `DOWN` and `LEFT`.
 const THIN: [char; 16] =
     [' ', '│', '─', '╰', '│', '│', '╭', '├', '─', '╯', '─', '┴', '╮', '┤', '┬', '┼'];
 const THICK: [char; 16] =
     [' ', '┃', '━', '┗', '┃', '┃', '┏', '┣', '━', '┛', '━', '┻', '┓', '┫', '┳', '╋'];
 
-/// How prominent a line is. Where edges share a line, the most prominent one decides.
+/// How strongly an edge's line is highlighted. A cell that several edges share uses the strongest
+/// emphasis.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Emphasis {
     #[default]
@@ -25,8 +26,8 @@ pub(super) enum Emphasis {
     Failing,
 }
 
-/// Returns the glyph of every cell that a line covers. Where two nets cross, the vertical line
-/// passes over the horizontal one, so that a crossing never looks like a junction.
+/// Returns the glyph for every cell that an edge covers. Where unrelated edges cross, only the
+/// vertical one is drawn, so that a crossing never looks like a junction.
 pub(super) fn glyphs<'a>(
     routes: impl Iterator<Item = (&'a Route, Emphasis)>,
 ) -> BTreeMap<(u16, u16), (char, Emphasis)> {
@@ -75,7 +76,8 @@ mod tests {
     use super::super::layout::{Placement, place};
     use super::*;
 
-    /// Finds the edges as a reader does: by following lines from each node to the arrowheads.
+    /// Recovers the graph's edges from the drawn glyphs, by following the lines from each node to
+    /// their arrowheads.
     fn read(placement: &Placement) -> BTreeSet<(usize, usize)> {
         let glyphs = glyphs(placement.routes.iter().map(|route| (route, Emphasis::Normal)));
         let node_at = |at: (u16, u16)| placement.nodes.iter().position(|it| it.contains(at.into()));

@@ -1,7 +1,8 @@
 //! The live service graph: services from traffic sources to storage, and the calls between them.
 //!
-//! `condition` reads the state of the services and edges, and `view` chooses which of them fit.
-//! `layers` and `layout` position them. `lines`, `call_edge` and `service_box` draw them.
+//! `graph_state` reads the state of the services and edges, and `subgraph` chooses which of them
+//! fit. `layers` and `layout` position them. `edge_glyphs`, `call_edge` and `service_box` draw
+//! them.
 //!
 //! A service's error rate and its health check status are always shown separately, because the user
 //! needs to see when they disagree.
@@ -29,11 +30,12 @@ use crate::tui::views::context::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
-/// The height from which a row is kept for the list of troubled edges.
+/// Minimum graph height at which the bottom row is reserved for a list of failing or stalled calls
+/// between services.
 const LIST_FROM: u16 = 6;
 
-/// Returns the member that a partial view is centred on: the selected one, or else the target
-/// of the newest fault, or else that of the next.
+/// Returns the instance to centre on when the whole graph does not fit: the selected instance, or
+/// else the target of the newest fault, or else the target of the next fault.
 pub(crate) fn focus(
     session: &Session,
     faults: &[(Fault, FaultStatus)],
@@ -47,7 +49,8 @@ pub(crate) fn focus(
     newest.and_then(|targets| targets.iter().copied().find(|who| who.is_node())).or(target)
 }
 
-/// Returns the index of the first area in which the whole graph fits as boxes of the given height.
+/// Returns the index of the first (area, box height) candidate in which the whole service graph
+/// fits.
 pub(super) fn first_fit(summary: &RunSummary<'_>, areas: &[(Rect, u16)]) -> Option<usize> {
     let condition = Condition::read(summary, summary.flow.as_ref()?);
     let largest = areas.iter().map(|(area, _)| *area).reduce(Rect::union)?;
@@ -57,7 +60,7 @@ pub(super) fn first_fit(summary: &RunSummary<'_>, areas: &[(Rect, u16)]) -> Opti
     })
 }
 
-/// Draws the service graph.
+/// Draws the whole service graph, or only the neighbourhood of one service if it does not fit.
 pub(super) fn draw(
     summary: &RunSummary<'_>,
     flow: &Flow,
@@ -100,7 +103,8 @@ pub(super) fn draw(
     }
 }
 
-/// Says what a partial view leaves out, in several lengths.
+/// Returns captions, longest first, that say how much of the graph is hidden when only part of it
+/// fits.
 fn captions(
     condition: &Condition,
     focus: usize,
@@ -145,7 +149,8 @@ fn paint(condition: &Condition, view: &View<'_>, selected: Option<usize>, canvas
     }
     for (node, at) in view.nodes.iter().zip(&view.placement.nodes) {
         let end = node.draw(*at, canvas);
-        // Without a box, the text may end before the line begins.
+        // A service drawn without a box may have text that ends short of its outgoing edge, so
+        // extend the edge leftwards to the text.
         if let Some(&(glyph @ ('─' | '━'), emphasis)) = glyphs.get(&(at.right(), at.y)) {
             (end + 1..at.right()).for_each(|x| _ = canvas.glyph(x, at.y, glyph, style(emphasis)));
         }

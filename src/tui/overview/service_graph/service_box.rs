@@ -11,24 +11,25 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// Maximum number of instances that are drawn as individual squares.
 const SQUARES_MAX: usize = 6;
-/// The width of the shortest form of any status, and of the narrowest box.
+/// Columns needed for the shortest form of any service status text. `BOX_WIDTH` is the minimum
+/// width of a service's box.
 const STATUS_WIDTH: u16 = 6;
 const BOX_WIDTH: u16 = 12;
 
-/// How much room a service takes.
+/// How a service is drawn, from a full box down to only its name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Shape {
     /// A box of this height, with the name in its top border.
     Box(u16),
-    /// The name above the status.
+    /// Two rows without a border: the service's name above its status.
     TwoLines,
-    /// The name followed by the status.
+    /// One row without a border: the service's name followed by its status.
     Line,
-    /// The name, and a mark if the service is impaired.
+    /// Only the service's name, followed by `✗` if the service is impaired.
     Name,
 }
 
-/// One line of a box: its style, and its wordings from longest to shortest.
+/// One line of a service's box: its style, and alternative texts from longest to shortest.
 type Line = (StyleRole, Vec<String>);
 
 impl InstanceStatus {
@@ -62,13 +63,13 @@ const NOT_READY: [InstanceStatus; 4] = [
     InstanceStatus::Unhealthy,
 ];
 
-/// A service as it appears in the picture.
+/// A service as it is drawn in the service graph.
 #[derive(Clone, Debug)]
 pub(super) struct Node<'a> {
     pub service: &'a Service,
     pub shape: Shape,
     pub is_selected: bool,
-    /// Number of its edges that the picture leaves out.
+    /// Number of this service's edges that are not drawn, shown as `+N` after its name.
     pub hidden: usize,
 }
 
@@ -79,8 +80,8 @@ impl Node<'_> {
         format!("{mark}{}{hidden}", self.service.name)
     }
 
-    /// Returns the minimum size. It is independent of the status and the selection, so that the
-    /// picture does not move.
+    /// Returns the minimum size needed to draw the service. The size does not depend on its status
+    /// or the selection, so that the layout stays stable.
     pub fn size(&self) -> Size {
         let name = self.title().width() as u16 + u16::from(!self.is_selected);
         match self.shape {
@@ -161,7 +162,8 @@ pub(super) fn full_height(service: &Service) -> u16 {
     6 + instances.unwrap_or(0) as u16
 }
 
-/// Returns the most important fact about a service. Its last wording fits `STATUS_WIDTH`.
+/// Returns the main status line of a service, such as its error rate. The shortest alternative text
+/// fits in `STATUS_WIDTH` columns.
 fn status(service: &Service) -> Line {
     let lost = NOT_READY.into_iter().find(|status| service.count(*status) > 0);
     let failed = service.counts.failed_percent().map(percent);
@@ -182,7 +184,7 @@ fn status(service: &Service) -> Line {
             (StyleRole::Text, vec![format!("backlog {backlog}"), backlog.to_string()])
         }
         (_, Some(bad), _) => {
-            // Replicas that are lost matter even while no request fails.
+            // Mention unavailable instances beside the error rate, even if no request fails.
             let with_lost = lost.into_iter().flat_map(|lost| {
                 let lost = format!("{} {}", service.count(lost), lost.word());
                 [format!("{bad} errors, {lost}"), format!("{bad} err, {lost}")]
@@ -195,7 +197,7 @@ fn status(service: &Service) -> Line {
     }
 }
 
-/// Builds the lines of a box, most important first.
+/// Returns the text lines inside a service's box, most important first.
 fn lines(service: &Service) -> Vec<Line> {
     let rate = rate(service.rate);
     let rate = (StyleRole::Muted, vec![format!("{rate} req/s"), format!("{rate}/s")]);
@@ -249,7 +251,8 @@ fn instance_line((instance, number): (&Instance, usize)) -> Line {
     (StyleRole::Muted, queued.into_iter().chain([busy, name]).collect())
 }
 
-/// Formats a percentage. Only none is `0%`, and only all is `100%`.
+/// Formats a percentage without decimals. Values strictly between 0 and 100 never round to `0%` or
+/// `100%`.
 pub(super) fn percent(value: f64) -> String {
     let value = if value > 0.0 && value < 100.0 { value.clamp(1.0, 99.0) } else { value };
     format!("{value:.0}%")

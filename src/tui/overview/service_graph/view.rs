@@ -10,22 +10,23 @@ use super::layers::Layers;
 use super::layout::{Placement, place};
 use super::service_box::{Node, Shape, full_height};
 
-/// The height of the smallest box, which has one line.
+/// Minimum height of a service's box: two borders and one line of text.
 const BOX_MIN: u16 = 3;
-/// The fewest cells that a service takes, with its share of the lines.
+/// Lower bound on the screen cells needed per service, including its edges. Used to skip the layout
+/// of graphs that cannot fit.
 const CELLS_MIN: usize = 24;
 
-/// Some of the services and edges, in columns.
+/// The subset of services and edges chosen for display, assigned to columns.
 pub(super) struct Subgraph<'a> {
     condition: &'a Condition,
-    /// The service index of each node.
+    /// For each node of the subgraph, its index in `GraphState::services`.
     pub services: Vec<usize>,
-    /// The index in the condition of each edge.
+    /// For each edge of the subgraph, its index in `GraphState::edges`.
     pub edges: Vec<usize>,
     layers: Layers,
 }
 
-/// A subgraph that has been placed.
+/// A subgraph with screen positions for its services and edges, ready to draw.
 pub(super) struct View<'a> {
     pub services: Vec<usize>,
     pub edges: Vec<usize>,
@@ -34,10 +35,12 @@ pub(super) struct View<'a> {
 }
 
 impl<'a> Subgraph<'a> {
-    /// Takes the given services and the edges between them, or only the edges of `hub`.
+    /// Builds the subgraph of the services in `shown` and the edges between them. If `hub` is set,
+    /// keeps only the edges to or from that service.
     fn new(condition: &'a Condition, shown: &BTreeSet<usize>, hub: Option<usize>) -> Subgraph<'a> {
         let mut services: Vec<usize> = shown.iter().copied().collect();
-        // Cycles are broken in this order, so traffic enters on the left.
+        // Sort traffic sources first. Cycle breaking keeps earlier services on the left, so traffic
+        // flows from left to right.
         services.sort_by_key(|it| !condition.services[*it].is_traffic_source);
         let node = |service: usize| services.iter().position(|it| *it == service);
         let edges = condition.edges.iter().enumerate().filter_map(|(index, edge)| {
@@ -48,7 +51,8 @@ impl<'a> Subgraph<'a> {
         Subgraph { condition, layers: Layers::new(services.len(), ends), services, edges }
     }
 
-    /// Takes the whole graph, unless it clearly cannot fit.
+    /// Builds the subgraph of all services. Returns `None` if there are clearly too many for
+    /// `area`.
     pub fn whole(condition: &'a Condition, area: Rect) -> Option<Subgraph<'a>> {
         let all: BTreeSet<usize> = (0..condition.services.len()).collect();
         may_fit(&all, area).then(|| Subgraph::new(condition, &all, None))
@@ -68,7 +72,7 @@ impl<'a> Subgraph<'a> {
         Some(View { services: self.services.clone(), edges: self.edges.clone(), nodes, placement })
     }
 
-    /// Places the services as boxes of at most this height.
+    /// Lays out the services as boxes of at most `height` rows. Returns `None` if they do not fit.
     pub fn boxes_of(&self, height: u16, area: Rect) -> Option<View<'a>> {
         let shape = |it: usize| Shape::Box(height.min(full_height(&self.condition.services[it])));
         self.place(shape, 0, area)
@@ -85,8 +89,9 @@ fn may_fit(services: &BTreeSet<usize>, area: Rect) -> bool {
     services.len() * CELLS_MIN <= area.area() as usize
 }
 
-/// Orders the services that are connected to `focus`: its callers and dependencies by distance,
-/// then the others. Also returns how many of them are `focus` and its direct neighbours.
+/// Returns the services connected to `focus`, most relevant first: its transitive callers and
+/// dependencies by distance, then the rest. Also returns the number of services within one hop,
+/// including `focus`.
 fn by_relevance(condition: &Condition, focus: usize) -> (Vec<usize>, usize) {
     let up = || condition.edges.iter().map(|edge| (edge.callee, edge.caller));
     let down = || condition.edges.iter().map(|edge| (edge.caller, edge.callee));
@@ -114,12 +119,13 @@ fn by_relevance(condition: &Condition, focus: usize) -> (Vec<usize>, usize) {
 impl<'a> View<'a> {
     pub fn whole(condition: &'a Condition, area: Rect) -> Option<View<'a>> {
         let graph = Subgraph::whole(condition, area)?;
-        // Without a box, a line that ends below the text would not belong to any service.
+        // Reject the borderless two-row layout if a service needs extra rows for its edges, because
+        // an edge that ends below the text would appear to point at nothing.
         let is_clear = |view: &View<'_>| view.placement.nodes.iter().all(|node| node.height == 2);
         graph.boxes(area).or_else(|| graph.place(|_| Shape::TwoLines, 1, area).filter(is_clear))
     }
 
-    /// Shows as many of the services around one service as fit.
+    /// Lays out as many of the services nearest to `focus` as fit in `area`.
     pub fn around(condition: &'a Condition, focus: usize, area: Rect) -> Option<View<'a>> {
         let (order, neighbours) = by_relevance(condition, focus);
         let graph = |count: usize| {
@@ -134,7 +140,8 @@ impl<'a> View<'a> {
             .or_else(|| View::star(condition, focus, area))
     }
 
-    /// Shows a service with only its own edges. If even those do not fit, troubled ones are kept.
+    /// Lays out the service `hub` with only its direct callers and dependencies. If they do not all
+    /// fit, those with failing or stalled calls take priority.
     fn star(condition: &'a Condition, hub: usize, area: Rect) -> Option<View<'a>> {
         let mut edges: Vec<_> = condition.edges.iter().collect();
         edges.sort_by_key(|edge| !edge.is_troubled(&condition.services));

@@ -12,12 +12,13 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// The width of the labels left of the plots.
 const GUTTER: u16 = 17;
-/// The most seconds in one column. Longer runs scroll.
+/// Maximum number of seconds per chart column. If the run still does not fit, the chart scrolls.
 const STEP_MAX: u64 = 10;
-/// The least distance between two times on the axis, in columns.
+/// Minimum distance between two labels on the time axis, in columns.
 const TICK: u64 = 12;
 
-/// Draws two plots above a time axis that covers at least `until`.
+/// Draws the error rate and p99 latency plots above a shared time axis, scaled for a run that lasts
+/// `until`.
 pub(super) fn draw(levels: &ServiceLevels, until: Span, area: Rect, canvas: &mut Canvas<'_>) {
     let columns = u64::from(area.width.saturating_sub(GUTTER)).max(1);
     let (now, second) = (levels.now.0 / 1_000_000, 1_000_000);
@@ -42,7 +43,8 @@ pub(super) fn draw(levels: &ServiceLevels, until: Span, area: Rect, canvas: &mut
         let x = canvas.put(at.x, at.y, name, StyleRole::Title);
         canvas.put(x + 1, at.y, &format!("max {top}"), StyleRole::Muted);
         let plot = Rect { x: at.x + GUTTER, width: columns as u16, ..at }.intersection(area);
-        // Every value above zero gets a visible bar.
+        // Give nonzero values a minimum height of one eighth of a row, so that their bars are
+        // visible.
         let least = peak(values).div_ceil(u64::from(at.height) * 8);
         let each = || values.iter().flat_map(|value| std::iter::repeat_n(*value, bar as usize));
         let bars = each().map(|value| value.filter(|it| *it > 0).map_or(0, |it| it.max(least)));

@@ -19,19 +19,20 @@ use crate::tui::views::context::ViewOptions;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
-/// The smallest chart, and the height that a chart takes below the table if it can.
+/// Minimum height of the chart. `CHART_ROWS` is its preferred height when it is below the table.
 const CHART_MIN: u16 = 3;
 const CHART_ROWS: u16 = 5;
-/// The width from which the chart is beside the table.
+/// Minimum panel width for drawing the chart beside the table instead of below it.
 const BESIDE_FROM: u16 = 170;
 
-/// Returns the height of the panel that is shown below the graph if there is room.
+/// Returns the preferred height of the service level panel: the table, the SLO status and the
+/// chart.
 pub(super) fn height(levels: &Levels, width: u16) -> u16 {
     let text = table::height(levels) + u16::from(!levels.judgements.is_empty());
     if width >= BESIDE_FROM { text.max(2 * CHART_ROWS - 1) } else { text + CHART_ROWS }
 }
 
-/// Draws the table, the objectives and the chart.
+/// Draws the service level panel: the table, the status of each SLO and the chart.
 pub(super) fn draw(
     levels: &Levels,
     until: Span,
@@ -73,7 +74,8 @@ pub(super) fn draw(
     }
 }
 
-/// Says whether the SLO is met, in several lengths. Returns `None` if the scenario has none.
+/// Returns the style and text of the overall SLO status, with alternative texts longest first.
+/// Returns `None` if the scenario has no SLO.
 fn verdict(levels: &Levels) -> Option<(StyleRole, Vec<String>)> {
     let worst = levels.judgements.iter().rev().max_by_key(|judgement| judgement.status)?;
     let (style, short) = match worst.status {
@@ -84,7 +86,8 @@ fn verdict(levels: &Levels) -> Option<(StyleRole, Vec<String>)> {
     Some((style, vec![format!("{short}: {}", text::judgement(worst)), short.to_owned()]))
 }
 
-/// Draws one row about the requests that fared worst, and the key that shows the whole panel.
+/// Draws a one-row summary of the worst-affected group of requests, with a hint for the key that
+/// opens the full service level panel.
 pub(super) fn summary(
     levels: &Levels,
     key: &str,

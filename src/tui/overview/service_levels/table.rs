@@ -11,12 +11,12 @@ use crate::tui::overview::summary::service_levels::Levels;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
-/// Selects a level's figures before, during or after the faults.
+/// Selects a request group's statistics for one period: before, during or after the faults.
 type Phase = fn(&Level) -> Stats;
 
 const HEADER: u16 = 2;
 
-/// How much of the table is written out, from most to least.
+/// The table's level of detail, from widest to narrowest. The first that fits the screen is used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Detail {
     Full,
@@ -26,11 +26,12 @@ enum Detail {
 }
 
 struct Column {
-    /// The upper heading. It may extend over the next columns.
+    /// The heading in the first header row, such as "during fault". It may span the following
+    /// columns.
     group: &'static str,
-    /// The lower heading, then a cell for each level.
+    /// The heading in the second header row, followed by one cell for each group of requests.
     cells: Vec<String>,
-    /// Number of blank columns on its left.
+    /// Number of blank characters before this table column.
     margin: u16,
     is_number: bool,
 }
@@ -45,7 +46,7 @@ pub(super) fn height(levels: &Levels) -> u16 {
     HEADER + 1 + levels.measured.breakdown().count() as u16
 }
 
-/// Draws the table. If not all rows fit, the groups that fared worst are kept.
+/// Draws the service level table. If not all rows fit, keeps the worst-affected groups of requests.
 pub(super) fn draw(levels: &Levels, area: Rect, canvas: &mut Canvas<'_>) {
     let mut rows: Vec<&Level> = levels.measured.breakdown().collect();
     let mut omitted = 0;
@@ -116,7 +117,8 @@ fn columns(rows: &[&Level], has_fault: bool, detail: Detail) -> Vec<Column> {
             columns.push(column("", "p50", 2, &|level| latency(stats(level).p50)));
         }
         columns.push(column("", "p99", 2, &|level| latency(stats(level).p99)));
-        // Keep the next group's heading clear of this one.
+        // Widen this period's columns if they are narrower than its heading, so that the heading
+        // does not run into the next one.
         let own = if detail < Detail::WithoutP50 { 3 } else { 2 };
         let width: u16 = columns.iter().rev().take(own).map(|it| it.margin + it.width()).sum();
         if let Some(last) = columns.last_mut() {

@@ -16,7 +16,7 @@ use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::event_text::{over, span};
 use crate::tui::widgets::theme::StyleRole;
 
-/// Maximum number of clients per row, and the minimum width of each.
+/// Maximum number of clients in the one-row status bar. Each needs `COLUMNS_MIN` columns.
 const PER_ROW_MAX: u16 = 3;
 const COLUMNS_MIN: u16 = 24;
 
@@ -148,7 +148,8 @@ pub(crate) fn row(
     }
     let abreast = (area.width / COLUMNS_MIN).clamp(1, PER_ROW_MAX);
     let (column, room) = (area.width / abreast, usize::from(abreast));
-    // A monitor that reports no problem is only worth showing while a client is failing.
+    // If space is short, omit the monitors unless one reports an unhealthy node or a client is
+    // failing.
     let all_well =
         told.iter().all(|told| !matches!(told.ink, StyleRole::Failure | StyleRole::Active));
     if told.len() > room && all_well {

@@ -19,14 +19,14 @@ use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::event_text::{are_equals, exact, span};
 use crate::tui::widgets::theme::StyleRole;
 
-/// Minimum and maximum height of the chart.
+/// Minimum and maximum height of the latency chart when it is in the sidebar.
 const CHART_ROWS: (u16, u16) = (5, 9);
 /// The minimum sidebar height at which the health check section is always included.
 const TALL: u16 = 20;
-/// The most clients that are listed one by one.
+/// Maximum number of clients listed in the sidebar.
 const CLIENTS_MAX: usize = 6;
 
-/// One row: a prefix, and a text from its longest form to its shortest.
+/// One sidebar row: a prefix, and alternative texts from longest to shortest.
 #[derive(Debug)]
 struct Row {
     prefix: (StyleRole, String),
@@ -53,11 +53,11 @@ impl Row {
     }
 }
 
-/// Optional sections, included when the rest of the screen does not show them.
+/// Which optional sections the sidebar includes, depending on the layout of the rest of the screen.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Contents {
     pub chart: bool,
-    /// The legend of a cluster that is drawn as squares.
+    /// Whether to include the legend for a cluster that is drawn with one glyph per node.
     pub legend: bool,
 }
 
@@ -193,7 +193,8 @@ fn clients(summary: &RunSummary<'_>) -> Vec<Row> {
     std::iter::once(Row::heading("CLIENTS", note)).chain(rows).collect()
 }
 
-/// Reports whether, and how soon, another node and a health check detected the newest fault.
+/// Builds the "NOTICED BY" section: whether, and how soon, a peer node and a health monitor
+/// detected the newest fault.
 fn noticed(summary: &RunSummary<'_>) -> Vec<Row> {
     let Some(broken) = &summary.fault else { return Vec::new() };
     let session = summary.moment.session;

@@ -1,4 +1,4 @@
-//! The most recent milestones, one line each.
+//! The sidebar's list of recent notable events, such as elections, faults and violations.
 
 use crate::lab::text::descriptions;
 use crate::lab::text::trace_record::{Tense, switched};

@@ -14,15 +14,15 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// Maximum caption height, which leaves room for the diagram on a 30-row screen.
 pub const ROWS_MAX: usize = 6;
-/// Gap between the columns of the answers.
+/// Number of blank cells between an answer's text, its votes and its explanation.
 const GAP: usize = 3;
-/// Width of the mark and the letter before an answer.
+/// Width of the prefix before an answer option, such as `✓ B  `.
 pub(super) const MARGIN: usize = 5;
 
-/// The text that a talk shows at one point.
+/// The caption for one step of a talk: a statement, or a question with its answer options.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Card {
-    /// Title of the run shown, if the talk has several.
+    /// Title of the simulation run on screen. Empty unless the talk has several runs.
     pub run: String,
     /// The main statement or question.
     pub says: String,
@@ -32,12 +32,12 @@ pub struct Card {
     pub page: Option<Page>,
 }
 
-/// One answer to a question.
+/// One answer option of a multiple-choice question in a talk.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Line {
     /// The answer text.
     pub text: String,
-    /// The votes as text. Empty while showing them could bias the audience.
+    /// The audience's votes for this answer, as text. Empty while showing them could bias the vote.
     pub hands: String,
     /// Whether the answer is correct, or `None` until the result is revealed.
     pub right: Option<bool>,
@@ -47,7 +47,8 @@ pub struct Line {
 }
 
 impl Line {
-    /// Returns the answer's margin, such as `✓ B  `, and its style.
+    /// Returns the style and the prefix, such as `✓ B  `, for the answer option with index
+    /// `answer`.
     pub(super) fn margin(&self, answer: usize) -> (StyleRole, String) {
         let (mark, style) = match self.right {
             Some(true) => ('✓', StyleRole::Leader),
@@ -66,7 +67,8 @@ impl Card {
         [run, says, self.answer_rows(width)].concat()
     }
 
-    /// Lays out the answers. Their votes and explanations form columns if those fit.
+    /// Lays out the answer options as rows. Their votes and explanations are aligned in columns if
+    /// the width allows.
     pub(super) fn answer_rows(&self, width: usize) -> Vec<super::Row> {
         let room = width.saturating_sub(MARGIN);
         let column = |of: fn(&Line) -> &str| {
@@ -97,7 +99,7 @@ impl Card {
             };
             for mut row in rows {
                 row.insert(0, (style, std::mem::replace(&mut margin, " ".repeat(MARGIN))));
-                // Padding at the end of a row would count towards its width.
+                // Strip trailing padding, which would otherwise count towards the row's width.
                 row.retain(|(_, text)| !text.is_empty());
                 if let Some((_, last)) = row.last_mut() {
                     last.truncate(last.trim_end().len());

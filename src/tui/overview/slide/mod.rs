@@ -1,7 +1,7 @@
 //! Talk slides that replace the overview: the title, a question, its votes or a comparison.
 //!
-//! A question is shown above the diagram alone, because the headline, the chain and the client
-//! status would often reveal the answer.
+//! A question slide shows only the diagram, because the overview's headline, fault → error →
+//! failure strip and client status would often reveal the answer.
 
 pub mod caption;
 pub(crate) mod vote_chart;
@@ -39,7 +39,7 @@ pub enum Page {
     Asks,
     /// The audience's votes on a question, as bars.
     Votes(Votes),
-    /// A table that compares runs, and the text below it.
+    /// A table that compares runs, and a note to show below the table.
     Table(Vec<Row>, String),
 }
 
@@ -96,7 +96,7 @@ pub fn draw(
     options.theme.finish(buf.area, buf);
 }
 
-/// Draws the caption's text, with a blank row before the answers.
+/// Draws the slide's statement or question, then a blank row and the answer options.
 fn text(card: &Card, options: &ViewOptions<'_>, rows: &mut Rows, buf: &mut Buffer) {
     let lines = card.rows(usize::from(rows.left.width));
     let first = lines.len() - card.answer_rows(usize::from(rows.left.width)).len();

@@ -15,11 +15,12 @@ use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
-/// Width of a bar in a caption.
+/// Width of the inline vote bar beside an answer in a talk's caption.
 const SHORT_BAR: u16 = 10;
-/// Minimum width of a bar between block letters.
+/// Minimum width that must remain for a vote bar when the answer's letter and percentage are drawn
+/// in block letters on either side.
 const BAR_MIN: u16 = 40;
-/// The glyphs for the bars of the first vote and of the latest one.
+/// Bar glyph for the vote before the audience's discussion. `LATEST` is for the most recent vote.
 const FIRST: &str = "━";
 const LATEST: &str = "█";
 
@@ -63,12 +64,14 @@ pub(super) fn draw(
         }
         let style = if line.right == Some(false) { StyleRole::Muted } else { StyleRole::Accent };
         let mut canvas = Canvas { buf, theme: options.theme, area: rows.top(height) };
-        // Block letters need half blocks, which ASCII lacks.
+        // Do not use block letters with an ASCII theme, because they need Unicode half-block
+        // characters.
         bars(votes, answer, size.filter(|_| !options.theme.ascii), style, &mut canvas);
     }
 }
 
-/// Explains the bars and gives the number of votes.
+/// Returns the chart's legend: the number of votes, and which bars are from before and after the
+/// discussion.
 fn legend(votes: &Votes) -> Row {
     let [first, latest] = [&votes.first[..], votes.latest()].map(|t| counted(total(t), "vote"));
     if !votes.are_both_in() {
@@ -80,7 +83,7 @@ fn legend(votes: &Votes) -> Row {
     ]
 }
 
-/// Lays out an answer's text, followed by its shares and counts.
+/// Lays out an answer's text, followed by its vote percentages and counts.
 fn title(card: &Card, votes: &Votes, answer: usize, width: u16) -> Vec<Row> {
     let line = &card.answers[answer];
     let (_, mut margin) = line.margin(answer);
@@ -93,12 +96,14 @@ fn title(card: &Card, votes: &Votes, answer: usize, width: u16) -> Vec<Row> {
     rows
 }
 
-/// Returns the columns left of a bar, for the answer's letter, and right of it, for its share.
+/// Returns the widths to reserve left and right of a vote bar, for the answer's letter and its
+/// percentage in block letters.
 fn margins(size: Size) -> [u16; 2] {
     ["A", "100%"].map(|widest| big_text::width(widest, size) + 1)
 }
 
-/// Draws an answer's bars, between its letter and its latest share if `size` is given.
+/// Draws an answer's vote bars. If `size` is given, also draws its letter on the left and its
+/// latest percentage on the right, in block letters.
 fn bars(
     votes: &Votes,
     answer: usize,

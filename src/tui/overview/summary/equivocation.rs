@@ -23,8 +23,8 @@ pub struct Equivocation {
     pub told: BTreeMap<Address, String>,
 }
 
-/// A fingerprint of a value that a node received, and the record in which it did. The value is
-/// formatted as text only when needed.
+/// A value that a node received, as (fingerprint of the value, trace record of its receipt). The
+/// value is formatted as text only when needed.
 type Received<'a> = (u64, &'a Record);
 
 impl Equivocation {

@@ -14,10 +14,10 @@ use crate::oracles::{Finding, Severity, display_names};
 use crate::sim::{Address, Content, Instant, ProcessState, Span};
 use crate::tui::overview::summary;
 
-/// The queue length from which a node counts as backlogged.
+/// Minimum queue length at which a node counts as backlogged.
 pub(crate) const BACKLOG: usize = 8;
 
-/// What clients observed.
+/// A failure that is visible to clients.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Failure<'a> {
     /// A guarantee other than availability or latency was violated.
@@ -25,7 +25,8 @@ pub(crate) enum Failure<'a> {
     TimedOut,
     /// Requests took, or are taking, longer than the SLO allows.
     Slow,
-    /// Requests to a service graph are stuck, slower or less complete than before the fault.
+    /// Requests to a service graph are stuck, slower than before the fault, or get partial
+    /// responses.
     Degraded(FailureClass),
     /// A service graph misses an objective of its SLO.
     MissedSlo(FailureClass),
@@ -44,14 +45,14 @@ impl Failure<'_> {
     }
 }
 
-/// The incorrect internal state between the fault and the failure.
+/// The incorrect internal state that a fault causes, and that may lead to a client-visible failure.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Error<'a> {
     /// An error that an oracle detected. `until` is the time at which it ended, if it has.
     Found { finding: &'a Finding, until: Option<Instant> },
     /// A node has a long queue.
     Backlog { node: Address, queued: usize },
-    /// The immediate effect of the fault.
+    /// The immediate effect of the fault, such as lost messages.
     Direct(Symptom),
     /// The newest fault is still latent, so the error stems from an earlier one.
     Earlier,
@@ -132,14 +133,14 @@ impl Symptom {
     }
 }
 
-/// The state of the run since the newest fault.
+/// The error, the client-visible failure and the request counts of a run since its newest fault.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Diagnosis<'a> {
     pub error: Option<Error<'a>>,
     pub failure: Option<Failure<'a>>,
-    /// Requests that finished since [`RunSummary::since`].
+    /// Counts, by outcome, of the requests that finished since [`RunSummary::since`].
     pub counts: Counts,
-    /// Open requests that have already waited longer than the SLO allows.
+    /// Number of open requests that have already waited longer than the SLO allows.
     pub overdue: usize,
     pub slo: Option<Span>,
 }
@@ -162,7 +163,8 @@ impl<'a> Diagnosis<'a> {
         Diagnosis { error, failure, counts, overdue, slo }
     }
 
-    /// Returns the safety violation that is reported, as the failure or else as the error.
+    /// Returns the violated guarantee in this diagnosis: a client-visible one if there is one, or
+    /// else an internal safety violation.
     pub(crate) fn violation(&self) -> Option<&'a Finding> {
         match (self.failure, self.error) {
             (Some(Failure::Violation(finding)), _) => Some(finding),
@@ -178,11 +180,12 @@ impl<'a> Diagnosis<'a> {
     }
 }
 
-/// Finds the harm to a service graph's users that no failed request or violated guarantee shows.
-/// Slower responses are no harm while they are `on_time`.
+/// Detects a failure that shows only in a service graph's service levels: degraded responses or a
+/// missed SLO. Increased latency does not count as degradation while the p99 is within `on_time`.
 fn below_level<'a>(levels: &Levels, on_time: Span) -> Option<Failure<'a>> {
     let all = levels.measured.overall();
-    // After several faults, the recovery may be that from an earlier one.
+    // Count past degradation only if the run has a single fault. With several, an earlier fault may
+    // have caused it.
     let was_degraded = levels.measured.faults.len() == 1 && all.recovery > Recovery::Unaffected;
     let is_harmed = [all.during, all.after]
         .iter()
@@ -235,7 +238,8 @@ pub(crate) fn backlog<'a>(summary: &RunSummary<'_>) -> Option<Error<'a>> {
     Some(Error::Backlog { node: node.address, queued: node.inbox })
 }
 
-/// Explains a failure when the newest fault has had no effect.
+/// Returns the error to report for a failure that the newest fault cannot explain: an earlier fault
+/// if any has taken effect, or else background delays and losses.
 fn earlier_error<'a>(summary: &RunSummary<'_>) -> Error<'a> {
     let acted = summary.moment.faults.iter().any(|(_, stage)| *stage != FaultStatus::Dormant);
     if acted { Error::Earlier } else { Error::Background }

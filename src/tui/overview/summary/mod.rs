@@ -28,9 +28,9 @@ use crate::tui::views::context::RunView;
 use crate::tui::views::phase;
 use crate::tui::widgets::event_text::{exact, gave_up, instant};
 
-/// Maximum number of milestones scanned per frame.
+/// Maximum number of milestones (notable events, such as elections and faults) scanned per frame.
 pub(super) const MILESTONES_MAX: usize = 20_000;
-/// The period that the overview reports on before the first fault.
+/// Length of the recent time window that the overview reports on until the first fault is injected.
 const RECENT: Span = Span::secs(5);
 
 /// Everything that the overview reports about the run so far.
@@ -38,11 +38,13 @@ const RECENT: Span = Span::secs(5);
 pub struct RunSummary<'a> {
     /// The view of the run that this summary was computed from.
     pub moment: &'a RunView<'a>,
-    /// The fault shown: the newest unhealed one, or else the newest healed one.
+    /// The fault that the overview reports on: the newest unhealed one, or else the newest healed
+    /// one.
     pub fault: Option<ShownFault<'a>>,
-    /// Number of other unhealed faults.
+    /// Number of unhealed faults other than the one in `fault`.
     pub others: usize,
-    /// The first detection since the fault, as (time, observer, suspected node).
+    /// The first suspicion or failed health check since the fault, as (time, observer, suspected
+    /// node).
     pub noticed: Option<(Instant, Address, Address)>,
     /// The first leader election since the fault, as (time, new leader).
     pub leads: Option<(Instant, Address)>,
@@ -51,13 +53,13 @@ pub struct RunSummary<'a> {
     pub gap: Option<(Instant, Option<Instant>)>,
     /// The most serious client-visible violation of a guarantee. Ties go to the newest.
     pub broken: Option<&'a Finding>,
-    /// The most significant error, and when it ended, if it has.
+    /// The most significant internal error that an oracle found, with its end time if it has ended.
     pub error: Option<(&'a Finding, Option<Instant>)>,
     /// Client request statistics.
     pub calls: Calls,
     /// Traffic between services, if the scenario is a service graph.
     pub flow: Option<Flow>,
-    /// The conflicting values, if the fault shown is an equivocation.
+    /// The conflicting values that a Byzantine node sent, if `fault` is an equivocation.
     pub stories: Option<Equivocation>,
     /// The service levels, if the scenario is a service graph.
     pub(crate) levels: Option<Levels>,
@@ -69,11 +71,11 @@ pub struct ShownFault<'a> {
     pub fault: &'a Fault,
     /// Whether the fault is dormant, active or healed.
     pub stage: FaultStatus,
-    /// When it was injected.
+    /// When the fault was injected.
     pub at: Instant,
-    /// When it was healed.
+    /// When the fault was healed, if it has been.
     pub healed: Option<Instant>,
-    /// A description of its effect.
+    /// A description of what the fault did, such as "n1 crashed".
     pub did: String,
 }
 
@@ -125,8 +127,8 @@ impl<'a> RunSummary<'a> {
         summary
     }
 
-    /// Finds the first detection, the first election and the time of healing, scanning milestones
-    /// backwards to the fault.
+    /// Scans the run's milestones back to `since` to find when the fault was first detected, when a
+    /// new leader was first elected, and when the fault was healed.
     fn milestones(&mut self, since: Option<Instant>) {
         let run = self.moment;
         let next = run.session.next_record();
@@ -186,8 +188,8 @@ impl<'a> RunSummary<'a> {
                 }
             }
         }
-        // A safety violation is never cleared, so filter out old ones by time. If clients currently
-        // see a violation, keep them all, since any of them may explain it.
+        // Safety violations are never cleared, so filter out old ones by time. Keep all of them
+        // while clients see a violation, since any of them may be its cause.
         let from = self.broken.map_or(violations_since, |_| Instant::ZERO);
         let errors = errors.into_values().filter(|(finding, _)| match finding.grade {
             Severity::Breach => finding.at >= from,
@@ -206,8 +208,9 @@ impl<'a> RunSummary<'a> {
         });
     }
 
-    /// Returns the newest fault that corrupted state before a safety violation. Such a fault is a
-    /// likelier cause than a crash or a partition, even if those are newer or still active.
+    /// Returns the newest state-corrupting fault that took effect before a safety violation, or
+    /// `None` if the overview already shows that fault. It is a likelier cause than a crash or a
+    /// partition, even a newer one.
     pub(super) fn unsafe_fault(&self, violation: Option<&Finding>) -> Option<ShownFault<'a>> {
         let violation = violation.filter(|it| !by_property::RATES.contains(&it.property))?;
         let (session, faults) = (self.moment.session, self.moment.faults.iter());
@@ -221,7 +224,8 @@ impl<'a> RunSummary<'a> {
         is_other.then_some(ShownFault { fault, stage: *stage, at: fault.at, healed: None, did })
     }
 
-    /// Returns whether a finding is about a success rate that is still too low.
+    /// Returns whether a finding violates a rate-based property, such as the success rate, and is
+    /// still active.
     fn is_rate_violated(&self, finding: &Finding) -> bool {
         by_property::RATES.contains(&finding.property)
             && self.moment.standing.iter().any(|active| active.same(finding))
@@ -234,8 +238,8 @@ impl<'a> RunSummary<'a> {
         self.fault.as_ref().map_or(recent, |broken| broken.at)
     }
 
-    /// Returns a label for the period that the overview reports on, such as `since F1` or `last 5
-    /// s`.
+    /// Returns a label for the time window that the overview reports on, such as "since F1" or
+    /// "last 5 s".
     pub(super) fn period(&self) -> String {
         match &self.fault {
             Some(broken) => format!("since {}", broken.fault.id),
@@ -261,8 +265,8 @@ impl<'a> RunSummary<'a> {
         leaders
     }
 
-    /// Returns the leader of the highest epoch, or `None` if there is none or two exclusive leaders
-    /// share that epoch.
+    /// Returns the leader of the highest epoch. Returns `None` if there is no leader, or if two
+    /// nodes claim that epoch in a protocol that allows only one leader.
     pub fn rightful(&self) -> Option<&'a NodeSnapshot> {
         let leaders = self.leaders();
         let (first, second) = (leaders.first()?, leaders.get(1));
@@ -318,12 +322,13 @@ impl<'a> RunSummary<'a> {
         nodes.filter(|node| phase(self.moment, node) != Phase::Standby).count()
     }
 
-    /// Names the end of a request that got no response.
+    /// Returns the label for a request that got no response: "failed" in a service graph, otherwise
+    /// "timed out".
     pub(crate) fn gave_up(&self) -> &'static str {
         gave_up(self.moment.words())
     }
 
-    /// Describes how many writes are pending on the disks that the shown fault affects.
+    /// Describes how many disk writes are pending on the nodes that the current fault targets.
     pub fn unwritten(&self) -> String {
         let targets = self.fault.as_ref().and_then(|b| self.moment.session.targets_of(b.fault.id));
         let nodes = self.moment.scene.nodes.iter();
@@ -334,7 +339,8 @@ impl<'a> RunSummary<'a> {
         }
     }
 
-    /// Formats an instant. In an incident, uses the time of day, such as `16:30 UTC`.
+    /// Formats a simulated time. A replay of a real incident uses the time of day, such as `16:30
+    /// UTC`.
     pub fn when(&self, at: Instant) -> String {
         let incident = Incident::of(self.moment.session.scenario());
         incident.map_or_else(|| instant(at), |incident| format!("{} UTC", incident.clock(at)))
@@ -346,7 +352,7 @@ impl<'a> RunSummary<'a> {
     }
 }
 
-/// Ranks violations in the same order as the headline. Lower is more serious.
+/// Returns a violation's position in the headline priority order. Lower is more serious.
 fn rank(finding: &Finding) -> usize {
     let mut kinds = by_property::BROKEN.iter();
     kinds.position(|kind| kind.property == finding.property).unwrap_or(usize::MAX)
@@ -368,7 +374,8 @@ fn weight(finding: &Finding) -> u8 {
     }
 }
 
-/// Returns whether an error is more informative than the fault's immediate effect.
+/// Returns whether an oracle's finding is important enough to report instead of the fault's
+/// immediate effect.
 pub(super) fn is_serious(finding: &Finding) -> bool {
     weight(finding) >= 5
 }

@@ -5,10 +5,11 @@ use crate::sim::{Address, EventKind, NodeSnapshot, ProcessState, ProtocolEvent, 
 use crate::tui::views::RECORDS_READ_MAX;
 use crate::tui::views::context::RunView;
 
-/// Maximum cluster size for which election timers are inspected.
+/// Maximum cluster size for which the overview looks up the next election timeout.
 const TIMER_NODES_MAX: usize = 16;
 
-/// The most candidates whose votes are counted in one frame; each count scans recent records.
+/// Maximum number of candidates whose votes are counted per frame, since each count scans the
+/// recent trace.
 const RIVALS_MAX: usize = 3;
 
 /// The votes that a candidate has received.

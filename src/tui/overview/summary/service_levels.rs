@@ -1,4 +1,5 @@
-//! The service levels of a service graph at the current position, judged against its SLO.
+//! The measured service levels of a service graph at the current simulated time, checked against
+//! its SLO.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -13,7 +14,8 @@ pub(crate) struct Levels {
 }
 
 impl Levels {
-    /// Returns `None` for a protocol, and for an incident, whose scaled clock distorts latencies.
+    /// Reads the current service levels. Returns `None` unless the run is a service graph, and for
+    /// a replay of a real incident, whose scaled clock distorts latencies.
     pub(super) fn of(session: &Session) -> Option<Levels> {
         let recorder = session.service_levels();
         let recorder = recorder.filter(|_| Incident::of(session.scenario()).is_none())?;
@@ -21,13 +23,14 @@ impl Levels {
         Some(Levels { judgements: measured.judge(&session.scenario().slo), measured })
     }
 
-    /// Orders groups of requests by how badly they fared.
+    /// Returns a sort key for a group of requests that is greater the worse the fault affected it.
     pub(crate) fn harm(level: &Level) -> impl Ord + use<> {
         let success = level.during.success_rate().map_or(u32::MAX, crate::sim::Rate::as_ppm);
         (level.recovery == Recovery::NotRecovered, Reverse(success))
     }
 
-    /// Returns the group that fared worst if some other group was spared, or else all requests.
+    /// Returns the worst-affected group of requests if at least one other group was unaffected.
+    /// Otherwise returns the totals for all requests.
     pub(crate) fn worst(&self) -> &Level {
         let is_spared = |level: &Level| level.recovery == Recovery::Unaffected;
         let harmed = self.measured.breakdown().filter(|it| it.recovery > Recovery::Unaffected);
@@ -37,7 +40,7 @@ impl Levels {
             .unwrap_or(self.measured.overall())
     }
 
-    /// Returns whether some requests still fare worse than before the fault.
+    /// Returns whether the service levels have not yet recovered to their values before the fault.
     pub(crate) fn is_degraded(&self) -> bool {
         self.measured.overall().recovery == Recovery::NotRecovered
     }

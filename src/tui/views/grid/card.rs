@@ -28,9 +28,9 @@ pub(super) const LEGEND: [(char, StyleRole, &str); 6] = [
     ('↓', StyleRole::Down, "crashed"),
     ('⊘', StyleRole::Active, "partitioned"),
 ];
-/// Minimum card width for unabbreviated text.
+/// Minimum width of a node's card at which its text is shown unabbreviated.
 const ROOMY: usize = 29;
-/// Minimum card width for spelling out the epoch's name, such as "term".
+/// Minimum width of a node's card at which the epoch is spelled out, as "term 4" instead of "t4".
 pub(super) const WORDY: usize = 18;
 
 /// A node, with the context needed to draw it.
@@ -46,7 +46,8 @@ impl Node<'_> {
         self.about.of(self.scene.address)
     }
 
-    /// Returns the number of peers with a cut link, in whichever direction has more.
+    /// Returns the number of peers that this node cannot send to, or cannot receive from, whichever
+    /// is larger.
     fn cut(&self) -> usize {
         self.known().cut_to.len().max(self.known().cut_from.len())
     }
@@ -132,7 +133,8 @@ impl Node<'_> {
         text::glyph((area.x, area.y), glyph, style, options.theme, buf);
     }
 
-    /// Returns the status of the node's faults, preferring an active one.
+    /// Returns the status of the faults that target this node: `Active` if any of them is active,
+    /// and `None` if there are none.
     fn stage(&self) -> Option<FaultStatus> {
         let stages = self.scene.faults.iter().filter_map(|id| self.stage_of(*id));
         stages.max_by_key(|stage| *stage == FaultStatus::Active)
@@ -210,8 +212,8 @@ impl Node<'_> {
         told.map(|text| Row::new(options.theme).say(StyleRole::Text, text)).collect()
     }
 
-    /// Formats the epoch, length and committed count in the protocol's terms, abbreviated to suit
-    /// `room`.
+    /// Formats a node's epoch, log length and commit count using the protocol's terminology,
+    /// abbreviated according to the width `room`.
     fn numbers(&self, room: usize) -> String {
         let (status, terms) = (&self.scene.glance, self.moment.words());
         let mut parts = Vec::new();
@@ -309,7 +311,7 @@ impl Node<'_> {
         Some(row.say(StyleRole::Candidate, text))
     }
 
-    /// Lists the nodes that follow this one, or else names the leader that it follows.
+    /// Builds a row that lists this node's followers, or else names the leader that it follows.
     fn lead<'a>(&self, options: &ViewOptions<'a>, width: usize) -> Option<Row<'a>> {
         let row = Row::new(options.theme);
         let led = self.known().led.iter().copied();

@@ -6,14 +6,14 @@ use ratatui::layout::Rect;
 
 use crate::sim::Place;
 
-/// The level of detail at which each node is drawn.
+/// The level of detail at which each node is drawn in the cluster pane.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Density {
-    /// Several rows of text.
+    /// Each node gets several rows of text.
     Card,
-    /// One row: name, role, term and status markers.
+    /// Each node gets one row with its name, role, term and status markers.
     Chip,
-    /// One glyph.
+    /// Each node is a single glyph.
     Dot,
 }
 
@@ -38,13 +38,13 @@ const SIZES: [(Density, u16, u16); 14] = [
 /// Maximum width of a zone label placed beside its nodes.
 const LABEL_MAX: usize = 10;
 
-/// The positions of all labels and nodes.
+/// The screen positions of the nodes and zone labels in the cluster pane.
 #[derive(Debug)]
 pub(super) struct Flow {
     pub density: Density,
     /// Zone labels and their areas.
     pub labels: Vec<(String, Rect)>,
-    /// Node indices and their areas. If not all nodes fit, only the first ones.
+    /// Each node's index and screen area. Nodes that do not fit are omitted.
     pub cells: Vec<(usize, Rect)>,
 }
 
@@ -118,7 +118,8 @@ fn label(place: &Place, by_rack: bool) -> String {
     }
 }
 
-/// Lays out cards in rows, with zone labels above each row.
+/// Lays out multi-row node cards from left to right, wrapping as needed, with zone labels above
+/// them.
 fn card_rows(groups: &[Group], (width, height): (u16, u16), area: Rect) -> Flow {
     let mut flow = Flow { density: Density::Card, labels: Vec::new(), cells: Vec::new() };
     let named = groups.iter().any(|group| !group.label.is_empty());
@@ -127,7 +128,8 @@ fn card_rows(groups: &[Group], (width, height): (u16, u16), area: Rect) -> Flow 
     for group in groups {
         let mut labelled = false;
         let needed = width * group.nodes.len() as u16;
-        // Do not split a zone that would fit in a row of its own.
+        // If a zone's nodes do not fit in the rest of this row but would fit in an empty one, start
+        // a new row instead of splitting the zone.
         if x > area.left() && x + needed > area.right() + 1 && needed <= area.width + 1 {
             (x, y) = (area.left(), y + head + height);
         }

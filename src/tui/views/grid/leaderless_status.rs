@@ -18,7 +18,7 @@ type Mark = (char, StyleRole, &'static str);
 /// Marks a running node with an active fault, which would otherwise be hard to spot among many
 /// peers.
 pub(super) const FAULTY: Mark = ('▲', StyleRole::Active, "faulty");
-/// The legend for gossip.
+/// The glyph legend for nodes in a gossip protocol.
 const GOSSIP: [Mark; 7] = [
     ('●', StyleRole::Leader, "spreading the update"),
     ('•', StyleRole::Healthy, "current"),
@@ -28,7 +28,7 @@ const GOSSIP: [Mark; 7] = [
     FAULTY,
     ('⊘', StyleRole::Active, "partitioned"),
 ];
-/// The legend for membership.
+/// The glyph legend for nodes in a membership protocol (SWIM).
 const MEMBERS: [Mark; 7] = [
     ('◦', StyleRole::Healthy, "member"),
     ('◇', StyleRole::Candidate, "suspects a peer"),
@@ -42,7 +42,8 @@ const MEMBERS: [Mark; 7] = [
 /// The kind of leaderless protocol.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum LeaderlessKind {
-    /// Neither gossip nor membership. Nodes are drawn by role.
+    /// Neither a gossip nor a membership protocol. Each node is shown with its role, such as
+    /// leader.
     #[default]
     No,
     /// A gossip protocol.
@@ -90,7 +91,8 @@ impl LeaderlessKind {
         }
     }
 
-    /// Formats the counters shown on a node's card.
+    /// Formats a node's counters: keys stored and updates being spread for gossip, or live and
+    /// suspected peers for membership. Returns `None` for other protocols.
     pub fn numbers(self, status: &NodeStatus, width: usize) -> Option<String> {
         let (epoch, length, decided) = (status.epoch, status.length, status.decided);
         let roomy = width >= WORDY;
@@ -108,7 +110,8 @@ impl LeaderlessKind {
         }
     }
 
-    /// Returns the legend, or `None` if the default one applies.
+    /// Returns the glyph legend for a gossip or membership protocol, or `None` if the default
+    /// legend of roles applies.
     pub const fn legend(self) -> Option<&'static [Mark]> {
         match self {
             LeaderlessKind::No => None,
@@ -117,7 +120,8 @@ impl LeaderlessKind {
         }
     }
 
-    /// Summarises update coverage or suspicions for the pane's border.
+    /// Returns a summary for the cluster pane's border: how many nodes have the latest update
+    /// (gossip), or how many suspect a peer (membership).
     pub fn summary(self, scene: &WorldSnapshot) -> Option<String> {
         let up = || scene.nodes.iter().filter(|node| node.life == ProcessState::Up);
         match self {

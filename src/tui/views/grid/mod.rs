@@ -1,8 +1,8 @@
 //! The cluster pane: nodes by zone and rack, and the messages in flight between them.
 //!
 //! `layout` positions the nodes, `card` draws one, `node_facts` gathers what other nodes and links
-//! indicate about each, and `peers` classifies nodes in leaderless protocols. The inspector shows
-//! one node in full.
+//! indicate about each, and `leaderless_status` classifies nodes in leaderless protocols. The
+//! inspector shows one node in full.
 //!
 //! To show more about a node, add a row in `card::Node::rows`, which is ordered by importance.
 
@@ -63,7 +63,8 @@ impl View for Grid {
         let about = About::read(run);
         let number = run.scene.nodes.len();
         let mut groups = layout::groups(&run.scene.places, number);
-        // By default each service is a zone of its own, which its instances' names already say.
+        // By default, each service is its own zone. Skip the zone labels in that case, because the
+        // instance names already include the service.
         if let Some(graph) = run.session.scenario().service_graph() {
             let is_service = |zone: &str| graph.parts.iter().any(|part| part.name == zone);
             if run.scene.places.iter().all(|place| is_service(&place.zone)) {
@@ -89,14 +90,14 @@ impl View for Grid {
     }
 }
 
-/// One segment of the summary on the pane's border.
+/// One phrase of the cluster summary on the pane's top border, such as "5 nodes" or "no leader".
 #[derive(Debug)]
 struct Part {
-    /// Decides which segments are dropped if the summary is too long: the highest value goes first.
-    /// Segments that report a problem have 0.
+    /// The order in which phrases are dropped if the cluster summary is too long: highest value
+    /// first. Phrases that report a problem have 0.
     spare: u8,
     ink: StyleRole,
-    /// The separator that precedes this segment.
+    /// The separator drawn before this phrase, unless it is the first in the summary.
     separator: &'static str,
     text: String,
 }
@@ -106,14 +107,14 @@ impl Part {
         Part { spare, ink: style, separator: ", ", text: text.into() }
     }
 
-    /// Creates a segment that begins a new topic.
+    /// Creates a phrase that is separated from the previous one by " · " instead of a comma.
     fn topic(spare: u8, style: StyleRole, text: impl Into<String>) -> Part {
         Part { separator: " · ", ..Part::new(spare, style, text) }
     }
 }
 
-/// Summarises process states and leaders for the pane's border, dropping the least important
-/// segments until it fits.
+/// Builds the summary of process states and leaders for the pane's top border, dropping the least
+/// important phrases until it fits in `room` columns.
 fn summary<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, room: usize) -> Row<'a> {
     let mut parts = process_states(run);
     if let Some(said) = LeaderlessKind::of(run).summary(run.scene) {
@@ -186,7 +187,8 @@ fn bound(run: &RunView<'_>) -> Vec<Part> {
     parts
 }
 
-/// Reports the leader, if the protocol has one.
+/// Returns the summary phrase about leadership, such as "leader n1" or "no leader". Returns `None`
+/// for a leaderless protocol.
 fn leaders(nodes: &[NodeSnapshot]) -> Option<Part> {
     if words::are_equals(nodes) {
         return None;
@@ -212,8 +214,8 @@ fn leaders(nodes: &[NodeSnapshot]) -> Option<Part> {
     })
 }
 
-/// Draws the nodes, followed by a legend unless they are drawn as full cards. Returns the first
-/// free row below them.
+/// Draws the nodes, followed by a glyph legend if they are drawn in a compact form. Returns the
+/// first free row below them.
 fn draw_nodes(
     run: &RunView<'_>,
     options: &ViewOptions<'_>,

@@ -1,5 +1,5 @@
-//! Per-node facts gathered once per frame: which nodes follow or suspect it, and which of its links
-//! are faulty.
+//! Facts about each node, gathered once per frame: its followers, the nodes that suspect it, and
+//! its faulty links.
 
 use std::collections::BTreeSet;
 
@@ -12,24 +12,24 @@ use crate::tui::views::RECORDS_READ_MAX;
 use crate::tui::views::context::RunView;
 use crate::tui::widgets::event_text;
 
-/// Facts about one node beyond its self-reported status.
+/// Facts about one node that come from its peers and links, rather than from its own status report.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Known {
-    /// The other nodes that consider it the leader.
+    /// The other nodes that consider this node their leader.
     pub led: Vec<Address>,
-    /// The nodes that recently suspected it and have not trusted it again.
+    /// The nodes that recently suspected this node of having failed, and still do.
     pub suspected_by: Vec<Address>,
-    /// The nodes that it cannot send to.
+    /// The peers that this node cannot send to.
     pub cut_to: Vec<Address>,
-    /// The nodes that it cannot receive from.
+    /// The peers that this node cannot receive from.
     pub cut_from: Vec<Address>,
-    /// Faults that impair its links without cutting them.
+    /// Faults that degrade this node's links without cutting them.
     pub impaired_by: Vec<FaultId>,
-    /// Faults that cut its links.
+    /// Faults that cut this node's links.
     pub cut_by: Vec<FaultId>,
 }
 
-/// The facts about all nodes, in node order.
+/// The `NodeFacts` of every node in the cluster, and the kind of protocol that they run.
 #[derive(Debug)]
 pub(super) struct About {
     known: Vec<Known>,
@@ -40,7 +40,8 @@ pub(super) struct About {
 }
 
 impl About {
-    /// Gathers the facts for the current frame.
+    /// Gathers each node's followers, faulty links and suspicions from the current state of the
+    /// run.
     pub fn read(run: &RunView<'_>) -> About {
         let nodes = &run.scene.nodes;
         let mut about = About {
@@ -93,7 +94,8 @@ impl About {
         }
     }
 
-    /// Collects suspicions from the newest records. Older ones are ignored.
+    /// Finds which nodes currently suspect which others, from the recent trace records and the
+    /// oracles' false suspicion findings.
     fn suspicions(&mut self, run: &RunView<'_>) {
         let mut settled: BTreeSet<(Address, Address)> = BTreeSet::new();
         let mut restarted: BTreeSet<Address> = BTreeSet::new();
@@ -126,7 +128,8 @@ impl About {
     }
 
     fn suspect(&mut self, scene: &WorldSnapshot, who: Address, about: Address) {
-        // Ignore suspicions held by a crashed node, or by one that follows the suspect again.
+        // Ignore a suspicion if the suspecting node has crashed, or now follows the suspected node
+        // as its leader.
         let mind = scene.nodes.get(who.index()).filter(|node| node.life != ProcessState::Down);
         if mind.is_some_and(|node| node.glance.leader != Some(about))
             && let Some(known) = self.get(about)

@@ -1,4 +1,5 @@
-//! The caption at the right of each row. It has about 26 columns, or 19 beside a vote count.
+//! The captions to the right of the sequence diagram's rows. A caption has about 26 columns, or 19
+//! beside a vote count.
 
 use super::quorum_counts::Enough;
 use super::rows::Message;
@@ -7,7 +8,7 @@ use crate::sim::client::CALL;
 use crate::sim::{ClientReport, EventKind, ProcessState, ProtocolEvent, Record, Role, Terminology};
 use crate::tui::widgets::theme::StyleRole;
 
-/// Returns the captions of a message, the longest first.
+/// Returns the style and the alternative captions, longest first, for a message's row.
 pub(super) fn message(message: &Message<'_>, terms: &Terminology) -> (StyleRole, Vec<String>) {
     let (detail, cause) = (&message.detail, message.answers());
     let from = message.from;

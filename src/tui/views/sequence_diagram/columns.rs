@@ -12,7 +12,7 @@ use super::trace_window::TraceWindow;
 use crate::sim::{Address, WorldSnapshot};
 use crate::tui::widgets::theme::Theme;
 
-/// Width of the time column, including one space.
+/// Width of the timestamp column at the left of the diagram, including one space.
 const TIME: u16 = 8;
 /// Width reserved for captions, normally and on a wide screen.
 const CAPTION_WIDTH: u16 = 26;
@@ -22,16 +22,16 @@ const CAPTIONS_FROM: u16 = 56;
 /// Minimum and maximum spacing between lifelines.
 const SPACING: (u16, u16) = (6, 14);
 
-/// The owner of a lifeline.
+/// The participant that a lifeline in the sequence diagram represents.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Column {
-    /// All clients. Holds their number.
+    /// One lifeline shared by all clients. Holds the number of clients.
     Clients(u16),
-    /// The monitors.
+    /// One lifeline shared by all health monitors.
     Monitors,
-    /// One node.
+    /// The lifeline of a single node.
     Node(Address),
-    /// The nodes that have no lifeline of their own. Holds their number.
+    /// One lifeline shared by the nodes that do not fit on screen. Holds the number of those nodes.
     Others(usize),
 }
 
@@ -90,7 +90,8 @@ impl Columns {
         Columns { all, apart, words: last + 3 }
     }
 
-    /// Returns the x coordinate of a member's lifeline.
+    /// Returns the x coordinate of the lifeline for a node, client or monitor, or `None` if it has
+    /// none.
     pub(super) fn x(&self, who: Address) -> Option<u16> {
         let own = self.all.iter().find(|(column, _)| match column {
             Column::Clients(_) => matches!(who, Address::Client(_)),

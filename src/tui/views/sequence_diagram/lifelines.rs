@@ -8,10 +8,11 @@ use crate::lab::{MilestoneEvent, Session};
 use crate::oracles::Subject;
 use crate::sim::{Address, EventId, EventKind, ProcessState, ProtocolEvent};
 
-/// Maximum number of milestones read to reconstruct the nodes' state at the start of the diagram.
+/// Maximum number of milestones (notable events, such as elections and crashes) read to reconstruct
+/// the nodes' state at the start of the diagram.
 const MILESTONES_MAX: usize = 2_000;
-/// Maximum number of oracle signals read to reconstruct the nodes' state at the start of the
-/// diagram.
+/// Maximum number of oracle reports (findings raised or cleared) read to reconstruct the nodes'
+/// state at the start of the diagram.
 const SIGNALS_MAX: usize = 2_000;
 
 /// The state of a node at one point in the trace.
@@ -80,7 +81,8 @@ impl StateHistory {
                     self.leads(who, id, true);
                 }
                 (None, 1) => {
-                    // A stale leader never stepped down, so keep its original start of leadership.
+                    // An oracle reported this node as a stale leader, so it never stepped down.
+                    // Restore its leadership, dated from its original election.
                     let led = self.changes.get(&who).map_or(&[][..], Vec::as_slice);
                     let leads = led.iter().rev().find_map(|(_, stand)| stand.leads).or(Some(id));
                     self.change(who, id, NodeState { leads, ..self.last(who) });

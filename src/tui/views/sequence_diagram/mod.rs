@@ -3,7 +3,7 @@
 //!
 //! `trace_window` reads part of the trace, `rows` turns it into rows, `row_priority` ranks them,
 //! `quorum_counts` counts votes and acknowledgements, and `select_rows` chooses the rows that fit.
-//! `columns` positions the lifelines, `lifelines` tracks process state and leadership, `captions`
+//! `columns` positions the lifelines, `node_states` tracks process state and leadership, `captions`
 //! provides the text on the right, and `paint` draws.
 //!
 //! The diagram keeps no state. It shows the selected event if there is one, and otherwise follows
@@ -84,8 +84,8 @@ fn picture(
         buf,
     };
     paint.heads(hits);
-    // Add zero-height hits for the rows just above and below the view, so that navigation can reach
-    // them.
+    // Register zero-height clickable regions for the events just above and below the visible rows,
+    // so that the arrow keys can scroll to them.
     let beside = |id: EventId, y: u16| {
         let area = Rect { y, height: 0, ..area };
         Hit { area, pane: Pane::Grid, target: Selection::Record(id) }

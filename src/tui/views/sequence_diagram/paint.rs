@@ -22,9 +22,10 @@ use crate::tui::views::context::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::text;
 use crate::tui::widgets::theme::StyleRole;
 
-/// Maximum number of votes or acknowledgements drawn as squares.
+/// Maximum number of votes or acknowledgements drawn as squares. Larger counts are shown as
+/// numbers.
 const SQUARES_MAX: usize = 7;
-/// The legend for the value notation in message labels.
+/// Two lines of legend that explain how message labels abbreviate a written value, such as `5b`.
 const VALUES: [&str; 2] = ["e.g. 5b = written by", "request 5 of c2"];
 
 /// The context for drawing one diagram.
@@ -34,7 +35,7 @@ pub(super) struct Paint<'a> {
     pub(super) history: &'a StateHistory,
     pub(super) columns: &'a Columns,
     pub(super) eyes: &'a ViewOptions<'a>,
-    /// The record of the selected row.
+    /// The id of the trace record in the selected row, if any.
     pub(super) selected: Option<EventId>,
     pub(super) area: Rect,
     pub(super) buf: &'a mut Buffer,
@@ -99,7 +100,8 @@ impl Paint<'_> {
         self.legend();
     }
 
-    /// Explains the notation of values, to the right of the column heads.
+    /// Draws the legend for abbreviated values such as `5b` to the right of the column headers, if
+    /// there is room.
     fn legend(&mut self) {
         let is_clients = |(column, _): &(Column, u16)| matches!(column, Column::Clients(_));
         let width = VALUES.iter().map(|line| line.width() as u16).max().unwrap_or(0);
@@ -150,7 +152,8 @@ impl Paint<'_> {
         }
     }
 
-    /// Draws all lifelines as they were right after a record.
+    /// Draws one row of every lifeline, showing each node's state just after the trace record
+    /// `after`.
     pub(super) fn lifelines(&mut self, after: EventId, row: u16, folded: bool) {
         for (column, x) in &self.columns.all {
             let (glyph, style) = self.lifeline_glyph(column, after, folded);
@@ -158,7 +161,8 @@ impl Paint<'_> {
         }
     }
 
-    /// Returns the glyph and style role of a lifeline.
+    /// Returns the glyph and style for a lifeline, which show whether its node is running, paused,
+    /// crashed or the leader.
     fn lifeline_glyph(&self, column: &Column, after: EventId, folded: bool) -> (char, StyleRole) {
         let (stand, style) = match column {
             Column::Node(node) if self.history.is_stale(*node, after) => {
@@ -354,7 +358,8 @@ impl Paint<'_> {
                 }
             })
             .collect();
-        // Among messages still in flight, only the one that is furthest along gets an arrowhead.
+        // Of the messages still in flight, draw an arrowhead only for the one that has travelled
+        // furthest from the sender.
         let ahead = ends.iter().map(|(x, ..)| x.abs_diff(from)).max();
         let ends = ends
             .into_iter()
@@ -390,8 +395,9 @@ impl Paint<'_> {
         }
     }
 
-    /// Writes the first label that fits between two receivers, as near to the sender as possible.
-    /// It covers other lifelines only if no label fits between two of them.
+    /// Writes the first of `labels` that fits on a message's arrow, as near to the sender as
+    /// possible. It is drawn across a non-receiver's lifeline only if no label fits between
+    /// adjacent lifelines.
     fn label(&mut self, from: u16, to: u16, heard: &[u16], labels: &[String], row: u16) {
         let all: Vec<u16> = self.columns.all.iter().map(|(_, x)| *x).collect();
         for stops in [&all[..], heard] {
@@ -421,7 +427,8 @@ impl Paint<'_> {
         if to < from {
             gaps.reverse();
         }
-        // Leave a cell for the arrowhead in front of each receiver.
+        // Compute the start and width of the free space between two lifelines, leaving a cell for
+        // the arrowhead next to a receiver.
         let free = |(left, right): (u16, u16)| {
             let left = left + 1 + u16::from(heard.contains(&left) && to < from);
             let right = right - u16::from(heard.contains(&right) && to > from);
@@ -439,8 +446,8 @@ const fn head(right: bool) -> char {
     if right { '►' } else { '◄' }
 }
 
-/// Returns a node's state label if it fits in the column with a space to spare, or else an empty
-/// string. Highlighted states are rare, so they may use the whole column.
+/// Returns a node's state label if it fits under its column header, or else an empty string.
+/// Highlighted states such as "DOWN" are rare, so they need no space around them.
 fn cut(state: &str, style: StyleRole, apart: u16) -> &str {
     let is_rare = style != StyleRole::Muted;
     if state.width() < usize::from(apart) + 2 * usize::from(is_rare) { state } else { "" }

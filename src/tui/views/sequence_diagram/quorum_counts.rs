@@ -1,7 +1,8 @@
 //! Counts votes and acknowledgements, and finds the reply that completes a quorum.
 //!
-//! For request-reply rounds, no protocol's quorum rule is encoded here. A reply completes a quorum
-//! if it made its receiver move on: become leader, learn a decision, or respond to the client.
+//! For request-reply rounds, no protocol's quorum rule is encoded here. Instead, a reply is taken
+//! to complete a quorum if it causes its receiver to become leader, learn a decision, start the
+//! next phase or respond to the client.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,25 +17,25 @@ use crate::sim::{Address, MessageSummary};
 pub(super) struct Count {
     /// Number of votes or acknowledgements so far.
     pub(super) have: usize,
-    /// The maximum possible number.
+    /// Number of nodes that can vote or acknowledge.
     pub(super) of: usize,
     /// Whether the quorum has been reached.
     pub(super) enough: Enough,
 }
 
-/// Whether a quorum has been reached, relative to one message.
+/// Whether a quorum was reached before a given message, by that message, or not yet.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Enough {
-    /// Not reached, as far as the trace shows.
+    /// No quorum has been reached yet, as far as the trace shows.
     #[default]
     NotYet,
-    /// Reached with this message.
+    /// This message completes the quorum.
     Now,
-    /// Reached before this message.
+    /// An earlier message had already completed the quorum.
     Before,
 }
 
-/// A broadcast request and its positive replies.
+/// One round of voting or replication: a broadcast request and the nodes that have accepted it.
 #[derive(Debug)]
 struct Round {
     kind: &'static str,
@@ -59,8 +60,8 @@ pub(super) fn count(diagram_rows: &mut [DiagramRow<'_>], window: &TraceWindow<'_
             _ => None,
         });
         let reaction = arrived.and_then(|record| reactions[window.place(record)?].as_ref());
-        // Of several responses, show only the one that completes the request. Of a redirected
-        // request, show only its final path.
+        // Hide rows that add little: responses that do not complete the client's request, and
+        // requests that are only redirected to another node.
         let is_answer = message.detail.answers().is_some() && arrived.is_some();
         if is_answer && reaction != Some(&Reaction::Settles)
             || reaction == Some(&Reaction::Redirects)
@@ -103,8 +104,9 @@ pub(super) fn count(diagram_rows: &mut [DiagramRow<'_>], window: &TraceWindow<'_
             let request = message.cause.and_then(|cause| cause.because.first());
             let round = request.and_then(|request| asked[window.place(request.id())?]);
             let Some(round) = round.and_then(|place| rounds.get_mut(place)) else {
-                // This reply belongs to no counted round. If it acknowledges replication that no
-                // client request triggered, give it the lowest display priority.
+                // This message does not reply to a round that is being counted. Hide it if it is a
+                // Raft `AppendReply`, since it then acknowledges replication that no client request
+                // triggered.
                 if message.detail.kind.name == "AppendReply" {
                     row.weight = Weight::Minor;
                 }
@@ -115,7 +117,7 @@ pub(super) fn count(diagram_rows: &mut [DiagramRow<'_>], window: &TraceWindow<'_
     }
 }
 
-/// Counts a reply towards its round. Returns `None` for a rejection.
+/// Adds a reply to its voting round and returns the updated count. Returns `None` for a rejection.
 fn answer(round: &mut Round, message: &Message<'_>, reaction: Option<&Reaction>) -> Option<Count> {
     if is_rejection(&message.detail) {
         return None;

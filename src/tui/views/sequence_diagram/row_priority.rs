@@ -12,7 +12,7 @@ use crate::sim::{
     ProtocolEvent, Record, Span,
 };
 
-/// The priority of a row, lowest first.
+/// The display priority of a row in the sequence diagram, lowest first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Weight {
     /// Shown only if the user expands the collapsed group that contains the row.
@@ -22,24 +22,24 @@ pub(super) enum Weight {
     Routine,
     /// Normal work: client requests and the messages that they cause.
     Usual,
-    /// A node or client detects a problem.
+    /// A sign that a node or client has detected a problem, such as a timeout or a suspicion.
     Loud,
     /// A major state change: a fault, an election or a failure.
     Turn,
 }
 
-/// The events already shown, used to suppress duplicates.
+/// The decisions and failure detector reports that already have a row, used to hide duplicates.
 #[derive(Debug, Default)]
 pub(super) struct Reported {
-    /// The highest slot that is known to be decided.
+    /// The highest log index whose decision has been seen so far.
     decided: u64,
     /// The time of the last report of each kind (suspected, dead, trusted) about each node.
     reports: BTreeMap<(&'static str, Address), Instant>,
 }
 
 impl Reported {
-    /// Records a report about a node, and returns whether no report of that kind came shortly
-    /// before it.
+    /// Records a failure detector report about a node, and returns whether it is the first of its
+    /// kind about that node within `DEDUP_WINDOW`.
     fn is_first(&mut self, what: &'static str, of: Address, now: Instant) -> bool {
         let before = self.reports.insert((what, of), now);
         before.is_none_or(|before| now.since(before) > DEDUP_WINDOW)
@@ -65,8 +65,8 @@ fn of_kind(summary: &MessageSummary, answers: Option<&MessageSummary>) -> Weight
         "AppendRefusal" if answers.is_some_and(|it| it.values[0] < summary.values[0]) => {
             Weight::Loud
         }
-        // Other refusals result from message reordering and are repaired by the next append, so
-        // they are unimportant.
+        // An `AppendEntries` rejection that is not about a stale term results from message
+        // reordering. The next append repairs it, so hide it.
         "AppendRefusal" => Weight::Minor,
         "AppendEntries" if answers.is_some_and(|it| it.kind.name == "AppendRefusal") => {
             Weight::Routine
@@ -129,7 +129,7 @@ fn fired(timer: &str) -> Weight {
     }
 }
 
-/// Returns whether this record caused the one immediately after it.
+/// Returns whether the trace record `id` directly caused the next record in the trace.
 fn causes_next_record(id: EventId, window: &TraceWindow<'_>) -> bool {
     let next = window.place(id).and_then(|place| window.records.get(place + 1));
     next.is_some_and(|next| next.because.first() == Some(&CausalParent::Of(id)))
@@ -155,7 +155,7 @@ fn noted(
             }
         }
         ProtocolEvent::Suspects(of) => {
-            // A suspicion caused by a timeout is already covered by the timeout's row.
+            // Hide a suspicion that a timeout caused, because the timeout already has its own row.
             let waited = cause(record).is_some_and(|cause| match cause.what {
                 EventKind::Fired { timer } => fired(timer) == Weight::Loud,
                 _ => false,
@@ -170,8 +170,9 @@ fn noted(
         ProtocolEvent::Trusts(of) if told.is_first("trusts", *of, record.at) => Weight::Loud,
         ProtocolEvent::Decided { slot, .. } if *slot > told.decided => {
             told.decided = *slot;
-            // If a unicast message caused the decision, the row for its arrival already shows it. A
-            // broadcast has a row only for its sending, so the decision needs its own.
+            // Give a decision its own row only if a broadcast caused it. A unicast message's row
+            // marks its arrival and so already shows the decision, but a broadcast's row marks only
+            // its sending.
             let said = cause(record).and_then(cause);
             let several = said.is_some_and(|sent| is_broadcast(sent, window));
             if several { Weight::Usual } else { Weight::Minor }
@@ -188,7 +189,7 @@ fn noted(
     }
 }
 
-/// Repeated reports about one node within this interval are shown once.
+/// Repeated failure detector reports about one node within this interval are shown only once.
 const DEDUP_WINDOW: Span = Span::secs(1);
 
 /// Returns whether the sender sent the same kind of message to another receiver at the same

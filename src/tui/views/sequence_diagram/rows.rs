@@ -25,24 +25,23 @@ const IN_FLIGHT_MAX: usize = 3;
 pub(super) struct DiagramRow<'a> {
     /// The time shown for the row.
     pub(super) at: Instant,
-    /// The record that determines the row's position.
+    /// The id of the trace record by which this row is ordered in the diagram.
     pub(super) record: EventId,
     /// The initiating event (a request, a timeout or a fault) that this row traces back to.
     pub(super) root: EventId,
-    /// The row's priority.
+    /// The display priority, which decides which rows are hidden when space is short.
     pub(super) weight: Weight,
-    /// The row's content.
     pub(super) act: RowContent<'a>,
 }
 
-/// The content of a row.
+/// What a row of the sequence diagram shows: a message, a local event or an annotation.
 #[derive(Debug)]
 pub(super) enum RowContent<'a> {
-    /// A message.
+    /// A message, drawn as an arrow from the sender to its receivers.
     Message(Message<'a>),
     /// A local event, such as a crash or a timeout.
     LocalEvent(&'a Record),
-    /// An annotation.
+    /// An annotation that describes a fault or an oracle's finding.
     Remarked(&'a Remark),
 }
 
@@ -82,7 +81,7 @@ impl Message<'_> {
 }
 
 impl DiagramRow<'_> {
-    /// Returns the earliest record that this row covers.
+    /// Returns the earliest trace record that this row represents. For a message, that is its send.
     pub(super) fn first(&self) -> EventId {
         match &self.act {
             RowContent::Message(message) => message.to[0].sent.min(self.record),
@@ -90,7 +89,8 @@ impl DiagramRow<'_> {
         }
     }
 
-    /// Returns whether this row covers a record.
+    /// Returns whether this row represents the trace record `id`. A message's row represents its
+    /// sends, deliveries and drops.
     pub(super) fn tells(&self, id: EventId) -> bool {
         self.record == id
             || match &self.act {
@@ -102,7 +102,8 @@ impl DiagramRow<'_> {
     }
 }
 
-/// Finds the row that covers a record, or else the nearest one, preferring an earlier row.
+/// Returns the index of the row that represents the trace record `id`, or else of the nearest row,
+/// preferring an earlier one.
 pub(super) fn find(diagram_rows: &[DiagramRow<'_>], id: EventId) -> Option<usize> {
     let counts = |row: &DiagramRow<'_>| row.weight > Weight::Minor;
     let told = diagram_rows.iter().position(|row| row.tells(id));
@@ -110,7 +111,7 @@ pub(super) fn find(diagram_rows: &[DiagramRow<'_>], id: EventId) -> Option<usize
     told.or_else(before).or_else(|| diagram_rows.iter().position(counts))
 }
 
-/// Builds the rows of a trace window, in order.
+/// Builds the diagram's rows, in display order, from a range of trace records.
 pub(super) fn read<'a>(
     window: &'a TraceWindow<'a>,
     paths: &'a [MessagePath],
@@ -151,7 +152,8 @@ pub(super) fn read<'a>(
         }
     }
     quorum_counts::count(&mut diagram_rows, window);
-    // Keep only a few in-flight messages, by priority and then newest first.
+    // Hide all but `IN_FLIGHT_MAX` of the in-flight messages, keeping those with the highest
+    // priority and then the newest.
     let travels =
         |row: &DiagramRow<'_>| matches!(&row.act, RowContent::Message(it) if it.travels());
     let from = diagram_rows.partition_point(|row| !travels(row));
@@ -161,7 +163,8 @@ pub(super) fn read<'a>(
     diagram_rows
 }
 
-/// Finds the initiating event of each record.
+/// Returns, for each record in `window`, the initiating event (a request, a timeout or a fault) at
+/// the start of its causal chain.
 fn roots(window: &TraceWindow<'_>) -> Vec<EventId> {
     let mut roots: Vec<EventId> = Vec::with_capacity(window.records.len());
     for record in &window.records {
@@ -182,7 +185,7 @@ fn roots(window: &TraceWindow<'_>) -> Vec<EventId> {
     roots
 }
 
-/// Reads the message paths in a trace window.
+/// Pairs each message sent in `window` with its delivery or loss.
 pub(super) fn journeys(window: &TraceWindow<'_>) -> Vec<MessagePath> {
     let mut paths = message_paths::read(window.records.iter().copied(), |id| window.record(id));
     if window.is_now {
@@ -244,8 +247,8 @@ pub(super) enum Reaction {
     Holds(u64, (u64, Address)),
 }
 
-/// Returns the effect of each record, in the same order as `past.records`. Only the effects of
-/// message deliveries are used.
+/// Returns how the receiver reacted to each message delivery, indexed like `window.records`.
+/// Entries for other records are not used.
 pub(super) fn reactions(window: &TraceWindow<'_>) -> Vec<Option<Reaction>> {
     let mut reactions: Vec<Option<Reaction>> = vec![None; window.records.len()];
     for record in &window.records {

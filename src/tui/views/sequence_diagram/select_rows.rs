@@ -14,35 +14,36 @@ use crate::tui::widgets::event_text::span;
 use crate::tui::widgets::text::count;
 use crate::tui::widgets::theme::StyleRole;
 
-/// Minimum height at which blank separator rows are used.
+/// Minimum diagram height at which blank lines are inserted between groups of related rows.
 const SPACED_FROM: usize = 14;
 /// Minimum time between two shown rows for inserting a line that says how much time passed.
 const SILENCE: Span = Span::millis(20);
-/// Number of faults that take priority over all other rows.
+/// Number of most recent fault injections and crashes whose rows take priority over all others.
 const FAULTS: usize = 3;
-/// Maximum number of crashes for which large Xs are drawn.
+/// Crashes are drawn as large, three-line Xs only if at most this many are shown.
 const CROSSES_MAX: usize = 2;
 /// Maximum number of hidden rows revealed before and after the row that the user expands.
 const OPENED_MAX: usize = 60;
-/// Number of threads (groups of rows with the same initiating event) that may fail to fit on screen
-/// before older ones are no longer tried.
+/// When filling the screen with groups of causally related rows, newest first, stop after this many
+/// groups have failed to fit.
 const MISSES_MAX: usize = 3;
-/// Rows reserved for the newest activity, regardless of priority.
+/// Number of screen lines reserved for the newest activity, so that older high-priority rows cannot
+/// fill the diagram.
 const NEWEST_ROWS: usize = 6;
 
 /// One screen line of the diagram.
 #[derive(Clone, Debug)]
 pub(super) enum Line<'a> {
-    /// An event row.
+    /// A line that shows a message, a local event or an annotation.
     DiagramRow(&'a DiagramRow<'a>),
-    /// A collapsed time gap.
+    /// A line that stands for hidden rows or idle time, such as "635 ms later".
     Fold(Fold),
-    /// Only the lifelines, in their state after this record.
+    /// A spacer line that shows only the lifelines, in their state after the given trace record.
     Blank(EventId),
 }
 
 impl Line<'_> {
-    /// Returns the event row, if this line is one.
+    /// Returns the row that this line shows, or `None` for a spacer or a collapsed time gap.
     fn beat(&self) -> Option<&DiagramRow<'_>> {
         match self {
             Line::DiagramRow(row) => Some(row),
@@ -68,17 +69,17 @@ impl Line<'_> {
 /// A collapsed time gap between two shown rows.
 #[derive(Clone, Debug)]
 pub(super) struct Fold {
-    /// The record before the gap.
+    /// The id of the last trace record shown before the time gap.
     pub(super) after: EventId,
     /// The duration of the gap.
     pub(super) lasts: Span,
-    /// The index range of the hidden rows or, if they precede the trace window, `Err` with the
-    /// record after the gap.
+    /// The index range of the rows hidden in the time gap. If the gap starts before the records
+    /// that were read, holds `Err` with the id of the first record after it.
     hidden: Result<(usize, usize), EventId>,
 }
 
 impl Fold {
-    /// Returns the hidden rows, except minor ones.
+    /// Returns the rows hidden in this time gap, except those of the lowest priority.
     fn hides<'a>(
         &self,
         diagram_rows: &'a [DiagramRow<'a>],
@@ -132,16 +133,17 @@ impl Fold {
 pub(super) struct Page<'a> {
     /// All rows, in order.
     pub(super) beats: &'a [DiagramRow<'a>],
-    /// The first record of the trace window.
+    /// The id of the first trace record that was read for the diagram.
     pub(super) begins: EventId,
-    /// The time at the end of the page.
+    /// The simulated time at the bottom of the diagram.
     pub(super) now: Instant,
     /// The number of screen lines available.
     pub(super) rows: usize,
 }
 
 impl<'a> Page<'a> {
-    /// Creates the page for a trace window.
+    /// Collects the candidate rows and the time range of `window`, for a diagram that is `rows`
+    /// lines high.
     pub(super) fn of(
         window: &TraceWindow<'_>,
         diagram_rows: &'a [DiagramRow<'a>],
@@ -156,8 +158,8 @@ impl<'a> Page<'a> {
         Page { beats: diagram_rows, begins, now, rows }
     }
 
-    /// Drops the end of the page, keeping `more` rows of more than minor priority after the row at
-    /// index `place`.
+    /// Truncates the candidate rows shortly after the row at index `place`, keeping `more` later
+    /// rows that are above the lowest priority.
     fn until(self, place: usize, more: usize) -> Page<'a> {
         let counts = |place: &usize| self.beats[*place].weight > Weight::Minor;
         let end = (place + 1..self.beats.len()).filter(counts).nth(more);
@@ -171,19 +173,19 @@ impl<'a> Page<'a> {
     }
 }
 
-/// The visible part of a page.
+/// The lines of the sequence diagram that are on screen, and the events just outside them.
 pub(super) struct View<'a> {
-    /// The visible lines.
+    /// The lines to draw, from top to bottom.
     pub(super) lines: Vec<Line<'a>>,
-    /// The record before the first visible row, if any.
+    /// The trace record to select when the user scrolls up past the first visible row, if any.
     pub(super) above: Option<EventId>,
-    /// The record after the last visible row, if any.
+    /// The trace record to select when the user scrolls down past the last visible row, if any.
     pub(super) below: Option<EventId>,
 }
 
-/// Chooses the visible lines, normally the newest ones.
+/// Chooses the lines of the diagram to show, normally the newest ones.
 ///
-/// If the selected row would be collapsed or is too old, the page instead ends shortly after it.
+/// If the selected row would be collapsed or is too old, the diagram instead ends shortly after it.
 /// The rows around the row at index `opened` are expanded, up to the nearest major state changes.
 pub(super) fn view<'a>(
     window: &TraceWindow<'_>,
@@ -218,7 +220,7 @@ pub(super) fn view<'a>(
 }
 
 /// Lays out the rows at the indices in `shown`, and collapses each time gap between them into one
-/// line. On a tall page, a blank line separates groups of rows that have different initiating
+/// line. In a tall diagram, a blank line separates groups of rows that have different initiating
 /// events.
 fn lay_out<'a>(page: &Page<'a>, shown: &BTreeSet<usize>) -> Vec<Line<'a>> {
     let Page { beats, begins, now, rows } = *page;
@@ -277,7 +279,8 @@ fn is_fault(row: &DiagramRow<'_>) -> bool {
         || matches!(&row.act, RowContent::Remarked(remark) if remark.ink == StyleRole::Active)
 }
 
-/// An initiating event and all the rows that it caused.
+/// A group of causally related rows: all those caused by one initiating event, such as a client
+/// request.
 #[derive(Debug, Default)]
 struct Thread {
     weight: Weight,
@@ -300,7 +303,7 @@ fn threads(diagram_rows: &[DiagramRow<'_>]) -> Vec<Thread> {
     threads
 }
 
-/// The rows selected so far.
+/// The set of rows chosen for display so far, while the screen is filled in priority order.
 struct Choice<'a> {
     page: &'a Page<'a>,
     shown: BTreeSet<usize>,
@@ -311,8 +314,8 @@ impl Choice<'_> {
         lay_out(self.page, &self.shown).len() <= rows
     }
 
-    /// Adds rows if they fit, and returns whether they did. The first rows added are always
-    /// accepted.
+    /// Adds the rows at the indices in `places` if the diagram still fits in `rows` lines, and
+    /// returns whether it did. Always succeeds if no row has been chosen yet.
     fn add(&mut self, places: &[usize], rows: usize) -> bool {
         let new: Vec<usize> =
             places.iter().copied().filter(|place| !self.shown.contains(place)).collect();

@@ -22,7 +22,7 @@ const N1: Address = Address::Node(1);
 const N2: Address = Address::Node(2);
 const N3: Address = Address::Node(3);
 
-/// The message kinds that the traces need, with their Raft names.
+/// Raft message kinds for the handwritten test traces.
 static APPEND: MessageKind = kind("AppendEntries", &["term", "previous", "entries", "commit"]);
 static REPLY: MessageKind = kind("AppendReply", &["term", "matched", "round"]);
 static ASK: MessageKind = kind("RequestVote", &["term", "last_term", "last_index"]);
@@ -98,7 +98,7 @@ impl TraceBuilder {
         self.add(at_ms, ends.0, Some(why), EventKind::Sent { to: ends.1, detail: summary })
     }
 
-    /// Delivers a message that was sent.
+    /// Appends the delivery of the message that was sent at the record `sent`.
     fn hears(&mut self, at_ms: u64, sent: EventId) -> EventId {
         let EventKind::Sent { to, detail } = self.records[sent.0 as usize].what else {
             panic!("{sent}")
@@ -154,7 +154,8 @@ fn text(buf: &Buffer) -> String {
     rows.map(row).collect()
 }
 
-/// A write commits once two of three nodes have it, and the client gets a response.
+/// Builds a trace in which a write commits once two of three nodes have it, and the client gets a
+/// response.
 fn write() -> TraceBuilder {
     let mut trace = TraceBuilder::of(3, true);
     let call = trace.calls(630, Op::Write { key: 2, value: 1_000_005 });

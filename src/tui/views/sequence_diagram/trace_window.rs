@@ -11,21 +11,25 @@ use crate::sim::{Address, EventId, EventKind, Instant, Record, Span, Terminology
 use crate::tui::views::context::{RunView, ViewOptions};
 use crate::tui::widgets::theme::StyleRole;
 
-/// Number of records in the trace window, before its start is rounded down to a multiple of `STEP`.
+/// Number of trace records read for the diagram, before the start of that range is rounded down to
+/// a multiple of `STEP`.
 const READ_MAX: u32 = 2_500;
-/// The trace window starts at a record id that is a multiple of this, so that its contents rarely
-/// change between frames.
+/// The range of records read for the diagram starts at a multiple of this id, so that its contents
+/// rarely change between frames.
 const STEP: u32 = 500;
-/// Maximum number of process state changes and elections kept from before the window.
+/// Maximum number of older crashes, restarts, pauses and elections that are shown although they
+/// precede the records read for the diagram.
 const TURNS_MAX: usize = 12;
-/// Maximum number of milestones scanned for events before the window.
+/// Maximum number of milestones (notable events) scanned for crashes and elections that precede the
+/// records read for the diagram.
 const MILESTONES_MAX: usize = 2_000;
-/// Maximum number of records read after the last shown one, to learn the outcome of messages.
+/// Maximum number of extra records read past the end of the diagram, to learn whether its messages
+/// were delivered or lost.
 const ENDS_MAX: u32 = 1_500;
-/// Number of records shown after the selected one if it is far in the past. The resulting end of
-/// the window is rounded down to a multiple of `STEP`.
+/// If the selected event is far in the past, the diagram ends this many trace records after it,
+/// rounded down to a multiple of `STEP`.
 const AFTER_SELECTED: u32 = 1_000;
-/// Maximum number of oracle signals read per frame.
+/// Maximum number of oracle reports (findings raised or cleared) read per frame.
 const SIGNALS_MAX: usize = 2_000;
 /// Maximum number of records searched backwards for one that the diagram can show as a row.
 const LOOKBACK_MAX: usize = 2_000;
@@ -37,18 +41,18 @@ const UNANNOTATED: [&str; 3] = ["available", "diverged log", "lacks acknowledged
 /// Repeated findings of one kind within this interval are shown once.
 const DEDUP_WINDOW: Span = Span::secs(1);
 
-/// The source of records.
+/// Where the sequence diagram reads its trace records from.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Memory<'a> {
-    /// A simulated run.
+    /// The trace of a simulated run.
     Run(&'a Session),
-    /// A list indexed by event id, for tests.
+    /// A handwritten list of records indexed by event id, for tests.
     #[cfg_attr(not(test), expect(dead_code, reason = "tests tell stories by hand"))]
     Reported(&'a [Record]),
 }
 
 impl<'a> Memory<'a> {
-    /// Finds a record.
+    /// Returns the trace record with the given id, if it is still stored.
     pub(super) fn record(self, id: EventId) -> Option<&'a Record> {
         match self {
             Memory::Run(session) => session.record(id),
@@ -60,26 +64,30 @@ impl<'a> Memory<'a> {
 /// An annotation on a record, such as a fault description or an oracle finding.
 #[derive(Clone, Debug)]
 pub(super) struct Remark {
-    /// The annotated record.
+    /// The id of the trace record that the annotation refers to.
     pub(super) on: EventId,
     /// Alternative captions, longest first.
     pub(super) captions: Vec<String>,
-    /// The members whose lifelines are marked.
+    /// The nodes or clients whose lifelines get a `▲` marker in the annotation's row.
     pub(super) marks: Vec<Address>,
-    /// The style role: that of a fault, an error or a failure.
+    /// The annotation's style, which shows whether it describes a fault, a heal, an error or a
+    /// failure.
     pub(super) ink: StyleRole,
 }
 
-/// A window of a run's trace.
+/// The range of consecutive trace records from which the sequence diagram is drawn, with its
+/// annotations.
 #[derive(Debug)]
 pub(super) struct TraceWindow<'a> {
     /// The source of records, including those outside the window.
     pub(super) memory: Memory<'a>,
     /// The consecutive records in the window.
     pub(super) records: Vec<&'a Record>,
-    /// Process state changes and elections before the window.
+    /// Crashes, restarts, pauses and elections that precede `records` but are still shown in the
+    /// diagram.
     pub(super) turns: Vec<&'a Record>,
-    /// The id of the first record that is not shown.
+    /// The id of the first record past the end of the diagram. Later records are read only to learn
+    /// the outcome of messages.
     pub(super) until: EventId,
     /// Whether the window ends at the run's current position.
     pub(super) is_now: bool,
@@ -89,7 +97,8 @@ pub(super) struct TraceWindow<'a> {
     pub(super) words: &'static Terminology,
     /// The annotations, in record order.
     pub(super) remarks: Vec<Remark>,
-    /// The records on the path of the newest causal chain.
+    /// The records on the newest fault → error → failure chain. Their rows get the highest display
+    /// priority.
     pub(super) matters: Vec<EventId>,
 }
 
@@ -99,8 +108,8 @@ impl<'a> TraceWindow<'a> {
     pub(super) fn read(run: &RunView<'a>, options: &ViewOptions<'_>) -> TraceWindow<'a> {
         let session = run.session;
         let next = session.next_record().0;
-        // Round the window's end to a multiple of `STEP`, so that the diagram does not shift each
-        // time the user selects another row.
+        // End the diagram shortly after the selected event, at a multiple of `STEP`, so that it
+        // does not shift each time the user selects another row.
         let after = |id: EventId| id.0.saturating_add(AFTER_SELECTED) / STEP * STEP;
         let selected = options.event.map(after);
         let until = selected.filter(|until| *until < next).unwrap_or(next);
@@ -130,8 +139,8 @@ impl<'a> TraceWindow<'a> {
         }
     }
 
-    /// Finds a record shortly before `id` that a row can represent. Sends are skipped, because the
-    /// row of their message may come later.
+    /// Returns the nearest record before `id` that can be selected to scroll the diagram up. Sends
+    /// are skipped, because their message's row may come later.
     pub(super) fn before(&self, id: EventId) -> Option<EventId> {
         let earlier = (0..id.0).rev().take(LOOKBACK_MAX).map(EventId);
         let mut told = earlier.filter_map(|id| self.record(id));
@@ -171,7 +180,8 @@ fn remarks(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Remark> {
         };
         let heals = stage == FaultStatus::Healed;
         let stands = *now != FaultStatus::Healed && !heals;
-        // A crash or restart has its own row, so it needs no annotation.
+        // Skip old healed faults. Also skip a fault that crashes, pauses or restarts a node,
+        // because that state change has its own row.
         let is_old = on < first && !stands && place + RECENT_FAULT_EVENTS < fates.len();
         if is_old || changes_process_state(session, on) {
             continue;
@@ -197,8 +207,8 @@ fn remarks(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Remark> {
     found.reverse();
     let mut told: BTreeMap<(usize, &str), Instant> = BTreeMap::new();
     for finding in found {
-        // Show a finding that affects many nodes once. Before the window, show only the first of
-        // each kind after a fault.
+        // Deduplicate findings, so that one that affects many nodes is shown once. Of those older
+        // than the record `first`, keep only the first of each kind after each fault.
         let fault = fates.partition_point(|(record, ..)| *record <= finding.event);
         let what = same(finding.property);
         let before = told.insert((fault, what), finding.at);
