@@ -110,8 +110,7 @@ pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Action) ->
         selected => selected.to_string(),
     };
     let pressed = key(Action::Class(digit));
-    // A failure class with several fault types opens a menu, in which pressing the same key picks
-    // the first type, so suggest pressing the key twice.
+    // If the class has several fault types, its key opens a menu and a second press picks one.
     let twice = action::offered(digit, Some(summary.moment.session.scenario())).nth(1).is_some();
     Next {
         key: if twice { format!("{pressed} {pressed}") } else { pressed },
