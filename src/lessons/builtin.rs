@@ -48,10 +48,11 @@ pub const LESSONS: &[(&str, &str)] = &[
 /// break a cluster within a fault budget, or identify a fault from what the other nodes observe.
 pub const COURSE: usize = 14;
 
-/// The name of the final exam, which is the last entry of [`LESSONS`].
+/// Name of the course's final exam. The exam is the last entry of [`LESSONS`].
 pub(crate) const EXAM: &str = "exam";
 
-/// A template for new lessons, with a comment on each step.
+/// RON source of the template from which authors start a new lesson. Each lesson step in it has an
+/// explanatory comment.
 pub const START: &str = include_str!("../../assets/start/lesson.ron");
 
 /// Finds and parses a built-in lesson. Returns `None` if there is none named `name`.

@@ -26,7 +26,7 @@ pub(crate) struct Term {
     pub(crate) see: See,
 }
 
-/// The built-in lesson or scenario that shows a term.
+/// The built-in lesson or scenario that demonstrates a glossary term.
 #[derive(Debug, Deserialize)]
 pub(crate) enum See {
     Lesson(String),
@@ -34,12 +34,12 @@ pub(crate) enum See {
 }
 
 impl Term {
-    /// Iterates over the name and the aliases.
+    /// Iterates over the term's name and its aliases.
     pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
         std::iter::once(&self.name).chain(&self.aliases).map(String::as_str)
     }
 
-    /// Returns whether the name or an alias contains every word of the query.
+    /// Returns whether the term's name or one of its aliases contains every word of `query`.
     pub(crate) fn matches(&self, query: &str) -> bool {
         self.names().any(|name| contains_words(name, query))
     }
@@ -51,7 +51,7 @@ pub(crate) fn contains_words(name: &str, query: &str) -> bool {
     query.to_lowercase().split_whitespace().all(|word| name.contains(word))
 }
 
-/// Returns the sections in reading order.
+/// Returns the glossary's sections in reading order.
 pub(crate) fn sections() -> &'static [Section] {
     static SECTIONS: OnceLock<Vec<Section>> = OnceLock::new();
     SECTIONS.get_or_init(|| {

@@ -7,15 +7,15 @@ use crate::sim::{EventId, Instant};
 pub struct Page {
     /// The lesson's title.
     pub title: String,
-    /// Number of the current step, starting at 1.
+    /// Number of the current lesson step, starting at 1.
     pub beat: usize,
-    /// Total number of steps.
+    /// Total number of steps in the lesson.
     pub of: usize,
-    /// Label for the kind of step.
+    /// Label for the kind of lesson step, such as `predict` or `watch`.
     pub kind: &'static str,
     /// The content, from top to bottom.
     pub blocks: Vec<Block>,
-    /// The actions that are currently available.
+    /// The actions that the learner can take on this page, each with its key.
     pub offers: Vec<Offer>,
     /// The reason why the simulation controls are locked, if they are.
     pub locked: Option<&'static str>,
@@ -24,11 +24,11 @@ pub struct Page {
 /// An action that is available to the learner.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Offer {
-    /// The input to send to the tutor.
+    /// The input that the lesson runner receives when the learner takes this action.
     pub input: Input,
     /// The default key binding, such as `enter` or `1-4`.
     pub key: String,
-    /// A label of one or two words.
+    /// A one- or two-word label for the action, shown next to its key.
     pub does: &'static str,
 }
 
@@ -41,17 +41,17 @@ pub enum Block {
     Question(String),
     /// An answer option.
     Choice {
-        /// The digit key that selects it.
+        /// The digit key that selects this answer option.
         digit: u8,
         text: String,
-        /// Whether the option is selected, correct or wrong.
+        /// Whether this answer option is selected, correct or wrong.
         mark: Mark,
     },
     /// An experiment that the learner can run before answering.
     Probe {
-        /// The letter key that runs it.
+        /// The letter key that runs this experiment.
         letter: char,
-        /// Description of the experiment.
+        /// Description of the experiment, which the learner may run before answering.
         tries: String,
         /// The result, once the experiment has run.
         found: Option<String>,
@@ -66,7 +66,7 @@ pub enum Block {
         /// Whether the goal has been met.
         done: bool,
     },
-    /// An event of the run.
+    /// An event from the simulation's trace, shown with its time.
     Event {
         /// ID of the trace record.
         record: EventId,
@@ -77,23 +77,23 @@ pub enum Block {
     },
     /// The learner's prediction next to the observed outcome.
     Sides {
-        /// The prediction and its confidence.
+        /// The learner's prediction and how confident they were.
         predicted: String,
-        /// The observed outcome.
+        /// What actually happened in the run, shown next to the learner's prediction.
         seen: String,
-        /// Whether they agree, or `None` if there was no prediction.
+        /// Whether the prediction matches the outcome, or `None` if the learner made no prediction.
         agree: Option<bool>,
     },
     /// Feedback on an answer.
     Reply {
-        /// The kind of feedback.
+        /// Whether the feedback confirms, refutes, reveals or explains an answer.
         to: Reply,
         /// The misconception behind a wrong answer.
         misconception: Option<String>,
-        /// The explanation.
+        /// The text of the feedback.
         text: String,
     },
-    /// A hint.
+    /// A hint for the learner's current task.
     Hint {
         /// Number of this hint, starting at 1.
         number: usize,
@@ -101,8 +101,8 @@ pub enum Block {
         of: usize,
         text: String,
     },
-    /// One timeline per run, drawn in parallel. Each ends at the event by which the runs are
-    /// compared.
+    /// Parallel timelines of several runs. Each ends at an event chosen by the lesson, to compare
+    /// when it occurs in each run.
     Lanes(Vec<Lane>),
     /// A summary of the learner's answers in this lesson and the actual outcomes.
     Said {
@@ -111,7 +111,7 @@ pub enum Block {
         /// The quiz score, as correct answers and total questions.
         checked: Option<(usize, usize)>,
     },
-    /// A citation.
+    /// A citation of one of the lesson's sources.
     Source(String),
     /// Short answer options, numbered from 1 and laid out several to a line.
     Options(Vec<String>),
@@ -122,20 +122,21 @@ pub enum Block {
 pub struct Lane {
     /// Name of the run.
     pub name: String,
-    /// Time at which the run branched off.
+    /// Simulated time at which this run branched off from its parent run.
     pub began: Instant,
-    /// Time and description of the compared event, or `None` if it has not occurred yet.
+    /// Time and description of the event that ends this run's timeline, or `None` if it has not
+    /// occurred yet.
     pub ends: Option<(Instant, String)>,
 }
 
 /// One question in the summary of the learner's answers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Row {
-    /// Topic of the question.
+    /// A short label for the question.
     pub about: String,
     /// The learner's answer.
     pub said: String,
-    /// The learner's confidence.
+    /// How confident the learner was, such as `fairly sure`.
     pub sure: &'static str,
     /// The correct answer.
     pub was: String,
@@ -157,7 +158,7 @@ pub enum Reply {
 }
 
 impl Reply {
-    /// Returns the prefix of the feedback text.
+    /// Returns the prefix of the feedback text, such as `✓ Correct.`
     pub const fn word(self) -> &'static str {
         match self {
             Reply::Right => "✓ Correct.",
@@ -171,15 +172,15 @@ impl Reply {
 /// The display state of an answer option.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mark {
-    /// Available for selection.
+    /// The answer option can be selected.
     Open,
-    /// Selected, but not graded yet.
+    /// The learner selected this option, and the answer is not graded yet.
     Chosen,
     /// The correct option.
     Right,
-    /// Selected and wrong.
+    /// The learner selected this option, and it is wrong.
     Wrong,
-    /// Not selected and wrong.
+    /// A wrong option that the learner did not select.
     Other,
 }
 
@@ -305,11 +306,12 @@ impl Block {
 pub const FREE_PLAY: &str = "free play";
 /// The confidence prompt that follows an answer.
 pub const HOW_SURE: &str = "How sure are you? 1 a guess, 2 fairly sure, 3 certain";
-/// The prompt for a reason, which may follow the confidence prompt.
+/// The prompt that asks learners to justify their answer. It may follow the confidence prompt.
 pub const WHY: &str = "Why? Type one line, or leave it empty.";
-/// The prefix for the misconception behind an answer.
+/// The label shown before the misconception that explains a wrong answer.
 pub const IDEA: &str = "You assumed:";
-/// The text shown on a run's timeline if the event that should end it has not occurred.
+/// The text shown on a run's timeline if the event that the lesson looks for has not occurred in
+/// that run.
 pub const NONE_SO_FAR: &str = "none so far";
 
 /// Returns a label that says whether the prediction matched the outcome.
@@ -330,26 +332,26 @@ pub const fn sureness(confidence: u8) -> &'static str {
     }
 }
 
-/// A learner's input to the tutor.
+/// A learner's input during a lesson.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Input {
     /// A digit key, which selects an answer and then a confidence level.
     Digit(u8),
-    /// Continues to the next step.
+    /// Continues to the next lesson step.
     Next,
     /// Runs the experiment with this index, which the learner may do before answering.
     Probe(usize),
     /// Skips a question, shows the solution of a task, or fast-forwards to the outcome.
     Skip,
-    /// Shows the next hint.
+    /// Shows the next hint for the current task.
     Hint,
     /// A one-line reason for the answer, which may be empty.
     Reason(String),
     /// Undoes the selection of an answer, or returns to the start of the previous step.
     Back,
-    /// Returns to the start of the step with this index.
+    /// Returns to the start of the lesson step with this index.
     Goto(usize),
-    /// Restarts the current step.
+    /// Restarts the current lesson step.
     Restart,
     /// Leaves the lesson so that the learner can experiment freely with the run, or returns to the
     /// lesson.

@@ -20,15 +20,15 @@ use crate::sim::{
 /// The record that made a predicate true, with the values that lesson text can refer to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Match {
-    /// Id of the record.
+    /// ID of the trace record that made the predicate true.
     pub record: EventId,
-    /// Time of the event.
+    /// Simulated time of the event that made the predicate true.
     pub at: Instant,
-    /// The node or client involved, if any.
+    /// The node or client involved in the matched event, if any.
     pub who: Option<Address>,
-    /// The term or epoch involved, if any.
+    /// The leadership term or epoch involved in the matched event, if any.
     pub term: Option<u64>,
-    /// Description of the event.
+    /// English description of the matched event.
     pub text: String,
     /// A duration associated with the event: the latency of the request that it completed, or the
     /// time that passed while waiting for it.
@@ -68,7 +68,8 @@ pub struct Look<'a> {
 }
 
 impl<'a> Look<'a> {
-    /// Creates a context for the whole run, with no named events.
+    /// Creates a context that evaluates predicates over the whole run, with no named events to
+    /// refer to.
     pub fn new(session: &'a Session) -> Look<'a> {
         let (since, since_at) = (EventId(0), Instant::ZERO);
         Look { session, marks: None, side_runs: None, since, since_at }
@@ -162,12 +163,12 @@ impl<'a> Look<'a> {
         Match { record, at, who: None, term: None, text, took: None, count: 1 }
     }
 
-    /// Iterates over the records of completed requests.
+    /// Iterates over the trace records in which a client request of kind `what` completed.
     fn answered(&self, what: Calls) -> impl Iterator<Item = &'a Record> {
         self.records().filter(move |record| answers(record, what))
     }
 
-    /// Returns the latency of the request that a record completed.
+    /// Returns the latency of the client request whose completion is recorded in `answer`.
     fn waited(&self, answer: &Record) -> Option<Span> {
         let EventKind::Client(ClientReport::Returned { call, .. }) = &answer.what else {
             return None;
@@ -268,8 +269,8 @@ impl Predicate {
                 let matches = parts.iter().filter_map(|part| part.holds(look));
                 matches.min_by_key(|found| found.record)
             }
-            // A negation has no event of its own. Its match gets the earliest possible position, so
-            // that an enclosing `All`, which reports its latest match, picks a real event.
+            // A negated predicate matches no event, so use the earliest possible position. An
+            // enclosing `All` reports its latest match, and so picks a real event instead.
             Predicate::Not(part) => {
                 let holds = part.holds(look).is_none();
                 holds.then(|| Match { record: look.since, at: look.since_at, ..look.now() })
@@ -457,7 +458,7 @@ fn leads(look: &Look<'_>, who: &Who) -> Option<Match> {
 
 fn of_finding(session: &Session, finding: &Finding) -> Match {
     let (who, term) = of_subject(finding.subject);
-    // If the subject is not a node, use the node whose record revealed the finding.
+    // If the finding is not about a node, use the node at which the oracle detected it.
     let who = who.or_else(|| session.record(finding.event)?.who);
     let (record, at, text) = (finding.event, finding.at, findings::for_lesson(session, finding));
     Match { record, at, who, term, text, took: None, count: 1 }

@@ -22,25 +22,26 @@ pub enum Predicate {
     Fails,
     /// The fault with this number is in the given stage of its lifecycle: latent, active or healed.
     Stage {
-        /// The fault's number, from 1.
+        /// The fault's number in the run, starting at 1 (`F1` on screen).
         fault: u32,
-        /// The required stage.
+        /// The status that the fault must have: latent, active or healed.
         is: StageName,
     },
-    /// There is a fault of this variant, such as `forgetful disk`.
+    /// The run contains a fault of the named type, such as `forgetful disk`.
     Fault {
-        /// The variant's name in the taxonomy.
+        /// Name of the fault type in the taxonomy, such as `forgetful disk`.
         is: String,
-        /// The required stage. Any stage matches by default.
+        /// The status (latent, active or healed) that the fault must have. Any status matches by
+        /// default.
         #[serde(default)]
         stage: Option<StageName>,
-        /// The fault's target.
+        /// The node that the fault must target. Any node matches by default.
         #[serde(default)]
         on: Who,
     },
     /// A node is currently up, paused or down.
     Life {
-        /// The node.
+        /// The node whose process state is tested. Any node matches by default.
         #[serde(default)]
         who: Who,
         /// The required process state.
@@ -54,30 +55,30 @@ pub enum Predicate {
     Forgot(Who),
     /// A node appended an entry to its log.
     Appended(Who),
-    /// A mechanism contained an error at a node.
+    /// A fault-tolerance mechanism contained an error at a node.
     Contained {
-        /// Name of the mechanism.
+        /// Name of the fault-tolerance mechanism that contained the error.
         by: String,
-        /// The node at which it did so.
+        /// The node at which the error was contained. Any node matches by default.
         #[serde(default)]
         at: Who,
     },
     /// A monitor reported a node as healthy or unhealthy.
     Judged {
-        /// The node reported on.
+        /// The node whose health the monitor reported. Any node matches by default.
         #[serde(default)]
         node: Who,
-        /// The reported status.
+        /// Whether the monitor reported the node as healthy.
         healthy: bool,
     },
     /// At least this many log slots are decided.
     Decided(u64),
-    /// A number of client requests received a response.
+    /// At least `times` client requests received a response.
     Answered {
         /// The kind of request to count.
         #[serde(default)]
         what: Calls,
-        /// The required number of requests. Defaults to one.
+        /// The number of requests that must have received a response. Defaults to one.
         #[serde(default = "one")]
         times: u32,
         /// If set, only requests with a higher latency count.
@@ -87,13 +88,13 @@ pub enum Predicate {
     /// Matches the response with the highest latency. Lesson text can show that latency with the
     /// placeholder `{name.took}`.
     Slowest,
-    /// A node received a message that another node sent after the starting point. `Heard(from:
-    /// Node("n1"))` matches the first such message from `n1`.
+    /// One node received a message from another. Messages sent before the evaluated period began do
+    /// not count. `Heard(from: Node("n1"))` matches the first such message from `n1`.
     Heard {
-        /// The sender.
+        /// The node that sent the message.
         #[serde(default)]
         from: Who,
-        /// The receiver.
+        /// The node that received the message.
         #[serde(default)]
         by: Who,
     },
@@ -101,22 +102,23 @@ pub enum Predicate {
     GaveUp,
     /// This much simulated time has passed.
     Passed(Span),
-    /// All of these hold.
+    /// All of the nested predicates hold.
     All(Vec<Predicate>),
-    /// At least one of these holds.
+    /// At least one of the nested predicates holds.
     Any(Vec<Predicate>),
-    /// This does not hold.
+    /// The nested predicate does not hold.
     Not(Box<Predicate>),
     /// An earlier lesson step recorded an event under this name. The predicate stays true whatever
     /// happens afterwards.
     Event(String),
-    /// The predicate holds for the events after the named event.
+    /// The nested predicate holds for the part of the run after the event that a lesson step
+    /// recorded under this name.
     After(String, Box<Predicate>),
-    /// The predicate holds in another run: a comparison run, or the run at the end of an earlier
-    /// step.
+    /// The nested predicate holds in the named run: one run of a side-by-side comparison, or the
+    /// run as it was at the end of an earlier lesson step.
     In(String, Box<Predicate>),
-    /// The runs of a `Compare` step diverge. This is valid only as that step's stop condition,
-    /// `until`.
+    /// The side-by-side runs of a `Compare` lesson step diverge. Valid only as that step's stop
+    /// condition, `until`.
     Parts,
 }
 
@@ -141,22 +143,22 @@ pub enum Who {
 /// The stage of a fault's lifecycle, as written in a lesson file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum StageName {
-    /// Injected, but without any effect so far (latent).
+    /// The fault is injected but has had no effect so far (latent).
     Dormant,
-    /// It has contributed to at least one event.
+    /// The fault has affected at least one event.
     Active,
-    /// It has been removed.
+    /// The fault has been removed.
     Healed,
 }
 
 /// A node's process state, as written in a lesson file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LifeName {
-    /// Running.
+    /// The process is running.
     Up,
-    /// Paused, as in a GC pause.
+    /// The process is paused, as in a GC pause.
     Paused,
-    /// Crashed.
+    /// The process has crashed.
     Down,
 }
 

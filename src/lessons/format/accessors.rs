@@ -9,7 +9,7 @@ use crate::lessons::conditions::predicate::Predicate;
 /// A borrowed view of a step's multiple-choice question.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Asked<'a> {
-    /// Name of the step.
+    /// Name of the lesson step that asks the question.
     pub name: &'a str,
     /// Text of the question.
     pub question: &'a str,
@@ -71,7 +71,7 @@ impl LessonStep {
         }
     }
 
-    /// Returns the on-screen label for the kind of step.
+    /// Returns the on-screen label for this kind of lesson step, such as `predict`.
     pub const fn word(&self) -> &'static str {
         match self {
             LessonStep::Say(_) => "read",
@@ -86,7 +86,8 @@ impl LessonStep {
         }
     }
 
-    /// Returns the name of the step or run that this step continues from, if it specifies one.
+    /// Returns the name of the earlier lesson step or comparison run whose simulation this step
+    /// continues, if it specifies one.
     pub fn from(&self) -> Option<&str> {
         let from = match self {
             LessonStep::Say(say) => &say.from,
@@ -151,7 +152,7 @@ impl LessonStep {
 }
 
 impl Question {
-    /// Returns a borrowed view of the question.
+    /// Returns the question in the borrowed form that all kinds of lesson step share.
     pub fn asked(&self) -> Asked<'_> {
         Asked {
             name: &self.name,

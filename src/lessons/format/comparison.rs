@@ -15,20 +15,21 @@ use crate::sim::{Instant, Span};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Compare {
-    /// Name of the step. For a step named `which`, `{which.same}` is the number of events that the
-    /// runs share, and `{which.parts}` is the time at which they diverge.
+    /// Name of this lesson step, for use in text placeholders. If it is `which`, then
+    /// `{which.same}` is the number of events that the runs share, and `{which.parts}` is the time
+    /// at which they diverge.
     pub name: String,
-    /// Name of an earlier step, or of a run in an earlier `Compare` step. The runs start from its
-    /// final state.
+    /// Starts the compared runs from where the named lesson step, or the named run of an earlier
+    /// comparison, ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
-    /// The runs. Each is compared with the first.
+    /// The runs to show side by side. Each is compared with the first.
     pub runs: Vec<Run>,
-    /// A node that is neither shown nor compared. The runs' names are hidden until the question is
-    /// answered.
+    /// A node to hide from the learner and leave out of the comparison. If set, the runs' names are
+    /// also hidden until the question is answered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hide: Option<Who>,
-    /// When the runs stop: either at a predicate that becomes true in one of them, or, with
+    /// The stop condition. The runs stop when this predicate holds in one of them or, if it is
     /// `Parts`, at the last event before they diverge.
     pub until: Predicate,
     /// Maximum simulated duration of the runs. A later `In` predicate searches a run up to this
@@ -37,7 +38,7 @@ pub struct Compare {
     pub limit: Span,
     /// Text that tells the learner what to look at.
     pub text: String,
-    /// An optional question.
+    /// An optional multiple-choice question about the compared runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub question: Option<String>,
     /// Two to four answer options, of which exactly one is right.
@@ -49,7 +50,7 @@ pub struct Compare {
     /// The diagram shown during this step. Defaults to the lesson's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub picture: Option<Picture>,
-    /// Quantities that are shown prominently for each run.
+    /// Metrics to display prominently for each of the compared runs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub measures: Vec<Measure>,
     /// An introduction that is shown when the question is reviewed later, without the steps before
@@ -69,16 +70,16 @@ pub struct Run {
     /// `fencing = true`, `protocol = Paxos()`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub with: Option<String>,
-    /// Actions applied when the comparison starts.
+    /// Actions, such as injecting a fault, that are applied to this run when the comparison starts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub change: Vec<Move>,
 }
 
-/// A separate run for a single question.
+/// A simulation run that belongs to a single question, separate from the lesson's main run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scene {
-    /// The scenario. Defaults to the lesson's.
+    /// The scenario that this question's run uses. Defaults to the lesson's scenario.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scenario: Option<World>,
     pub seed: u64,

@@ -1,4 +1,5 @@
-//! The steps of a lesson about an incident, and the options that they offer.
+//! The kinds of lesson step that are specific to lessons about a real-world incident, and their
+//! answer options.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,7 @@ use crate::lab::incidents::{Class, Incident, Role};
 /// Number of failure classes that the learner can choose from, one per digit key.
 pub(crate) const CLASSES: usize = 9;
 
-/// The failure classes, in the order of the digit keys that inject them in the lab.
+/// The failure classes, in the order of the digit keys (1 to 9) that inject them.
 const BY_KEY: [Class; CLASSES] = [
     Class::CrashStop,
     Class::CrashRecovery,
@@ -22,15 +23,15 @@ const BY_KEY: [Class; CLASSES] = [
     Class::Overload,
 ];
 
-/// A lesson step that runs an incident until one step of its failure cascade occurs. The learner
-/// names that step's failure class (such as omission) and its role (fault, error or failure).
+/// A lesson step that replays an incident up to one event in its failure cascade. The learner names
+/// that event's failure class (such as omission) and its role (fault, error or failure).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Classify {
     /// The name of this lesson step.
     pub name: String,
-    /// ID of the step in the incident's failure cascade that the learner must classify.
+    /// ID of the event in the incident's failure cascade that the learner must classify.
     pub step: String,
     /// What the learner reads before answering, in Markdown.
     pub text: String,
@@ -46,7 +47,7 @@ pub struct Choose {
     pub name: String,
     /// The task, in Markdown.
     pub task: String,
-    /// Names of the changes that the learner can choose from.
+    /// Names of the incident's what-if changes that the learner can choose from.
     pub offers: Vec<String>,
     /// Maximum number of changes that the learner may choose.
     pub budget: usize,
@@ -55,15 +56,15 @@ pub struct Choose {
     pub goal: BTreeMap<String, u32>,
     /// Hints, which are shown on request.
     pub hints: Vec<String>,
-    /// Names of changes that together meet the goal.
+    /// The reference solution: names of what-if changes that together meet the goal.
     pub solution: Vec<String>,
 }
 
 /// Lists the failure classes that the learner can choose from, in the order of their digit keys.
 /// The list is the same for every question about the incident.
 ///
-/// Each class has the same key as in the lab. If the incident involves a class that has no key
-/// there, it replaces a class that the incident does not involve.
+/// Each class is selected by the digit key that normally injects it. If the incident involves a
+/// class that has no such key, that class replaces one that the incident does not involve.
 pub(crate) fn classes(incident: &Incident) -> [Class; CLASSES] {
     let used: Vec<Class> = incident.cascade.iter().filter_map(|step| step.class).collect();
     let mut classes = BY_KEY;
@@ -77,8 +78,8 @@ pub(crate) fn classes(incident: &Incident) -> [Class; CLASSES] {
     classes
 }
 
-/// Returns the correct answer for the cascade step `id`, as two option indices: that of its failure
-/// class, and that of its role (fault, error or failure).
+/// Returns the correct classification of the event `id` in the incident's failure cascade, as two
+/// option indices: its failure class and its role (fault, error or failure).
 pub(crate) fn right_answer(incident: &Incident, id: &str) -> Option<(usize, usize)> {
     let step = incident.step(incident.step_index(id)?);
     let role = match step.role? {

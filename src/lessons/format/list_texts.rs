@@ -46,7 +46,7 @@ pub(crate) fn texts(lesson: &Lesson) -> Vec<(Vec<Step>, &str)> {
     texts
 }
 
-/// Returns whether a text names a node, client or monitor literally.
+/// Returns whether a text contains a hard-coded node, client or monitor name, such as `n1`.
 pub(crate) fn names_a_member(text: &str) -> bool {
     words(text).iter().any(|word| address(word).is_some())
 }
@@ -68,7 +68,7 @@ pub(crate) fn words(text: &str) -> Vec<String> {
     for word in text.split_whitespace() {
         let bare = word.trim_matches(|c: char| !c.is_alphanumeric() && c != '%');
         words.push(bare.trim_end_matches("'s").to_owned());
-        // An empty word marks the end of a sentence, so that the linter does not match a phrase
+        // Add an empty word at the end of each sentence, so that the linter does not match a phrase
         // across two sentences.
         words.extend(word.trim_end_matches('*').ends_with(['.', ':', '?', ';']).then(String::new));
     }

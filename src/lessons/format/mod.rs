@@ -42,13 +42,14 @@ pub struct Lesson {
     /// Simulated time at which the lesson starts. Defaults to zero.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub starts: Span,
-    /// The steps, in order.
+    /// The lesson's steps, in order.
     pub beats: Vec<LessonStep>,
     /// The version of the file format: 1 if absent, or 2. In version 2, the linter reports layout
     /// problems and unverified node names or numbers as errors instead of warnings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<u32>,
-    /// The diagram for steps that do not specify one. Defaults to the cluster diagram.
+    /// The diagram shown during lesson steps that do not specify their own. Defaults to the cluster
+    /// diagram.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub picture: Option<Picture>,
     /// Numbers in the text that come from a cited source or from arithmetic, such as `"90 ms"`. The
@@ -64,16 +65,18 @@ pub struct Lesson {
 /// One step of a lesson. Later steps refer to it by its name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LessonStep {
-    /// Shows text.
+    /// Shows text for the learner to read.
     Say(Say),
-    /// Asks for a prediction. The run is locked until the learner gives an answer and a confidence.
-    /// A later `Explain` compares the answer with the outcome.
+    /// Asks the learner to predict an outcome. The simulation is locked until they give an answer
+    /// and a confidence level. A later `Explain` step compares the answer with the outcome.
     Predict(Question),
-    /// Sets a task, which is complete once its goal holds, by whatever means.
+    /// Gives the learner a task, which is complete once its goal predicate holds, however the
+    /// learner achieves that.
     Do(Task),
     /// Runs the simulation until a predicate holds, then pauses.
     Watch(Watch),
-    /// Shows an event and asks whether it is a fault, an error or a failure at a given boundary.
+    /// Shows an event and asks whether it is a fault, an error or a failure from the viewpoint of a
+    /// given component.
     Label(Label),
     /// Gives an explanation based on the events of this run.
     Explain(Explain),
@@ -84,21 +87,21 @@ pub enum LessonStep {
     /// Ends the lesson with a summary of the learner's answers, the skill learned and the next
     /// lesson.
     End(End),
-    /// Shows one step of an incident's failure cascade, and asks for its failure class and whether
+    /// Shows one event in an incident's failure cascade, and asks for its failure class and whether
     /// it is a fault, an error or a failure.
     Classify(Classify),
     /// Asks for changes that would have mitigated an incident.
     Choose(Choose),
 }
 
-/// A step that shows text.
+/// A lesson step that shows text.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Say {
-    /// Name of the step.
+    /// The name by which later lesson steps refer to this one.
     pub name: String,
-    /// Name of an earlier step, or of a run in an earlier `Compare` step. This step continues from
-    /// its final state.
+    /// Continues the simulation from where the named lesson step, or the named run of an earlier
+    /// side-by-side comparison, ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// The text, in Markdown.
@@ -106,7 +109,7 @@ pub struct Say {
     /// The diagram shown during this step. Defaults to the lesson's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub picture: Option<Picture>,
-    /// Quantities that are shown prominently for each run.
+    /// Metrics of the run to display prominently during this lesson step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub measures: Vec<Measure>,
 }
@@ -115,13 +118,14 @@ pub struct Say {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Question {
-    /// Name of the step.
+    /// The name by which later lesson steps refer to this one.
     pub name: String,
-    /// Name of an earlier step, or of a run in an earlier `Compare` step. This step continues from
-    /// its final state.
+    /// Continues the simulation from where the named lesson step, or the named run of an earlier
+    /// side-by-side comparison, ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
-    /// A separate run for this question only.
+    /// A separate simulation run that this question is about, used instead of the lesson's main
+    /// run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scene: Option<Scene>,
     /// Label of two or three words for the question in the lesson's summary.
@@ -140,7 +144,7 @@ pub struct Question {
     /// The diagram shown during this step. Defaults to the lesson's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub picture: Option<Picture>,
-    /// Quantities that are shown prominently for each run.
+    /// Metrics of the run to display prominently during this lesson step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub measures: Vec<Measure>,
     /// An introduction that is shown when the question is reviewed later, without the steps before
@@ -161,7 +165,7 @@ pub enum Choice {
         /// Text of the option.
         text: String,
         /// Feedback for choosing this option. A `{seen.…}` placeholder in it refers to the event
-        /// that `shown_by` matched.
+        /// that the `shown_by` predicate matched.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         reply: String,
         /// Explanation shown to every learner, whichever option they chose.
@@ -190,22 +194,22 @@ pub enum Choice {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Task {
-    /// Name of the step. Later steps use it to refer to the event that met the goal.
+    /// Name of this lesson step. Later steps use it to refer to the event that met the task's goal.
     pub name: String,
-    /// Name of an earlier step, or of a run in an earlier `Compare` step. This step continues from
-    /// its final state.
+    /// Continues the simulation from where the named lesson step, or the named run of an earlier
+    /// side-by-side comparison, ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// The node that is selected when the task starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub select: Option<Who>,
-    /// Key bindings that override the lab's during this task.
+    /// Fault-injection key bindings that override the default ones during this task.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub keys: Vec<Key>,
     /// Maximum number of faults that the learner may inject. Unlimited by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faults: Option<u32>,
-    /// The instructions.
+    /// The instructions shown to the learner.
     pub task: String,
     /// The condition that completes the task.
     pub goal: Predicate,
@@ -216,7 +220,7 @@ pub struct Task {
     /// The diagram shown during this step. Defaults to the lesson's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub picture: Option<Picture>,
-    /// Quantities that are shown prominently for each run.
+    /// Metrics of the run to display prominently during this lesson step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub measures: Vec<Measure>,
 }
@@ -225,8 +229,8 @@ pub struct Task {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Key {
-    /// The keys to press, as in the lab: a digit for the fault class and a letter for its variant,
-    /// such as `4s`. The letter is omitted if the class has only one variant.
+    /// The keys to press, as in free play: a digit for the fault class and a letter for its
+    /// variant, such as `4s`. The letter is omitted if the class has only one variant.
     pub key: String,
     /// The fault to inject. The selected node replaces its target, unless the target is a group.
     pub does: FaultSpec,
@@ -244,16 +248,16 @@ pub enum Move {
     Inject(FaultSpec),
     /// Injects a fault that heals after the given duration.
     For(Span, FaultSpec),
-    /// Presses one of the task's own keys: `Press("4s")`.
+    /// Presses a key binding that the task defines in `keys`: `Press("4s")`.
     Press(String),
     /// Heals a fault, by its number in the run.
     Heal(FaultId),
-    /// Turns a switch on or off.
+    /// Turns a feature switch, such as `fencing`, on or off.
     Set {
-        /// Name of the switch.
+        /// Name of the feature switch, such as `fencing`.
         #[serde(deserialize_with = "crate::mechanisms::deserialize_switch")]
         switch: String,
-        /// The new state.
+        /// Whether to turn the feature switch on or off.
         on: bool,
     },
     /// Advances simulated time by the given duration.
@@ -264,10 +268,10 @@ pub enum Move {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Watch {
-    /// Name of the step. Later steps use it to refer to the event at which the run paused.
+    /// Name of this lesson step. Later steps use it to refer to the event at which the run paused.
     pub name: String,
-    /// Name of an earlier step, or of a run in an earlier `Compare` step. This step continues from
-    /// its final state.
+    /// Continues the simulation from where the named lesson step, or the named run of an earlier
+    /// side-by-side comparison, ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// Text that tells the learner what to look at.
@@ -282,7 +286,7 @@ pub struct Watch {
     /// The diagram shown during this step. Defaults to the lesson's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub picture: Option<Picture>,
-    /// Quantities that are shown prominently for each run.
+    /// Metrics of the run to display prominently during this lesson step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub measures: Vec<Measure>,
 }
@@ -291,16 +295,16 @@ pub struct Watch {
 /// regarded as the system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Tag {
-    /// The adjudged cause of an error.
+    /// The adjudged or hypothesised cause of an error.
     Fault,
-    /// The part of the state that may lead to a failure.
+    /// The part of the system's state that may lead to a failure.
     Error,
     /// A deviation of the delivered service from correct service.
     Failure,
 }
 
 impl Tag {
-    /// All tags, in causal order.
+    /// Fault, error and failure, in causal order.
     pub const ALL: [Tag; 3] = [Tag::Fault, Tag::Error, Tag::Failure];
 
     /// Returns the lower-case name.
@@ -317,20 +321,22 @@ impl Tag {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Label {
-    /// Name of the step. Later steps use it to refer to the event.
+    /// Name of this lesson step. Later steps use it to refer to the event that the learner
+    /// classified.
     pub name: String,
-    /// Name of an earlier step, or of a run in an earlier `Compare` step. This step continues from
-    /// its final state.
+    /// Continues the simulation from where the named lesson step, or the named run of an earlier
+    /// side-by-side comparison, ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
-    /// The event to classify.
+    /// The predicate that finds the event that the learner must classify as a fault, an error or a
+    /// failure.
     pub event: Predicate,
     /// The component that is regarded as the system when the event is classified: `the disk`, `the
     /// replica`, `the store`.
     pub boundary: String,
     /// Whether the event is a fault, an error or a failure for the component named in `boundary`.
     pub answer: Tag,
-    /// Explanation of the answer.
+    /// Explanation of why the event is a fault, an error or a failure.
     pub reason: String,
     /// The diagram shown during this step. Defaults to the lesson's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -345,15 +351,15 @@ pub struct Label {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Explain {
-    /// Name of the step.
+    /// The name by which later lesson steps refer to this one.
     pub name: String,
-    /// Name of an earlier step, or of a run in an earlier `Compare` step. This step continues from
-    /// its final state.
+    /// Continues the simulation from where the named lesson step, or the named run of an earlier
+    /// side-by-side comparison, ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// The text, in Markdown.
     pub text: String,
-    /// Events of this run that the text refers to. They are listed below it.
+    /// Events of the run that this lesson step's text refers to. They are listed below the text.
     #[serde(default)]
     pub events: Vec<Named>,
     /// Data from the run to show below the text.
@@ -363,18 +369,18 @@ pub struct Explain {
     /// timeline ends. If the event does not occur in a run, the timeline says so.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lanes: Vec<Named>,
-    /// Name of an earlier prediction to compare with the outcome.
+    /// Name of an earlier `Predict` step whose answer is shown next to the actual outcome.
     #[serde(default)]
     pub compares: Option<String>,
     /// The diagram shown during this step. Defaults to the lesson's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub picture: Option<Picture>,
-    /// Quantities that are shown prominently for each run.
+    /// Metrics of the run to display prominently during this lesson step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub measures: Vec<Measure>,
 }
 
-/// A named event.
+/// An event of the run, identified by a predicate and given a name for use in lesson text.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Named {
@@ -388,7 +394,7 @@ pub struct Named {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct End {
-    /// Name of the step.
+    /// Name of this lesson step. Defaults to `end`.
     #[serde(default = "end")]
     pub name: String,
     /// The skill learned, as a phrase that follows `You can now`: `say what a silent server may be
@@ -397,13 +403,14 @@ pub struct End {
     /// Name of the next lesson. Defaults to the next one in the course.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
-    /// The terms that the lesson taught.
+    /// The glossary terms that the lesson taught.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub terms: Vec<String>,
-    /// One sentence that the learner could say in a design review.
+    /// The lesson's main point, as one sentence that the learner could say in a design review.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub takeaway: Option<String>,
-    /// A built-in incident that shows the lesson's subject. The last page offers to replay it.
+    /// Name of a built-in real-world incident that illustrates the lesson. The last page offers to
+    /// replay it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub incident: Option<String>,
     /// The diagram shown on the lesson's last page. By default there is none.

@@ -16,7 +16,7 @@ pub enum Picture {
     Chain,
     /// The sides of a network partition.
     Network,
-    /// Each node's queue.
+    /// The request queue of each node.
     Queues,
     /// Request latency over time.
     Latency,
@@ -26,14 +26,14 @@ pub enum Picture {
     Messages,
     /// What an operator can see: alarms and latency, but no fault.
     Symptoms,
-    /// The nine failure classes.
+    /// An overview of the nine failure classes.
     Taxonomy,
-    /// No picture, because the text is not about a run.
+    /// No diagram, for lesson text that is not about a run.
     Off,
 }
 
 impl Picture {
-    /// Returns whether the picture shows a run.
+    /// Returns whether the diagram displays data from a simulation run.
     pub(crate) const fn shows_run(self) -> bool {
         !matches!(self, Picture::Taxonomy | Picture::Off)
     }
@@ -43,31 +43,34 @@ impl Picture {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Measure {
-    /// Leaders elected.
+    /// Number of leader elections won.
     Elections,
     /// Times that a monitor reported a node as unhealthy.
     Alarms,
     /// The highest latency of a response.
     Slowest,
-    /// Requests that succeeded, however late.
+    /// Number of requests that succeeded, including those that missed the latency SLO.
     Completed,
-    /// Responses that missed the SLO.
+    /// Number of responses that missed the latency SLO.
     Slow,
     /// Requests that timed out at the client.
     TimedOut,
     /// Requests that the service refused or aborted.
     Rejected,
-    /// Nodes that have not crashed.
+    /// Number of nodes that have not crashed.
     Running,
     /// The length of a node's queue.
     Queue(Who),
-    /// A label, and a condition whose occurrences are counted.
+    /// A custom counter: its label, and the predicate whose matching events it counts.
     Count(String, Predicate),
-    /// A label, and the name of a property whose ongoing violations are counted.
+    /// A custom counter: its label, and the name of the property whose ongoing violations it
+    /// counts.
     Ongoing(String, String),
-    /// A label, and a condition. The value is the time until the condition first held.
+    /// A custom duration: its label and a predicate. The value is the time until the predicate
+    /// first held.
     Time(String, Predicate),
-    /// The name of an event, and a measure that covers only the period since that event.
+    /// Restricts the nested metric to the period since the event that a lesson step recorded under
+    /// this name.
     After(String, Box<Measure>),
 }
 
@@ -89,15 +92,17 @@ impl LessonStep {
     }
 }
 
-/// Live data from the run to show on a page.
+/// Live data from the run to show on a lesson page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub enum Shown {
-    /// The values written to a key since an event, in log order, and the latest read.
+    /// The values written to one key of the store since a given event, in log order, and the result
+    /// of the latest read.
     Values {
-        /// The key's number, such as 1 for `k1`.
+        /// Number of the store key whose values are shown, such as 1 for `k1`.
         key: u64,
-        /// The named event at which the history starts.
+        /// Name of an event recorded by an earlier lesson step. Only writes since that event are
+        /// shown.
         since: String,
     },
     /// The number of requests waiting in a node's queue.

@@ -15,16 +15,18 @@ pub const PROBES_MAX: usize = 4;
 pub struct Probe {
     /// Description of the experiment, such as `Wait three more seconds`.
     pub tries: String,
-    /// A setting that applies from the start of the run, in `--set` syntax.
+    /// A scenario override for this experiment, in `--set` syntax. It applies from the start of the
+    /// run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub with: Option<String>,
     /// The actions that the experiment applies to the run, such as injecting a fault or waiting.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub change: Vec<Move>,
-    /// The event that is the experiment's result. The search for it starts at the last action in
-    /// `change`.
+    /// The predicate that finds the experiment's result event. The search starts at the last action
+    /// in `change`.
     pub finds: Predicate,
-    /// Description of the result. `{seen.…}` placeholders refer to the event that was found.
+    /// Description of the experiment's result. `{seen.…}` placeholders refer to the event that
+    /// `finds` matched.
     pub text: String,
 }
 

@@ -1,23 +1,24 @@
-//! Determines the run that each lesson step uses. Most steps continue from the previous one, some
-//! return to an earlier one, and a question may have its own run.
+//! Determines which simulation state each lesson step starts from. Most steps continue from the
+//! previous step, some return to an earlier step's state, and a question may have its own run.
 
 use std::collections::BTreeSet;
 
 use super::{Lesson, LessonStep};
 
-/// The point in a run from which a step continues.
+/// The simulation state from which a lesson step starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Origin {
     /// The start of the lesson.
     Beginning,
-    /// The end of the step with this index.
+    /// The state at the end of the lesson step with this index.
     End(usize),
-    /// One of the runs of a `Compare` step: the index of the step, then the index of the run.
+    /// The final state of one run in a side-by-side comparison: the index of the `Compare` step,
+    /// then the index of the run.
     Run(usize, usize),
 }
 
 impl Lesson {
-    /// Returns the point from which the step at index `at` continues.
+    /// Returns the simulation state from which the lesson step at index `at` starts.
     pub(crate) fn origin(&self, at: usize) -> Origin {
         if let Some(compared) = self.recalls(at) {
             return Origin::Run(compared, 0);
@@ -29,12 +30,13 @@ impl Lesson {
         })
     }
 
-    /// Resolves the name of a step or comparison run among the steps before the index `before`.
+    /// Returns the simulation state that `name` refers to. `name` is that of a lesson step, or of a
+    /// run in a side-by-side comparison, that comes before the step at index `before`.
     pub(crate) fn named(&self, name: &str, before: usize) -> Option<Origin> {
         self.beats[..before].iter().enumerate().find_map(|(at, step)| {
             if step.name() == name {
-                // A step that uses separate runs leaves the main run unchanged, so its name refers
-                // to the state that it started from.
+                // A lesson step that uses its own runs, such as a comparison, leaves the main run
+                // unchanged, so its name refers to the state that it started from.
                 return Some(if self.uses_side_runs(at) {
                     self.origin(at)
                 } else {
@@ -66,7 +68,8 @@ impl Lesson {
             || self.recalls(at).is_some()
     }
 
-    /// Lists the event names that are defined by the steps leading up to the point `until`.
+    /// Lists the names of the events recorded by the lesson steps that lead up to the state
+    /// `until`.
     pub(crate) fn events(&self, until: Origin) -> BTreeSet<&str> {
         let mut events = BTreeSet::new();
         let mut here = until;
@@ -84,7 +87,7 @@ impl Lesson {
 }
 
 impl LessonStep {
-    /// Lists the event names that the step defines.
+    /// Lists the names under which this lesson step records events for later steps to refer to.
     pub(crate) fn events(&self) -> Vec<&str> {
         match self {
             LessonStep::Do(_)
@@ -103,7 +106,8 @@ impl LessonStep {
         }
     }
 
-    /// Returns the names of the runs that the step compares.
+    /// Returns the names of the runs that this lesson step shows side by side, if it is a
+    /// comparison.
     pub(crate) fn runs(&self) -> impl Iterator<Item = &str> {
         let runs = match self {
             LessonStep::Compare(compare) => &compare.runs[..],

@@ -17,20 +17,21 @@ pub enum Field {
     Time,
     /// The node or client involved.
     Who,
-    /// The term or epoch.
+    /// The leadership term or epoch of the event.
     Term,
     /// Description of the event.
     Text,
     /// Id of the trace record.
     Event,
-    /// The latency or other duration.
+    /// The duration associated with the event, such as a request's latency.
     Took,
     /// Number of matching events.
     Count,
 }
 
-/// The fields that a placeholder can use, by name. Two are meant for `Compare` steps: `same` is the
-/// number of events that the runs share, and `parts` is the time at which they diverge.
+/// The event fields that a placeholder such as `{back.time}` can use, by name. Two are meant for
+/// side-by-side comparisons: `same` is the number of events that the runs share, and `parts` is the
+/// time at which they diverge.
 pub const FIELDS: [(&str, Field); 9] = [
     ("time", Field::Time),
     ("who", Field::Who),
@@ -43,22 +44,24 @@ pub const FIELDS: [(&str, Field); 9] = [
     ("parts", Field::Time),
 ];
 
-/// Prefix of a field that gives the time between two events: `{over.since.silent}`.
+/// Prefix of a placeholder field that gives the time between two named events. `{b.since.a}` is the
+/// time from event `a` to event `b`.
 pub const SINCE: &str = "since.";
 
-/// The name by which feedback refers to the event that confirms or refutes an answer.
+/// The event name that placeholders in answer feedback use, as in `{seen.time}`, for the event that
+/// confirms or refutes the answer.
 pub const SEEN: &str = "seen";
 /// The name by which placeholders refer to the run's settings: `{run.nodes}`.
 pub const RUN: &str = "run";
 /// The settings that placeholders can refer to.
 pub const SETTINGS: [&str; 4] = ["nodes", "majority", "seed", "clients"];
 
-/// A segment of a template.
+/// A parsed piece of a text template: literal text or a placeholder.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Piece<'a> {
     /// Literal text.
     Words(&'a str),
-    /// A placeholder: the event's name and the field's name.
+    /// A placeholder such as `{back.time}`, split into the event name and the field name.
     Slot(&'a str, &'a str),
 }
 
@@ -100,7 +103,7 @@ fn is_plain(name: &str) -> bool {
     !name.is_empty() && name.chars().all(|c| c.is_alphanumeric() || matches!(c, '-' | '_'))
 }
 
-/// Looks up a field by its name.
+/// Looks up a placeholder field, such as `time`, by its name.
 pub fn field(name: &str) -> Option<Field> {
     FIELDS.iter().find(|(known, _)| *known == name).map(|(_, field)| *field)
 }
@@ -108,9 +111,10 @@ pub fn field(name: &str) -> Option<Field> {
 /// The values from which placeholders are filled.
 #[derive(Clone, Copy, Debug)]
 pub struct Filling<'a> {
-    /// The named events.
+    /// The events that lesson steps have recorded, keyed by the name that placeholders use.
     pub marks: &'a Marks,
-    /// The event that `{seen.…}` refers to.
+    /// The event that confirms or refutes the learner's answer, which `{seen.…}` placeholders refer
+    /// to.
     pub seen: Option<&'a Match>,
     pub scenario: &'a Scenario,
     pub seed: u64,

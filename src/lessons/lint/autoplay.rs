@@ -13,8 +13,8 @@ use crate::lessons::tutor::Tutor;
 pub enum Answers {
     /// Always choose the right answer.
     Right,
-    /// Always choose the wrong answer with this index among the wrong ones, or the last if there
-    /// are fewer.
+    /// Always choose the wrong option with this index, counting only wrong options. If a question
+    /// has too few, choose its last wrong option.
     Wrong(usize),
     /// Skip every question.
     Skipped,
@@ -26,16 +26,16 @@ pub struct Choices {
     /// How to answer multiple-choice questions, including those that ask whether an event is a
     /// fault, an error or a failure.
     pub answers: Answers,
-    /// Index of the solution to use for each task. The last is used if there are fewer.
+    /// Index of the reference solution to use for each task. A task with too few solutions uses its
+    /// last one.
     pub solution: usize,
 }
 
 /// A problem found while playing a lesson.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Trouble {
-    /// Index of the step.
+    /// Index of the lesson step at which the problem occurred.
     pub beat: usize,
-    /// The kind of problem.
     pub what: TroubleKind,
 }
 
@@ -44,32 +44,32 @@ pub struct Trouble {
 pub enum TroubleKind {
     /// A task's goal already holds before any action.
     DoneBefore,
-    /// The solution with this index does not complete its task.
+    /// The reference solution with this index does not meet its task's goal.
     Unsolved(usize),
-    /// The awaited condition never holds.
+    /// The condition that a lesson step waits for does not hold within its time limit.
     Unseen,
-    /// The event to classify does not occur.
+    /// The event that the learner is asked to classify does not occur in the run.
     NoEvent,
     /// A placeholder or event that the page refers to is missing from the run.
     Missing(String),
-    /// The tutor rejected an input, for this reason.
+    /// The lesson runner rejected an input, with this message.
     Stuck(&'static str),
 }
 
 /// The result of playing a lesson.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Transcript {
-    /// Each page in its final state.
+    /// Every page of the lesson, as it appeared just before the player moved on.
     pub pages: Vec<Page>,
-    /// The problems found.
+    /// The problems found while playing the lesson.
     pub troubles: Vec<Trouble>,
     /// Whether the lesson reached its end.
     pub over: bool,
-    /// The progress that would be saved.
+    /// The learner progress that this playthrough would save.
     pub progress: LessonProgress,
-    /// The run's final position.
+    /// Position of the simulation when the playthrough ended.
     pub end: Start,
-    /// Digest of the whole run.
+    /// Hash of the run's whole trace.
     pub digest: u64,
 }
 
@@ -83,8 +83,8 @@ impl Transcript {
 /// Plays a lesson to its end.
 pub fn play(lesson: &Lesson, choices: Choices) -> Transcript {
     let (mut tutor, mut session) = Tutor::as_written(lesson.clone(), LessonProgress::default());
-    // The tutor simulates ahead only so that the UI can choose a playback speed. There is no UI
-    // here, so skip that work.
+    // Simulating ahead serves only to let the UI choose a playback speed. There is no UI here, so
+    // skip that work.
     tutor.simulates_ahead = false;
     let mut transcript = Transcript::default();
     while !tutor.is_over() {
@@ -121,7 +121,8 @@ pub fn play(lesson: &Lesson, choices: Choices) -> Transcript {
     transcript
 }
 
-/// Performs the learner's actions for the current step. Returns whether the lesson can continue.
+/// Performs the learner's actions for the current lesson step. Returns whether the lesson can
+/// continue.
 pub(super) fn live(
     tutor: &mut Tutor,
     session: &mut Session,

@@ -41,7 +41,8 @@ const NUMBER_WORDS: [&str; 21] = [
 ];
 const LEADING_ROLES: [&str; 4] = ["leader", "primary", "coordinator", "commander"];
 
-/// A number, with its unit if that matters.
+/// A number from a lesson's text or from its run, tagged with its unit: none, milliseconds or
+/// nodes.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Quantity {
     Plain(f64),
@@ -49,8 +50,9 @@ enum Quantity {
     Nodes(f64),
 }
 
-/// What was true at any moment of one lesson step, in any of its runs. The node names and numbers
-/// in the step's text are checked against this.
+/// The facts observed during one lesson step, such as which nodes were leaders or crashed,
+/// collected over all its runs. The node names and numbers in the step's text are checked against
+/// them.
 #[derive(Clone, Debug, Default)]
 struct Facts {
     shows_run: bool,
@@ -115,8 +117,8 @@ pub(crate) fn check(lesson: &Lesson) -> Vec<Problem> {
         if !facts[*at].shows_run || is_incident || is_wrong_option(&lesson.beats[*at], rest) {
             continue;
         }
-        // A prediction describes what will happen, so check its text against every step up to the
-        // one that reveals the outcome.
+        // A prediction describes what will happen, so check its text against every lesson step up
+        // to the one that reveals the outcome.
         let last = lesson.explanation(*at).unwrap_or(*at);
         let facts = facts[*at..=last].iter().fold(facts[*at].clone(), Facts::merge);
         let known = [settings(lesson, &lesson.beats[*at]), facts.measured.clone()].concat();
@@ -137,8 +139,8 @@ fn is_wrong_option(beat: &LessonStep, path: &[Step]) -> bool {
 
 type Finding = (String, String);
 
-/// Checks a word that names a node, client or monitor, and the claim that the surrounding words
-/// make about it.
+/// If `words[index]` names a node, client or monitor, checks that it exists and that claims about
+/// it, such as "n1 is the leader", are true in the run.
 fn member(words: &[String], index: usize, facts: &Facts) -> Option<Finding> {
     let who = address(&words[index])?;
     let list = |members: &BTreeSet<Address>| {
@@ -186,13 +188,13 @@ fn in_millis(value: f64, unit: &str) -> Option<Quantity> {
     }
 }
 
-/// Checks a word that is a number.
+/// If `words[index]` is a number, checks that it matches a setting or measurement of the run.
 fn number(words: &[String], index: usize, facts: &Facts, known: &[Quantity]) -> Option<Finding> {
     let word = |index: usize| words.get(index).map_or("", String::as_str);
     let (numeral, is_percent) =
         word(index).strip_suffix('%').map_or((word(index), false), |n| (n, true));
     let number = value(numeral)?;
-    // In "150 to 300 ms", the unit of the second number is also that of the first.
+    // Find the number's unit. In a range such as "150 to 300 ms", it follows the second number.
     let unit = word(if word(index + 1) == "to" { index + 3 } else { index + 1 });
     let is_known = |quantity: Quantity| known.iter().any(|known| is_same(*known, quantity));
     let before = index.checked_sub(1).map_or("", word);
@@ -253,7 +255,7 @@ fn settings(lesson: &Lesson, beat: &LessonStep) -> Vec<Quantity> {
     tokens.flat_map(|token| token.split("..")).filter_map(setting).collect()
 }
 
-/// Reads a token such as `150ms`, `0.5` or `7nodes`.
+/// Parses a number with an optional unit, such as `150ms`, `0.5` or `7nodes`.
 fn setting(token: &str) -> Option<Quantity> {
     let (number, unit) = token.split_at(token.find(char::is_alphabetic).unwrap_or(token.len()));
     let number = value(number)?;

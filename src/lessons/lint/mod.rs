@@ -17,8 +17,8 @@ use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::{Problem, Report};
 
-/// Maximum number of words that a step shows before the learner acts (about half a minute of
-/// reading).
+/// Maximum number of words that a lesson step may show before the learner acts (about half a minute
+/// of reading).
 pub const BEAT_WORDS_MAX: usize = 80;
 /// Assumed reading speed. It is deliberately low, because not all learners read in their first
 /// language.
@@ -93,8 +93,8 @@ fn words(text: &str) -> usize {
     text.split_whitespace().count()
 }
 
-/// Lists the playthroughs of a lesson: each solution with correct answers, each solution with each
-/// wrong answer, and one with all questions skipped.
+/// Lists the combinations of choices with which to test a lesson: each task solution with correct
+/// answers, each task solution with each wrong answer, and one with all questions skipped.
 pub fn every_way(lesson: &Lesson) -> Vec<Choices> {
     let solutions = lesson.beats.iter().map(|step| match step {
         LessonStep::Do(task) => task.solutions.len(),
@@ -189,8 +189,8 @@ fn missing(lesson: &Lesson, step: usize, what: &str) -> Option<Vec<Step>> {
     let of = |k: usize| [Field("beats"), Item(k)];
     let place = match &lesson.beats[step] {
         LessonStep::Explain(explain) => {
-            // If `what` is a placeholder such as `back.time`, report it at the definition of its
-            // event, `back`.
+            // If `what` is a placeholder such as `back.time`, report the problem where the lesson
+            // defines the event `back`.
             let name = what.split_once('.').map_or(what, |(name, _)| name);
             let event = explain.events.iter().position(|event| event.name == name);
             if let Some(event) = event {

@@ -7,7 +7,7 @@ use crate::lab::{Problem, Report};
 use crate::lessons::format::list_texts::texts;
 use crate::lessons::read::read_with_problems;
 
-/// Recommended maximum number of words that a step shows before the learner acts.
+/// Recommended maximum number of words that a lesson step shows before the learner acts.
 pub const STEP_WORDS_MAX: usize = 60;
 /// Recommended maximum number of words in a sentence.
 pub const SENTENCE_WORDS_MAX: usize = 25;

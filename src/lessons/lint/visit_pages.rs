@@ -8,8 +8,8 @@ use crate::lessons::page::Input;
 use crate::lessons::progress::{Answer, LessonProgress};
 use crate::lessons::tutor::{CONFIDENCE_MAX, Tutor};
 
-/// Plays a lesson, and calls `visit` for each step as it begins and ends, with all its hints and
-/// probes, and with the feedback for each answer.
+/// Plays a lesson and calls `visit` on every page that it can show: the start and end of each step,
+/// its hints and experiments, and the feedback for each answer.
 pub(crate) fn walk(lesson: &Lesson, visit: &mut dyn FnMut(&Tutor, &Session)) {
     let (mut tutor, mut session) = Tutor::as_written(lesson.clone(), LessonProgress::default());
     tutor.simulates_ahead = false;

@@ -46,22 +46,24 @@ pub type Done = (u64, RunCommand);
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Step {
-    /// The user commands issued during the step.
+    /// The user commands issued during the lesson step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub acts: Vec<Done>,
-    /// Position of the run at the end of the step.
+    /// Position of the simulation at the end of the lesson step.
     pub end: Start,
 }
 
 impl Step {
-    /// Captures the commands and the end position of `session` since the snapshot `began`.
+    /// Records the user commands issued since the snapshot `began`, and the current position of
+    /// `session`.
     pub fn of(began: &Session, session: &Session) -> Step {
         let new = session.acts().iter().filter(|(at, _)| *at > began.clock());
         let commands = new.map(|(at, command)| (at.0, command.clone())).collect();
         Step { acts: commands, end: Start::of(session) }
     }
 
-    /// Replays the step on `session`.
+    /// Replays the lesson step's user commands on `session`, and advances it to where the step
+    /// ended.
     pub fn again(&self, session: &mut Session) {
         go_on(session, &self.acts, self.end);
     }

@@ -16,12 +16,12 @@ use serde::{Deserialize, Serialize};
 use super::conditions::Match;
 use crate::sim::{Address, EventId, Instant, Span};
 
-/// The newest supported format version. Progress that the first release can read is written as
-/// version 1, so that downgrading loses nothing.
+/// The newest supported version of the progress file format. Progress that uses no version 2 fields
+/// is written as version 1, so that older releases can still read it.
 pub const VERSION: u32 = 2;
 /// Maximum size of a progress file, in bytes. This program never writes a larger one.
 pub const BYTES_MAX: usize = 8 << 20;
-/// Maximum number of characters stored for the reason for an answer.
+/// Maximum number of characters stored of the reason that a learner types to justify an answer.
 pub const REASON_CHARS_MAX: usize = 200;
 
 /// The saved progress of one learner.
@@ -43,10 +43,10 @@ impl Default for Progress {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LessonProgress {
-    /// Hash of the lesson. A mismatch means that the lesson has changed, so resuming must play it
-    /// again up to the saved step.
+    /// Hash of the lesson's content when this progress was saved. If the lesson has changed since,
+    /// resuming must play it again up to the saved step.
     pub lesson: u64,
-    /// The highest number of steps finished so far.
+    /// The highest number of lesson steps that the learner has finished in any attempt.
     pub reached: usize,
     /// Number of times that the lesson was completed.
     pub finished: u32,
@@ -71,7 +71,7 @@ pub struct Answer {
     pub right: bool,
     /// The misconception behind a wrong answer.
     pub misconception: Option<String>,
-    /// The learner's reason, in their own words.
+    /// The learner's justification of the answer, in their own words.
     pub reason: Option<String>,
 }
 
@@ -79,22 +79,25 @@ pub struct Answer {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Place {
-    /// Position of the run at the start of each step, ending with the step to resume.
+    /// Position of the simulation at the start of each lesson step, up to and including the step at
+    /// which the lesson resumes.
     pub starts: Vec<Start>,
-    /// The user commands issued before the step to resume.
+    /// The user commands issued before the lesson step at which the lesson resumes.
     pub acts: Vec<Done>,
-    /// The named events recorded so far.
+    /// The events that lesson steps have recorded so far, keyed by the name that later steps use
+    /// for them.
     pub marks: BTreeMap<String, KeptMatch>,
-    /// The user commands and end position of each finished step. It replaces `acts` if some step
-    /// went back to an earlier run, because one list of commands cannot reproduce that.
+    /// The user commands and final simulation position of each finished lesson step. Used instead
+    /// of `acts` if a step went back to an earlier state, which one list of commands cannot
+    /// reproduce.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<Step>,
 }
 
 impl Place {
-    /// Creates a resume point. If every step continued where the previous one ended, it is stored
-    /// in the older form (`starts` and `commands`, without `steps`), which faultlab's first
-    /// release can read.
+    /// Creates a resume point. If every lesson step continued where the previous one ended, it is
+    /// stored in format version 1 (`starts` and `acts`, without `steps`), which older releases can
+    /// read.
     pub(super) fn new(
         starts: Vec<Start>,
         steps: Vec<Step>,
@@ -108,7 +111,7 @@ impl Place {
         Place { starts, acts: Vec::new(), marks, steps }
     }
 
-    /// Returns the user commands and end position of each finished step.
+    /// Returns the user commands and final simulation position of each finished lesson step.
     pub(super) fn steps(&self) -> Vec<Step> {
         if !self.steps.is_empty() {
             return self.steps.clone();
@@ -123,7 +126,8 @@ impl Place {
     }
 }
 
-/// The serialized form of a named event.
+/// The serialized form of a `Match`: an event that a lesson step recorded for later steps to refer
+/// to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct KeptMatch {
@@ -209,7 +213,8 @@ impl Progress {
     /// # Errors
     /// Fails if the text is malformed, too large, or in a newer format.
     pub fn read(text: &str) -> Result<Progress, Damage> {
-        /// The field that all format versions share.
+        /// The one field that all versions of the progress file share. It is parsed first, to
+        /// detect a newer format.
         #[derive(Deserialize)]
         struct Version {
             version: u32,
@@ -263,8 +268,8 @@ impl LessonProgress {
     pub fn merge(&mut self, other: LessonProgress) {
         for (name, answer) in other.answers {
             let first = self.answers.entry(name).or_insert_with(|| answer.clone());
-            // The learner types a reason after answering, so an earlier save of the same answer may
-            // lack it. Fill it in from the other copy.
+            // The learner types a justification after answering, so an earlier save of the same
+            // answer may lack it. Take it from the progress being merged in.
             if first.reason.is_none() && first.choice == answer.choice {
                 first.reason = answer.reason;
             }

@@ -13,7 +13,7 @@ const GAP_MAX: u32 = 64;
 pub struct Due {
     /// The due date, in days since the Unix epoch.
     pub day: u32,
-    /// The interval that leads up to the due date, in days.
+    /// The current review interval: days from the last review to the due date.
     pub gap: u32,
 }
 
@@ -34,7 +34,8 @@ impl LessonProgress {
         self.due.insert(step.to_owned(), next);
     }
 
-    /// Lists the due questions with their urgency, where 0 is the most urgent.
+    /// Lists the names of the questions that are due for review, each with its urgency (0 is the
+    /// most urgent).
     pub(crate) fn due_questions(&self, today: u32) -> impl Iterator<Item = (u8, &str)> {
         let urgency = |answer: &Answer| match (answer.right, answer.confidence) {
             (false, Some(3..)) => 0,

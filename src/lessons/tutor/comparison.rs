@@ -13,12 +13,13 @@ use crate::lessons::format::comparison::{Compare, Run};
 use crate::lessons::format::{LessonStep, Move};
 use crate::sim::{Address, EventId, EventKind, Instant, ProcessState, Record};
 
-/// The state of a comparison. The first run is the main session and is not stored here.
+/// The state of a side-by-side comparison of runs. The first run is the main session and is not
+/// stored here.
 #[derive(Clone, Debug)]
 pub struct Beside {
-    /// The names of all runs, including the first.
+    /// The names of all compared runs, including the first (the main session).
     pub names: Vec<String>,
-    /// All runs except the first.
+    /// The compared runs other than the first, which is the main session.
     pub others: Vec<ComparisonRun>,
     /// The nodes that are hidden from the learner.
     pub hidden: Vec<Address>,
@@ -30,14 +31,14 @@ pub struct Beside {
     same: u32,
     /// Whether the runs stop just before the first event that differs.
     until_parting: bool,
-    /// Whether the runs have reached `stop`.
+    /// Whether the runs have reached their stop time.
     pub(super) stands: bool,
-    /// Whether the stop condition is never met within the time limit.
+    /// Whether the comparison's stop condition is never met within its time limit.
     is_missed: bool,
 }
 
 impl Beside {
-    /// Describes how long the runs are identical, or when the first one diverges.
+    /// Returns a sentence that says up to what time the compared runs are identical.
     pub fn told(&self, now: Instant) -> String {
         if self.stands && self.until_parting {
             return format!("The runs are identical: {} events.", self.same);
@@ -46,7 +47,7 @@ impl Beside {
             self.others.iter().map(|comparison| comparison.shared.events).min().unwrap_or_default();
         let parting = self.others.iter().filter_map(|comparison| comparison.shared.parting);
         match parting.map(|parting| parting.at).filter(|at| *at < now).min() {
-            // Runs with different settings differ from the start.
+            // Say nothing if the runs share no events, as happens when their settings differ.
             _ if events == 0 => String::new(),
             Some(at) => format!("The runs are the same until {at}."),
             None => "The runs are the same so far.".to_owned(),
@@ -81,14 +82,14 @@ pub(crate) fn make(session: &mut Session, change: &Move) {
 impl Tutor {
     /// Returns the runs to display side by side, if any.
     pub fn beside(&self) -> Option<&Beside> {
-        // A single run is displayed this way only to hide nodes for a question. Once the question
-        // is answered, the normal view returns and reveals them.
+        // Use the side-by-side view for a single run only while a question hides some of its nodes.
+        // Once the question is answered, the normal view returns and reveals them.
         let is_told = |beside: &Beside| beside.others.is_empty() && !self.asks();
         self.beside.as_ref().filter(|beside| self.away.is_none() && !is_told(beside))
     }
 
-    /// Returns whether a question about the run is open, or will be once the runs stop. Until it is
-    /// answered, the run is shown without verdicts, which could reveal the answer.
+    /// Returns whether a question about the run is unanswered, or will be asked once the runs stop.
+    /// Meanwhile the screen omits the oracles' verdicts, which could reveal the answer.
     pub fn asks(&self) -> bool {
         let is_open = !matches!(self.stage, Stage::Ending | Stage::Closed | Stage::Missed);
         let is_open = is_open && !self.is_over() && self.away.is_none();
@@ -100,7 +101,8 @@ impl Tutor {
         matches!(self.beat(), LessonStep::Predict(_))
     }
 
-    /// Returns whether the names of the runs would reveal the answer.
+    /// Returns whether the names of the compared runs must be hidden, because they would reveal the
+    /// answer to the open question.
     fn hides_names(&self, beside: &Beside) -> bool {
         !beside.hidden.is_empty() && self.asks()
     }
@@ -137,8 +139,8 @@ impl Tutor {
         };
         let (compare, since) = (compare.clone(), session.clock());
         let mut runs: Vec<Session> = compare.runs.iter().map(|run| begin(run, session)).collect();
-        // Applying a change advances a run's clock slightly, so start all runs from the latest
-        // clock.
+        // Applying a run's scripted actions advances its clock slightly, so align all runs to the
+        // latest clock.
         let clock = runs.iter().map(Session::clock).max().unwrap_or(since);
         let hidden = self.hidden(session, compare.hide.as_ref());
         let end = since + compare.limit;
@@ -230,7 +232,8 @@ impl Tutor {
         });
     }
 
-    /// Returns the time at which the runs must stop, or `None` if the condition is never met.
+    /// Returns the time at which the compared runs must stop, or `None` if the `until` condition of
+    /// `compare` is never met.
     fn stop(
         &self,
         compare: &Compare,
@@ -262,9 +265,9 @@ impl Tutor {
         }
     }
 
-    /// Records where the runs diverge as named events, for use in later steps. The name of the
-    /// `Compare` step and that of its first run both refer to the earliest divergence. Every other
-    /// run's name refers to the point where it diverges from the first run.
+    /// Records where the runs diverge as named events, for use in later lesson steps. The earliest
+    /// divergence is stored under the names of the `Compare` step and of its first run. Each other
+    /// run's name refers to where it diverges from the first run.
     fn name_runs(&mut self, compare: &Compare, runs: &[Session], shared: &[Shared]) {
         let until = runs.iter().map(Session::clock).min().unwrap_or_default();
         let told = |shared: &Shared| {
@@ -282,7 +285,8 @@ impl Tutor {
         }
     }
 
-    /// Advances all runs in lockstep.
+    /// Advances all compared runs in lockstep towards `target`. Returns `false` if `moves_max`
+    /// simulation steps were not enough.
     pub(super) fn advance_all(
         &mut self,
         session: &mut Session,
@@ -316,7 +320,7 @@ fn wakes(run: &Session, nodes: &[Address], since: Instant) -> Option<Instant> {
     new.filter(wakes).last().map(|record| record.at)
 }
 
-/// Returns the earliest divergence from the reference run.
+/// Returns the earliest point at which any compared run diverges from the first run.
 fn first(shared: &[Shared]) -> Option<Divergence> {
     shared.iter().filter_map(|shared| shared.parting).min_by_key(|parting| parting.at)
 }

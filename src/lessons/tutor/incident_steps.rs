@@ -1,5 +1,5 @@
-//! The steps of a lesson about an incident: classifying the steps of its failure cascade, and
-//! choosing changes that would have mitigated it.
+//! Runs the lesson steps about a real-world incident: classifying the events of its failure
+//! cascade, and choosing changes that would have mitigated it.
 
 use super::page_writer::Writer;
 use super::{Stage, Tutor};
@@ -12,7 +12,7 @@ use crate::lessons::page::{Block, Input, Reply};
 use crate::lessons::progress::Answer;
 use crate::sim::Instant;
 
-/// How much the screen may show about one step of an incident's failure cascade without giving an
+/// How much the screen may show about one event in an incident's failure cascade without giving an
 /// answer away.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Visibility {
@@ -26,8 +26,9 @@ impl Tutor {
         self.lesson.scenario.incident().expect("checked when the lesson was read")
     }
 
-    /// Returns how much the screen may show about the cascade step `id`. It is hidden until the
-    /// lesson asks about it, and unlabelled until the learner has answered.
+    /// Returns how much the screen may show about the event `id` in the incident's failure cascade.
+    /// The event is hidden until the lesson asks about it, and unlabelled until the learner has
+    /// answered.
     pub(crate) fn visibility(&self, id: &str) -> Visibility {
         let asks =
             |step: &LessonStep| matches!(step, LessonStep::Classify(asked) if asked.step == id);
@@ -38,8 +39,8 @@ impl Tutor {
         }
     }
 
-    /// For a `Classify` step, advances the run until the cascade step to be classified occurs.
-    /// Returns `false` if it never does.
+    /// For a `Classify` step, advances the run until the incident event that the learner must
+    /// classify occurs. Returns `false` if it never does.
     pub(super) fn reach_step(&self, session: &mut Session) -> bool {
         let LessonStep::Classify(asked) = self.beat() else { return true };
         let incident = self.incident();
@@ -52,7 +53,8 @@ impl Tutor {
         appears.is_some_and(|at| session.advance_to(Instant(at as u64 * PERIOD.0), u64::MAX))
     }
 
-    /// Handles input specific to `Classify` and `Choose` steps. Returns `None` for any other input.
+    /// Handles input for the lesson steps about an incident (`Classify` and `Choose`). Returns
+    /// `None` if the input is not specific to them.
     pub(super) fn exam_input(
         &mut self,
         session: &mut Session,
@@ -101,7 +103,8 @@ impl Tutor {
         Some(Ok(()))
     }
 
-    /// Replaces the session with a complete run of the incident that has the chosen changes.
+    /// Replaces the session with a complete rerun of the incident with the what-if changes that the
+    /// learner chose, and checks it against the task's goal.
     fn rerun(&mut self, task: &Choose, session: &mut Session) -> Result<(), &'static str> {
         let incident = self.incident();
         let names: Vec<String> = self.tried.keys().map(|k| task.offers[*k].clone()).collect();
@@ -114,7 +117,8 @@ impl Tutor {
         Ok(())
     }
 
-    /// Lists the available actions in a `Classify` or `Choose` step.
+    /// Lists the actions available to the learner in a lesson step about an incident, each as its
+    /// input, key and label.
     pub(super) fn exam_offers(&self) -> Vec<(Input, String, &'static str)> {
         let digits = |count: usize, does| (Input::Digit(count as u8), format!("1-{count}"), does);
         let key = |input, key: &str, does| (input, key.to_owned(), does);
@@ -138,7 +142,8 @@ impl Tutor {
         }
     }
 
-    /// Returns the inputs that answer the current step correctly or incorrectly.
+    /// Returns the inputs that answer the current `Classify` step, correctly if `is_right`. Any
+    /// other kind of step is skipped.
     pub(crate) fn exam_answer(&self, is_right: bool) -> Vec<Input> {
         let digit = |index: usize| Input::Digit(index as u8 + 1);
         match self.beat() {

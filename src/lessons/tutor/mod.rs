@@ -29,23 +29,24 @@ use super::progress::{Answer, LessonProgress, REASON_CHARS_MAX};
 use crate::lab::{Seek, Session};
 use crate::sim::{Instant, Span};
 
-/// The highest confidence level.
+/// The highest confidence level that a learner can give with an answer (3 means certain).
 pub const CONFIDENCE_MAX: u8 = 3;
 
-/// The state of the current step.
+/// The state of the current lesson step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Stage {
-    /// Waiting for the learner or for the run.
+    /// The lesson step is waiting for the learner's input or for an event in the run.
     Open,
-    /// This option was selected, and the step is waiting for the confidence level.
+    /// The learner selected the answer option with this index, and must now say how confident they
+    /// are.
     Chosen(usize),
-    /// The answer is final, and the learner may give a reason.
+    /// The answer is final, and the learner may type a justification.
     Reason,
     /// The answer is final, and the run is playing to its outcome.
     Ending,
     /// The step is complete, and the learner may continue.
     Closed,
-    /// The expected event did not occur.
+    /// The event that the lesson step expected did not occur in the run.
     Missed,
 }
 
@@ -55,15 +56,16 @@ pub struct Tutor {
     pub(super) lesson: Lesson,
     pub(super) at: usize,
     pub(super) stage: Stage,
-    /// The named events of all runs.
+    /// The events that lesson steps have recorded by name, across all of the lesson's runs.
     pub(super) marks: Marks,
-    /// The named events of the current run.
+    /// The subset of `marks` (events that lesson steps have recorded by name) that occurred in the
+    /// current run.
     pub(super) here: Marks,
     /// Snapshot of the run at the start of the lesson.
     pub(super) beginning: Session,
-    /// Snapshot of the run at the start of each step, ending with the current one.
+    /// Snapshots of the run at the start of each lesson step, up to and including the current step.
     pub(super) starts: Vec<Session>,
-    /// The user commands and end position of each step before the current one.
+    /// The user commands and final simulation position of each lesson step before the current one.
     pub(super) steps: Vec<Step>,
     /// Other runs that steps can refer to by name: the final states of earlier steps, and the runs
     /// of `Compare` steps.
@@ -74,21 +76,24 @@ pub struct Tutor {
     pub(super) given: BTreeMap<String, Answer>,
     pub(super) kept: LessonProgress,
     pub(super) hints: usize,
-    /// The experiments that the learner has run in this step, by index, with their results. In a
-    /// `Choose` step, the keys are the chosen changes.
+    /// The experiments that the learner has run in this lesson step, by index, with their results.
+    /// A `Choose` step instead uses the keys as the indices of the what-if changes that are
+    /// selected.
     pub(super) tried: BTreeMap<usize, Option<Match>>,
-    /// Whether the learner has acted in this step. During a task, the clock is stopped until then.
+    /// Whether the learner has issued a command in this lesson step. During a task, simulated time
+    /// is stopped until they do.
     pub(super) acted: bool,
     /// Whether to simulate ahead to find the end of each step, so that the UI can set its playback
     /// speed.
     pub(super) simulates_ahead: bool,
-    /// Time at which the step's condition will be met if the learner does nothing more.
+    /// Simulated time at which the current lesson step will complete if the learner does nothing
+    /// more.
     pub(super) due: Option<Instant>,
     /// The lesson's run, saved while the learner experiments freely outside the lesson. `None` at
     /// all other times.
     pub(super) away: Option<Session>,
-    /// Set only when a single question is being reviewed: the index of the last step that the
-    /// review shows.
+    /// When a single question is being reviewed, the index of the lesson step that gives its
+    /// feedback and ends the review. Otherwise `None`.
     pub(super) last: Option<usize>,
     pub(super) over: bool,
 }
@@ -136,7 +141,7 @@ impl Tutor {
         &self.lesson
     }
 
-    /// Returns the index of the current step.
+    /// Returns the index of the current lesson step.
     pub fn at(&self) -> usize {
         self.at
     }
@@ -146,17 +151,18 @@ impl Tutor {
         self.over
     }
 
-    /// Returns whether the current step has ended, with or without its expected event.
+    /// Returns whether the current lesson step has ended, either normally or because the event that
+    /// it expected did not occur.
     pub fn is_closed(&self) -> bool {
         matches!(self.stage, Stage::Closed | Stage::Missed)
     }
 
-    /// Returns whether the current step's expected event failed to occur.
+    /// Returns whether the event that the current lesson step expected failed to occur.
     pub fn is_missed(&self) -> bool {
         self.stage == Stage::Missed
     }
 
-    /// Returns the named events recorded so far.
+    /// Returns the events that lesson steps have recorded so far, keyed by name.
     pub fn marks(&self) -> &Marks {
         &self.marks
     }
@@ -176,19 +182,21 @@ impl Tutor {
         Look::new(session).with(&self.here).beside(&self.side_runs)
     }
 
-    /// Records a named event.
+    /// Records the event `found` under `name`, so that later predicates and placeholders can refer
+    /// to it.
     pub(super) fn mark(&mut self, name: String, found: Match) {
         self.here.insert(name.clone(), found.clone());
         self.marks.insert(name, found);
     }
 
-    /// Enters step `at` with the run that the lesson specifies for it.
+    /// Starts the lesson step at index `at`, from the simulation state that the lesson specifies
+    /// for it.
     pub(super) fn enter(&mut self, session: &mut Session, at: usize) {
         let begins = self.begins(at);
         self.arrive(session, at, begins);
     }
 
-    /// Enters step `at` with the run `begins`.
+    /// Starts the lesson step at index `at`, from the simulation state `begins`.
     pub(super) fn arrive(&mut self, session: &mut Session, at: usize, begins: Session) {
         *session = begins.clone();
         self.at = at;

@@ -11,7 +11,7 @@ use crate::oracles::Signal;
 use crate::sim::display_names::thousands;
 use crate::sim::{Instant, ProcessState, Span};
 
-/// The value of a measure in one run.
+/// The label and value of a lesson metric, such as the number of elections, in one run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Reading {
     pub label: String,
@@ -22,7 +22,7 @@ pub(crate) struct Reading {
 pub(crate) enum Value {
     Count(u64),
     Duration(Span),
-    /// The event that would be timed has not happened.
+    /// There is no value yet, for example because the event being timed has not happened.
     Pending,
 }
 
@@ -90,7 +90,7 @@ fn read(measure: &Measure, session: &Session, look: Look<'_>, since: Instant) ->
     Reading { label: inflect(label, value), value }
 }
 
-/// Returns the named event from which the measure is counted, if any.
+/// If the metric covers only the period since a named event, returns the name of that event.
 fn start_event(measure: &Measure) -> Option<&str> {
     if let Measure::After(name, _) = measure { Some(name) } else { None }
 }
@@ -122,7 +122,7 @@ impl Tutor {
         (picture, if measures.is_empty() { inherited_measures } else { measures })
     }
 
-    /// Returns the picture of the current step.
+    /// Returns the diagram to show during the current lesson step.
     pub(crate) fn picture(&self) -> Picture {
         if self.over && !matches!(self.beat(), LessonStep::End(_)) {
             Picture::Off

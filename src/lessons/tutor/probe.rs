@@ -11,12 +11,13 @@ use crate::lessons::format::comparison::Run;
 use crate::lessons::format::probe::Probe;
 use crate::lessons::page::Block;
 
-/// Returns the letter key of the probe with index `place`.
+/// Returns the letter key (`a`, `b`, …) that runs the experiment with index `place`.
 pub const fn letter(place: usize) -> char {
     (b'a' + place as u8) as char
 }
 
-/// Runs the probe on a copy of `run`. Returns the resulting session and the event found, if any.
+/// Runs the learner's experiment on a copy of `run`. Returns the resulting session and the
+/// experiment's result event, if it occurred.
 fn try_on(probe: &Probe, run: &Session) -> (Session, Option<Match>) {
     let (last, first) = probe.change.split_last().map_or((None, &[][..]), |(a, b)| (Some(a), b));
     let (with, change) = (probe.with.clone(), first.to_vec());
@@ -28,7 +29,8 @@ fn try_on(probe: &Probe, run: &Session) -> (Session, Option<Match>) {
 }
 
 impl Tutor {
-    /// Runs a probe from the state in which the question was asked.
+    /// Runs the experiment with index `place`, starting from the state in which the question was
+    /// asked.
     pub(crate) fn probe(
         &mut self,
         session: &mut Session,
@@ -46,7 +48,8 @@ impl Tutor {
 }
 
 impl Writer<'_> {
-    /// Appends the probes, with the results of those that have been run.
+    /// Appends the question's experiments to the page, with the results of those that the learner
+    /// has run.
     pub fn probes(&mut self) {
         for (place, probe) in self.tutor.beat().probes().iter().enumerate() {
             let tries = self.fill(&probe.tries, None);
@@ -61,8 +64,8 @@ impl Writer<'_> {
     }
 }
 
-/// Returns a phrase for error messages that names the event that an answer option or experiment
-/// needs. `text` is the wording of that option or experiment.
+/// Returns the phrase `the event behind "<text>"`, which lint errors use when the run lacks the
+/// event that an answer option or experiment needs.
 pub(crate) fn behind(text: &str) -> String {
     format!("the event behind \"{text}\"")
 }

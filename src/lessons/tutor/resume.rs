@@ -38,7 +38,8 @@ impl Tutor {
         (tutor, session)
     }
 
-    /// Lists the indices of the steps whose names occur in the saved progress.
+    /// Lists the indices of the lesson steps for which the saved progress has an answer or a
+    /// recorded event.
     fn known_steps<'a>(&'a self, place: &'a Place) -> impl Iterator<Item = usize> + 'a {
         // Once a lesson has been finished, its stored answers may come from an earlier attempt, so
         // they do not show how far this attempt got.
@@ -50,7 +51,8 @@ impl Tutor {
         self.lesson.beats.iter().enumerate().filter(move |(_, it)| is_known(it)).map(|(at, _)| at)
     }
 
-    /// Returns whether the steps before the resume point appear unchanged since it was saved.
+    /// Returns whether the lesson steps before the resume point still match the answers and events
+    /// in the saved progress.
     fn has_steps_of(&self, place: &Place) -> bool {
         let left = place.starts.len() - 1;
         let known: Vec<usize> = self.known_steps(place).collect();
@@ -64,13 +66,15 @@ impl Tutor {
             && (0..left).filter(leaves_trace).all(|at| known.contains(&at))
     }
 
-    /// Returns the step after the last one named in the saved progress, but never the last page.
+    /// Returns the index of the lesson step after the last one named in the saved progress. It is
+    /// capped so that the lesson never resumes on its final page.
     fn step_after(&self, place: &Place) -> usize {
         let next = self.known_steps(place).max().map_or(0, |last| last + 1);
         next.min(self.lesson.beats.len().saturating_sub(2))
     }
 
-    /// Replays the recorded steps exactly. Returns whether that reproduced the saved positions.
+    /// Replays the saved lesson steps exactly. Returns whether the simulation reached the same
+    /// positions as when they were saved.
     fn follow(&mut self, session: &mut Session, place: &Place) -> bool {
         for (step, began) in place.steps().iter().zip(&place.starts) {
             if self.lesson.uses_side_runs(self.at) {
@@ -94,8 +98,8 @@ impl Tutor {
         self.lesson.uses_side_runs(self.at) || place.starts.last() == Some(&Start::of(session))
     }
 
-    /// Plays the lesson from the first step to the saved one. Stops early at a task that cannot be
-    /// completed.
+    /// Plays the lesson from its first step to the resume point, without requiring the run to match
+    /// the saved one. Stops early at a task that cannot be completed.
     fn retrace(&mut self, session: &mut Session, place: &Place) {
         for (step, began) in place.steps().iter().zip(&place.starts) {
             match self.beat() {
@@ -115,8 +119,8 @@ impl Tutor {
         }
     }
 
-    /// Repeats the recorded commands at their original offsets from the start of the task. Falls
-    /// back to the first solution if they do not meet the goal.
+    /// Replays the learner's saved commands at their original offsets from the start of the task.
+    /// If they no longer meet the goal, applies the task's first reference solution.
     fn replay_task(&mut self, session: &mut Session, began: Start, commands: &[Done]) {
         for (at, command) in commands {
             // A command is recorded 1 µs after it was issued, so subtract that to issue it at its
@@ -150,8 +154,8 @@ impl Tutor {
             (self.kept.lesson, self.lesson) = (hash(&lesson), lesson);
             if !same_beat {
                 self.away.take().into_iter().for_each(|run| *session = run);
-                // This cannot fail, because there is always a snapshot of the start of the current
-                // step.
+                // Restart the edited lesson step. This cannot fail, because there is always a
+                // snapshot of the start of the current step.
                 let _ = self.go_to(session, self.at);
             }
             return;

@@ -20,17 +20,18 @@ use crate::lessons::{EXAM, LESSONS};
 
 /// Maximum number of questions in a review (about five minutes).
 pub const CARDS_MAX: usize = 8;
-/// Maximum number of exam questions mixed into a review.
+/// Maximum number of exam questions mixed into a review to practise terminology.
 const VOCABULARY_CARDS: usize = 3;
-/// Maximum number of other seeds to try for a run that contains the question's events.
+/// Maximum number of new seeds to try when looking for a run that contains the events that a
+/// question refers to.
 const SEEDS_MAX: u64 = 4;
 
 /// A question that is due for review.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Card {
-    /// Name of the lesson.
+    /// Name of the lesson that contains the question.
     pub lesson: String,
-    /// Name of the lesson step.
+    /// Name of the lesson step that asks the question.
     pub beat: String,
 }
 
@@ -52,8 +53,8 @@ pub fn due(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<Card> 
 fn vocabulary(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<Card> {
     let is_finished = |name: &str| lessons.get(name).is_some_and(|kept| kept.finished > 0);
     let exam = lessons.get(EXAM);
-    // If an exam question was already reviewed today, offer no more. Otherwise each review would be
-    // followed by more due questions.
+    // If an exam question was already reviewed today, offer no more. Otherwise finishing a review
+    // would at once make further exam questions due.
     let mut schedule = exam.into_iter().flat_map(|kept| kept.due.values());
     if schedule.any(|due| due.day.checked_sub(due.gap) == Some(today)) {
         return Vec::new();
@@ -103,8 +104,9 @@ fn missed(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<Card> {
 }
 
 impl Tutor {
-    /// Asks one question of a lesson again, with shuffled options and, if its text allows it,
-    /// another seed. Returns `None` if the lesson no longer has the question.
+    /// Asks one question of a lesson again, with shuffled options. It uses a new seed unless the
+    /// text names a specific node or the lesson is about an incident. Returns `None` if the lesson
+    /// no longer has the question.
     pub fn review(lesson: &Lesson, step: &str, turn: u64) -> Option<(Tutor, Session)> {
         let mut lesson = lesson.clone();
         if lesson.exam {
@@ -143,7 +145,7 @@ impl Tutor {
         (tutor.at == at && tutor.can_be_answered(&session)).then_some((tutor, session))
     }
 
-    /// Returns whether the question of a review was answered and the answer explained.
+    /// Returns whether the learner has answered the question under review and reached its feedback.
     pub fn is_reviewed(&self) -> bool {
         self.last == Some(self.at) && matches!(self.stage, Stage::Closed | Stage::Missed)
     }
@@ -153,7 +155,8 @@ impl Tutor {
         self.given.get(step)
     }
 
-    /// Fast-forwards to step `until`, completing each task with its first solution.
+    /// Fast-forwards to the lesson step at index `until`, completing each task with its first
+    /// reference solution.
     pub(super) fn fast_forward(&mut self, session: &mut Session, until: usize) {
         while self.at < until {
             if matches!(
@@ -167,7 +170,8 @@ impl Tutor {
         }
     }
 
-    /// Returns whether the run contains every event that the feedback refers to.
+    /// Returns whether the run contains every event that the feedback for any answer to the current
+    /// question refers to.
     fn can_be_answered(&self, session: &Session) -> bool {
         let (mut tutor, mut session) = (self.clone(), session.clone());
         let options = tutor.beat().asked().map_or(3, |asked| asked.options.len());

@@ -1,5 +1,5 @@
-//! The tutor's control of the run: permitting user commands, advancing time, and detecting when a
-//! step is complete.
+//! Controls the simulation during a lesson: permits user commands, advances time, and detects when
+//! a lesson step is complete.
 
 use super::{Stage, Tutor};
 use crate::faults::{FaultSpec, Target};
@@ -33,14 +33,16 @@ impl Tutor {
         self.beat().scene()?.until.map(|until| Instant(until.0))
     }
 
-    /// Returns the time at which the step's condition will be met if the learner does nothing more.
+    /// Returns the simulated time at which the current lesson step will complete if the learner
+    /// does nothing more.
     pub fn due(&self) -> Option<Instant> {
         let beside = self.beside.as_ref().filter(|_| self.plays()).map(|beside| beside.stop);
         let ends = self.ends().filter(|_| self.stage == Stage::Ending);
         ends.or(beside).or(self.due).filter(|_| self.away.is_none() && self.runs())
     }
 
-    /// Returns the node to select at the start of the step.
+    /// Returns the node that the UI should select when the current task starts, if the lesson names
+    /// one.
     pub fn selects(&self, session: &Session) -> Option<Address> {
         let LessonStep::Do(Task { select: Some(who), .. }) = self.beat() else { return None };
         let look = self.look(session);
@@ -48,7 +50,7 @@ impl Tutor {
         nodes.find(|node| look.is(who, Some(*node)))
     }
 
-    /// Returns the condition that completes the step.
+    /// Returns the predicate that completes the current lesson step, if it has one.
     fn awaited(&self) -> Option<&Predicate> {
         match self.beat() {
             LessonStep::Do(task) => Some(&task.goal),
@@ -57,7 +59,8 @@ impl Tutor {
         }
     }
 
-    /// Simulates ahead to find when the step's condition will be met, and stores that in `due`.
+    /// Simulates a copy of the run ahead to find when the current lesson step will complete, and
+    /// stores that time in `completes_at`.
     pub(super) fn simulate_ahead(&mut self, session: &Session) {
         self.due = None;
         if !self.simulates_ahead || !self.runs() || self.plays() || session.in_past() {
@@ -132,7 +135,8 @@ impl Tutor {
         }
     }
 
-    /// Returns the remaining fault budget of the current task, or `None` if it has no budget.
+    /// Returns how many more faults the learner may inject in the current task, or `None` if there
+    /// is no limit.
     pub fn faults_left(&self, session: &Session) -> Option<u32> {
         let LessonStep::Do(Task { faults: Some(most), .. }) = self.beat() else { return None };
         let began = self.start().clock();
@@ -164,8 +168,8 @@ impl Tutor {
         Ok(fault)
     }
 
-    /// Returns whether `command` would inject a fault that is already present. A repeated key press
-    /// while the run plays is assumed to be accidental, except in a task with a fault budget.
+    /// Returns whether `command` would inject a fault that is already present, which is treated as
+    /// an accidental repeated key press. Tasks that limit the number of faults allow repeats.
     fn repeats(&self, session: &Session, command: &RunCommand) -> bool {
         let (LessonStep::Do(Task { faults: None, .. }), RunCommand::Inject { fault, .. }) =
             (self.beat(), command)
@@ -218,7 +222,7 @@ impl Tutor {
             LessonStep::Watch(watch) => target.min(self.start().clock() + watch.limit),
             _ => target,
         };
-        // The step's condition may already hold, so check it once at the first event that is not a
+        // The lesson step's goal may already hold, so check it at the first event that is not a
         // message, timer or disk write. After that, check only after events that can affect it.
         let mut is_first = true;
         for _ in 0..moves_max {
@@ -255,8 +259,8 @@ impl Tutor {
         })
     }
 
-    /// Completes the step if its condition holds. Call this after changing the session outside the
-    /// tutor.
+    /// Completes the current lesson step if its goal or stop condition holds. Call this after
+    /// changing the session directly.
     pub fn judge(&mut self, session: &Session) {
         if self.stage != Stage::Open || self.away.is_some() || session.in_past() {
             return;
@@ -328,8 +332,8 @@ fn solution_of(task: &Task, solution: usize) -> &[Move] {
     task.solutions.get(solution).or(task.solutions.last()).map_or(&[], Vec::as_slice)
 }
 
-/// Converts a move from a lesson file to a user command, resolving key presses with `keys` and the
-/// selected node. Returns `None` for a wait or an unknown key.
+/// Converts a scripted action from a lesson file to a user command, resolving key presses with
+/// `keys` and the selected node. Returns `None` for a wait or an unknown key.
 pub(super) fn command_of(
     step: &Move,
     keys: &[Key],
@@ -356,7 +360,8 @@ fn own(command: RunCommand, keys: &[Key]) -> RunCommand {
     key.act(fault.target())
 }
 
-/// Returns whether `key` is the lab key that injects this kind of fault.
+/// Returns whether `key`, such as `4s`, is the default key sequence that injects this kind of
+/// fault.
 fn key_injects(key: &str, fault: &FaultSpec) -> bool {
     let variant = faults::variant(fault);
     let class = faults::FAULTS.iter().find(|class| {

@@ -8,7 +8,8 @@ use crate::sim::rng::mix;
 /// The amount by which seeds increase with each attempt at an exam. Lessons use smaller seeds, so
 /// an exam does not repeat their runs.
 const ATTEMPT_SEEDS: u64 = 1_000;
-/// Maximum number of seeds to try for a run that shows the symptoms that a question describes.
+/// Maximum number of seeds to try when looking for a run that contains the events that an exam
+/// question refers to.
 const SEEDS_MAX: u64 = 4;
 
 /// Permutes items; the same seed gives the same order.
@@ -32,7 +33,8 @@ pub(super) fn shuffle_options(step: &mut LessonStep, seed: u64) {
     }
 }
 
-/// Returns attempt `number` of an exam, with new seeds and with questions and options shuffled.
+/// Returns the exam as it appears on attempt `number`, with new seeds and with questions and
+/// options shuffled.
 pub(super) fn attempt(mut lesson: Lesson, number: u32) -> Lesson {
     let first = (u64::from(number) + 1) * ATTEMPT_SEEDS;
     let mut steps = std::mem::take(&mut lesson.beats);

@@ -1,5 +1,5 @@
-//! The runs of a lesson: choosing a step's initial run, saving its final state, and returning to an
-//! earlier step.
+//! Manages the simulation state across lesson steps: choosing the state that a step starts from,
+//! saving its final state, and returning to an earlier step.
 
 use super::Tutor;
 use crate::lab::Session;
@@ -19,7 +19,8 @@ impl Tutor {
         }
     }
 
-    /// Returns the snapshot of the run at `origin`.
+    /// Returns the saved snapshot of the simulation that `origin` refers to, such as the end of an
+    /// earlier lesson step.
     pub(crate) fn stood(&self, origin: Origin) -> &Session {
         let name = match origin {
             Origin::Beginning => return &self.beginning,
@@ -32,7 +33,8 @@ impl Tutor {
         self.side_runs.get(name).map_or(&self.beginning, |aside| &aside.stood)
     }
 
-    /// Returns the time at which the run that `event` refers to branched off.
+    /// Returns the time at which the run in which the predicate `event` is evaluated branched off
+    /// from its parent run.
     pub(super) fn parted(&self, event: &Predicate) -> Instant {
         let Predicate::In(name, _) = event else { return self.start().clock() };
         let at = match self.lesson.named(name, self.at) {
@@ -42,7 +44,8 @@ impl Tutor {
         self.starts[at].clock()
     }
 
-    /// Returns the named events that belong to the run of step `at`.
+    /// Returns the named events that the lesson step at index `at` can refer to: those recorded
+    /// earlier in the same run.
     pub(super) fn marks_here(&self, at: usize) -> Marks {
         if self.lesson.beats[at].scene().is_some() {
             return Marks::new();
@@ -66,7 +69,7 @@ impl Tutor {
         self.side_runs.insert(name, Aside { stood: session.clone(), session, since, marks });
     }
 
-    /// Returns to the start of step `at`.
+    /// Returns to the start of the lesson step at index `at`, discarding what later steps recorded.
     pub(super) fn go_to(&mut self, session: &mut Session, at: usize) -> Result<(), &'static str> {
         let Some(start) = self.starts.get(at).cloned() else {
             return Err("you haven't reached this step yet");

@@ -1,4 +1,4 @@
-//! Validates the steps that refer to an incident.
+//! Validates the lesson steps about a real-world incident (`Classify` and `Choose`).
 
 use super::Reader;
 use crate::lab::incidents;

@@ -11,7 +11,7 @@ use crate::lessons::format::pictures_and_measures::{Measure, Shown};
 const MEASURES_MAX: usize = 3;
 
 impl Reader<'_> {
-    /// Validates the `measures` field of a step.
+    /// Validates the metrics that a lesson step displays (its `measures` field).
     pub(crate) fn measures(&mut self, measures: &[Measure], path: &[Step]) {
         if measures.len() > MEASURES_MAX {
             let message = format!("{} measures are too many for one step", measures.len());
@@ -41,7 +41,8 @@ impl Reader<'_> {
         }
     }
 
-    /// Validates the `shows` field of a step.
+    /// Validates the live data, such as a queue length, that a lesson step displays (its `shows`
+    /// field).
     pub fn shown(&mut self, all: &[Shown], path: &[Step]) {
         for (k, shown) in all.iter().enumerate() {
             let path = [path, &[Field("shows"), Item(k)]].concat();

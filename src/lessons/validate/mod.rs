@@ -25,11 +25,12 @@ pub const BEATS_MAX: usize = 100;
 pub const MINUTES_MAX: u32 = 60;
 /// Maximum number of options in a question.
 pub const OPTIONS_MAX: usize = 4;
-/// Maximum time limit of a `Watch` or `Compare` step.
+/// The largest time limit that a lesson step may set for waiting on a condition (`Watch` and
+/// `Compare` steps).
 pub const WATCH_MAX: Span = Span::secs(60);
-/// Maximum number of solutions in a task, and of actions in a solution.
+/// Maximum number of reference solutions for a task, and of actions in one solution.
 pub const SOLUTIONS_MAX: usize = 16;
-/// Maximum length of a name, in characters.
+/// Maximum length of the name of a lesson step, event or run, in characters.
 pub const NAME_CHARS_MAX: usize = 40;
 
 type Problems = Vec<Problem>;
@@ -54,7 +55,8 @@ pub(super) fn lesson(lesson: &Lesson) -> Problems {
         let path = [path[0], Item(k)];
         reader.from(step, &path);
         reader.scope.events = match step.scene() {
-            // A step with its own run cannot refer to the events of the lesson's run.
+            // A lesson step with its own separate run cannot refer to events of the lesson's main
+            // run.
             Some(_) => BTreeSet::new(),
             None => lesson.events(lesson.origin(k)).into_iter().map(str::to_owned).collect(),
         };
@@ -160,7 +162,8 @@ impl<'a> Reader<'a> {
         self.measures(step.figure().1, path);
     }
 
-    /// Checks that a step's `from` names an earlier step or comparison run.
+    /// Checks that a lesson step's `from` field names an earlier step or a run of an earlier
+    /// side-by-side comparison.
     fn from(&mut self, step: &LessonStep, path: &[Step]) {
         let Some(from) = step.from() else { return };
         let path = [path, &[Field("from")]].concat();
@@ -169,7 +172,7 @@ impl<'a> Reader<'a> {
         names::known(from, what, runs, &path, &mut self.problems);
     }
 
-    /// Brings a named event into scope.
+    /// Declares an event name, so that later predicates and placeholders may refer to it.
     pub fn event(&mut self, name: &str) {
         self.scope.events.insert(name.to_owned());
         self.scope.told.insert(name.to_owned());
@@ -262,8 +265,8 @@ impl<'a> Reader<'a> {
             let expected = "a few words on the misconception behind this answer";
             self.wrong(path, "misconception", "the misconception is empty", expected);
         }
-        // A prediction's feedback is not checked here but at the `Explain` step that shows it,
-        // because it may refer to events named in between.
+        // Skip the feedback of a prediction here. It is checked at the `Explain` step that shows
+        // it, because it may refer to events that are named in between.
         let events = choice.evidence();
         if !predicts {
             self.reply(choice, path);

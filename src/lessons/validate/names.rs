@@ -18,11 +18,12 @@ use crate::sim::{Address, Span};
 pub(crate) struct Scope {
     /// Number of nodes in the scenario.
     pub nodes: u16,
-    /// The named events of the current run.
+    /// Names of the events that earlier lesson steps recorded in the current run.
     pub events: BTreeSet<String>,
-    /// The named events of all runs so far. Text placeholders may refer to any of them.
+    /// Names of the events that earlier lesson steps recorded in any run. Text placeholders may
+    /// refer to any of them.
     pub told: BTreeSet<String>,
-    /// The names of the runs so far.
+    /// Names of the earlier lesson steps and comparison runs, which `from` and `In` may refer to.
     pub runs: BTreeSet<String>,
 }
 
@@ -33,7 +34,8 @@ const PARTS_MAX: usize = 16;
 
 type Problems = Vec<Problem>;
 
-/// Checks the names in the predicate at `path`.
+/// Checks that every property, fault, node or event that `predicate` names exists. `path` is its
+/// location in the lesson file.
 pub(crate) fn predicate(
     predicate: &Predicate,
     path: &[Step],
@@ -79,7 +81,8 @@ fn deep(
     }
 }
 
-/// Checks the names in a leaf predicate.
+/// Checks that the properties, faults, mechanisms and nodes named by a predicate without nested
+/// predicates exist.
 fn single(predicate: &Predicate, path: &[Step], scope: &Scope, problems: &mut Problems) {
     let inside = |step| [path, &[step]].concat();
     match predicate {
@@ -163,7 +166,7 @@ pub(crate) fn who(who: &Who, path: &[Step], scope: &Scope, problems: &mut Proble
     }
 }
 
-/// Checks that `name` is a named event of the current run.
+/// Checks that an earlier lesson step recorded an event called `name` in the current run.
 pub(crate) fn event(name: &str, path: &[Step], scope: &Scope, problems: &mut Problems) {
     let names = scope.events.iter().map(String::as_str);
     let before = problems.len();
@@ -175,7 +178,7 @@ pub(crate) fn event(name: &str, path: &[Step], scope: &Scope, problems: &mut Pro
     }
 }
 
-/// Checks that `name` is a named event of any run so far.
+/// Checks that an earlier lesson step recorded an event called `name`, in any run.
 pub(crate) fn told(name: &str, path: &[Step], scope: &Scope, problems: &mut Problems) {
     let names = scope.told.iter().map(String::as_str);
     known(name, "event that an earlier step named", names, path, problems);

@@ -55,7 +55,8 @@ impl Reader<'_> {
         }
     }
 
-    /// Validates the setting override of a run.
+    /// Validates a scenario override in `--set` syntax, from the `with` field of a comparison run
+    /// or experiment.
     pub fn with(&mut self, with: Option<&str>, path: &[Step]) {
         if let Some(Err(wrong)) = with.map(|with| overrides::set(self.world, with)) {
             let path = [path, &[Field("with")]].concat();
@@ -64,7 +65,7 @@ impl Reader<'_> {
         }
     }
 
-    /// Validates the time limit of a step.
+    /// Checks that a lesson step's time limit is positive and at most `WATCH_MAX`.
     pub fn limit(&mut self, limit: Span, path: &[Step]) {
         if limit == Span::ZERO || limit > WATCH_MAX {
             let message = format!("`{limit}` is out of range");
@@ -92,7 +93,8 @@ impl Reader<'_> {
         self.scope.nodes = lesson_nodes;
     }
 
-    /// Checks that each of a task's keys is a fault key of the lab and defines a valid fault.
+    /// Checks that each of a task's key bindings overrides an existing fault-injection key and
+    /// defines a valid fault.
     pub fn keys(&mut self, keys: &[Key], path: &[Step]) {
         for (k, key) in keys.iter().enumerate() {
             let path = [path, &[Field("keys"), Item(k)]].concat();

@@ -23,8 +23,8 @@ use crate::tui::widgets::text::clip;
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::{boards, home, incident, lesson, overview, views};
 
-/// Screen size thresholds for the status message, as (width, height). It gets two rows instead of
-/// one if the screen is narrower than this width and at least this tall.
+/// Screen size thresholds, as (width, height). The status message gets two rows instead of one if
+/// the screen is narrower than this width and at least this tall.
 const MESSAGE_BREAKPOINTS: (u16, u16) = (110, 20);
 /// Minimum screen height for showing the bar of nine failure classes below the detail panes or the
 /// fault variant menu.
@@ -113,7 +113,7 @@ fn draw_overlay(state: &State, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) 
 /// Minimum height at which a narrow screen, such as a phone's, shows the diagram of a run.
 const PORTRAIT_HEIGHT_MIN: u16 = 30;
 
-/// Returns whether the run is shown as the overview rather than as panes.
+/// Returns whether the run is shown as the single-diagram overview rather than as detail panes.
 fn shows_overview(lab: &Lab, area: Rect) -> bool {
     !lab.details && overview::fits(area)
 }
@@ -149,8 +149,8 @@ fn draw_class_bar(state: &State, area: Rect, buf: &mut Buffer) -> Rect {
     let bar = split(below, height).0;
     wipe(&state.theme, bar, buf);
     let faults = state.lab.as_ref().map_or(&[][..], |lab| &lab.faults);
-    // Use the same one-column margin as the overview, so that the class bar does not shift when the
-    // user switches views.
+    // Use the same one-column margin as the overview screen, so that the bar of failure classes
+    // does not shift when the user switches views.
     class_bar::draw(&state.keymap, faults, &state.theme, bar.inner(Margin::new(1, 0)), buf);
     above
 }
@@ -178,7 +178,7 @@ fn draw_message(state: &State, area: Rect, buf: &mut Buffer) {
     }
 }
 
-/// Draws the available keys in the last row, if the area has at least two rows.
+/// Draws the footer of key hints in the last row of `area`, if it has at least two rows.
 fn draw_footer(state: &State, area: Rect, buf: &mut Buffer) {
     let theme = &state.theme;
     if area.height < 2 {
@@ -331,7 +331,7 @@ fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, dra
     }
 }
 
-/// Draws text over the last rows of an area.
+/// Draws `prose` at the bottom of `area`, clearing the rows that it covers.
 fn draw_at_bottom(state: &State, prose: Prose<'_>, area: Rect, buf: &mut Buffer) {
     let place = split(area, area.height.saturating_sub(prose.height())).1;
     wipe(&state.theme, place, buf);

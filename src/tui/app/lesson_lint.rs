@@ -17,8 +17,8 @@ use crate::tui::screen::startup_options::{Options, Start};
 
 const SIZES: [(u16, u16); 3] = [(80, 24), (120, 36), (200, 60)];
 
-/// Checks the layout of a valid lesson. Returns (errors, warnings). Problems are errors from format
-/// version 2 onwards, and warnings before that.
+/// Checks that every page of a valid lesson fits on the screen. Returns (errors, warnings).
+/// Problems are errors from lesson format version 2 onwards, and warnings before that.
 pub fn lint(name: &str, text: &str) -> (Vec<Report>, Vec<Report>) {
     let (Ok(lesson), Ok(mut state)) =
         (read_lesson(name, text), State::new(Start::Home, Options::default()))

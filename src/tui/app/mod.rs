@@ -34,7 +34,7 @@ use crate::tui::input::action;
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::screen::Place;
 
-/// Number of rows scrolled per page.
+/// Number of rows that Page Up and Page Down scroll.
 const PAGE: isize = 10;
 /// Handles an input event. Returns whether the screen may need to be redrawn.
 pub fn input(state: &mut State, event: impl Into<Event>) -> bool {
@@ -186,7 +186,7 @@ pub fn update(state: &mut State, action: Action) {
     }
 }
 
-/// Opens an entry of the list that the home screen shows.
+/// Opens the home screen's lesson or scenario at index `place`.
 fn open_listed(state: &mut State, place: usize) {
     let listed = state.home.listed.iter().flatten().nth(place).cloned();
     if let Some(listed) = listed {
@@ -286,8 +286,9 @@ fn next_theme(state: &mut State) {
     state.say(format!("Theme: {name}"));
 }
 
-/// Goes back one level: from a zoomed pane to all panes, from a selection to none, or from the lab
-/// to the home screen. During a talk, the last level is the current step.
+/// Goes back one level: from a zoomed pane to all panes, from a selection to none, or from the run
+/// to the home screen. During a talk, it returns to the talk's current step instead of the home
+/// screen.
 fn back(state: &mut State) {
     let Some(lab) = state.shown_lab() else {
         if screens::home::back(state) {
@@ -328,7 +329,7 @@ fn on_timeline(state: &State) -> bool {
     state.lab.as_ref().is_some_and(|lab| lab.focus == Pane::Timeline)
 }
 
-/// Performs an action on the run. The caller has checked that it is available.
+/// Performs an action on the open run. The caller has checked that the action is available.
 fn in_lab(state: &mut State, action: Action) {
     match action {
         Action::Move(Arrow::Left) if on_timeline(state) => {
@@ -366,7 +367,8 @@ fn in_lab(state: &mut State, action: Action) {
     }
 }
 
-/// Performs an action that needs only the run. Returns a message for the user, if any.
+/// Performs an action that affects only the open run and its view, not overlays or other screens.
+/// Returns a message for the user, if any.
 fn on_lab(lab: &mut Lab, action: Action) -> Option<String> {
     let mut said = None;
     match action {
@@ -502,7 +504,7 @@ pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bo
         if !asks && lab.seeks_help() {
             // The user has closed the panel that explains a failure, so stop searching for a fix.
             // If every candidate fix has been tested, pause the search and keep its results.
-            // Otherwise discard it.
+            // Otherwise discard the search.
             lab.helps = lab.helps.take().filter(RemedySearch::is_known);
             lab.helps.iter_mut().for_each(|search| search.pause(true));
         }

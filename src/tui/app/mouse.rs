@@ -131,8 +131,8 @@ pub(super) fn select_row(state: &mut State, up: bool, by: usize) -> bool {
         _ => None,
     });
     let mut rows: Vec<EventId> = rows.collect();
-    // An event and the text explaining it are drawn as two rows with the same event ID. Count them
-    // once, so that each move selects a different event.
+    // In the sequence diagram, an event and its explanation are two rows with the same event ID.
+    // Count them once, so that each key press selects a different event.
     rows.dedup();
     let Some(lab) = state.shown_lab().filter(|lab| lab.shows_rows()) else { return false };
     let Some(last) = rows.last() else { return false };
@@ -145,13 +145,15 @@ pub(super) fn select_row(state: &mut State, up: bool, by: usize) -> bool {
     true
 }
 
-/// Moves the selection to the nearest item in a direction. If there is none, scrolls the list.
+/// Moves the selection to the nearest selectable item on screen in `direction`. If there is none,
+/// up and down scroll the focused pane.
 pub(super) fn move_selection(state: &mut State, direction: Arrow) {
     if matches!(direction, Arrow::Up | Arrow::Down) && select_row(state, direction == Arrow::Up, 1)
     {
         return;
     }
-    // Lesson figures lay nodes out in various ways, so the arrows select them in numeric order.
+    // Lesson diagrams lay nodes out in various ways, so the arrow keys select nodes in numeric
+    // order instead of by screen position.
     let in_lesson =
         |lab: &&mut Lab| !lab.details && lab.guide.as_ref().is_some_and(|it| it.leads());
     if let Some(lab) = state.shown_lab().filter(in_lesson) {
@@ -165,7 +167,8 @@ pub(super) fn move_selection(state: &mut State, direction: Arrow) {
     let hits = std::mem::take(&mut state.drawn.hits);
     if let Some(lab) = state.shown_lab() {
         let aside = matches!(direction, Arrow::Left | Arrow::Right);
-        // Lists have no columns, so left and right move between nodes instead.
+        // Choose the pane to move in. List panes have no columns, so in them left and right move
+        // between the cluster's nodes instead.
         let pane = match lab.focus {
             Pane::Grid | Pane::Chain => lab.focus,
             _ if aside => Pane::Grid,
@@ -178,7 +181,8 @@ pub(super) fn move_selection(state: &mut State, direction: Arrow) {
             _ => hit.pane == pane,
         };
         let here = hits.iter().filter(mine);
-        // A service graph marks the default target, so the arrows start from there.
+        // With nothing selected, a service graph highlights the default fault target, so the arrow
+        // keys start from that service.
         let is_marked =
             lab.aim == Selection::Nothing && lab.session().scenario().services().is_some();
         let target = lab.aimed().filter(|_| is_marked).map_or(lab.aim, Selection::Member);
@@ -201,8 +205,9 @@ pub(super) fn move_selection(state: &mut State, direction: Arrow) {
     state.drawn.hits = hits;
 }
 
-/// Moves the selection in a service graph that is only partly shown, where positions on the screen
-/// cannot reach every service. Left and right follow an edge; up and down visit all services.
+/// Moves the selection in a service graph that does not fit on the screen. Left and right go to a
+/// caller or a dependency; up and down cycle through all services. Returns `None` if no such graph
+/// is shown.
 fn move_along_edges(state: &mut State, direction: Arrow) -> Option<()> {
     let is_service = |hit: &&Hit| hit.pane == Pane::Grid && hit.target != Selection::Nothing;
     let shown = state.drawn.hits.iter().filter(is_service).count();

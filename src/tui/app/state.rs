@@ -37,11 +37,11 @@ pub enum Overlay {
     Prompt(Prompt),
     /// The panel that explains why an error or failure happened.
     Why,
-    /// The run's replay token.
+    /// The share dialog, which shows the run's replay token.
     Share(Shared),
     /// A full-screen page, such as the taxonomy or the tolerance table.
     Board(Board),
-    /// The glossary, over a lesson.
+    /// The glossary, shown on top of a lesson.
     Glossary(crate::tui::lesson::Lookup),
 }
 
@@ -61,7 +61,7 @@ pub struct State {
     pub lab: Option<Box<Lab>>,
     /// The talk being presented, if any.
     pub show: Option<Box<Presenter>>,
-    /// The home screen.
+    /// State of the home screen: its entries and which one is selected.
     pub home: Home,
     /// The user's own lessons, as last read from disk.
     pub own: Vec<Own>,
@@ -70,20 +70,20 @@ pub struct State {
     /// The table of which protocols tolerate which failure classes, kept while it is closed so that
     /// its results are not recomputed.
     pub table: Option<Box<Table>>,
-    /// The page that shows which failure classes can simulate which others, kept while it is closed
-    /// so that its results are not recomputed.
+    /// The page that shows which failure classes can simulate which others. It is stored here while
+    /// closed, so that its results are not recomputed.
     pub lattice: Option<Box<Lattice>>,
     /// The table of each mechanism's effect on each failure class, kept while it is closed so that
     /// its results are not recomputed.
     pub remedies: Option<Box<Remedies>>,
-    /// The current toast.
+    /// The temporary status message that is on screen, if any.
     pub toast: Option<Toast>,
     /// Recent toast messages, newest last.
     pub said: VecDeque<String>,
     pub options: Options,
     pub keymap: Keymap,
     pub theme: Theme,
-    /// The layout of the last frame.
+    /// Positions of the clickable regions and the cursor in the last frame.
     pub drawn: Drawn,
     /// The size of the terminal, in columns and rows.
     pub size: (u16, u16),
@@ -205,13 +205,13 @@ impl State {
         }
     }
 
-    /// Opens the run that the home screen offers first.
+    /// Opens the default cluster scenario with seed 1.
     pub fn open_first_run(&mut self) {
         self.open(Start::lab(first_run(), 1, FIRST_RUN));
     }
 
-    /// Opens the default cluster after its first election, so that a fault injected at once finds a
-    /// leader and clients.
+    /// Opens the default cluster scenario and skips past its first election, so that there is
+    /// already a leader and client traffic when the user injects a fault.
     pub(crate) fn open_running_cluster(&mut self) {
         self.open_first_run();
         if let Some(lab) = &mut self.lab {
@@ -225,7 +225,7 @@ impl State {
         self.enter(lab);
     }
 
-    /// Shows a run in the lab.
+    /// Makes `lab` the open run and switches to its screen, closing any overlay.
     pub(crate) fn enter(&mut self, mut lab: Lab) {
         lab.earlier_classes = self.lab.as_deref().map(Lab::injected_classes).unwrap_or_default();
         let names = Names::of(lab.session().scenario());
@@ -247,8 +247,8 @@ impl State {
         self.toast = Some(Toast { text, ticks: TOAST_TICKS });
     }
 
-    /// Counts down the time that the toast has left by one tick. The countdown is suspended while
-    /// the share overlay is open, because that overlay displays the toast.
+    /// Counts down the toast's remaining time by one tick. The countdown is suspended while the
+    /// share dialog is open, because that dialog displays the toast.
     pub(super) fn age_toast(&mut self) {
         if matches!(self.over, Some(Overlay::Share(_))) {
             return;
@@ -291,7 +291,7 @@ impl State {
         }
     }
 
-    /// Returns the read-only view that screens are given.
+    /// Returns the read-only view of the application state that is passed to each screen.
     pub(crate) fn context(&self) -> Context<'_> {
         Context {
             place: self.place,

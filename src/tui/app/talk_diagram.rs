@@ -1,5 +1,5 @@
-//! The diagram on a question sheet: the system at the start of a talk, without any text that could
-//! give away an answer.
+//! Draws the diagram on a talk's printed question sheet: the system at the start of the talk,
+//! without any text that could give away an answer.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -12,10 +12,10 @@ use crate::tui::screen::with_moment;
 use crate::tui::views::context::ViewOptions;
 use crate::tui::widgets::theme::StyleRole;
 
-/// The space for the diagram. Eighty columns of monospaced text fit on a printed page.
+/// Size of the diagram, in terminal cells. Eighty columns of monospaced text fit on a printed page.
 const AREA: Rect = Rect::new(0, 0, 80, 14);
 
-/// Draws the diagram, without blank rows above or below it.
+/// Draws the system as it is at the start of `talk`, and trims blank rows from the top and bottom.
 pub(crate) fn draw(talk: &Talk) -> Buffer {
     let state = talk_rehearsal::open(talk);
     let mut buf = Buffer::empty(AREA);

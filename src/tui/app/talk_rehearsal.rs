@@ -46,7 +46,7 @@ pub struct Shown {
     pub stop: Stop,
     /// The run's status headline, such as `NO LEADER`.
     pub verdict: String,
-    /// The talk's caption.
+    /// The caption that the talk displayed at this pause, if any.
     pub card: Option<Card>,
     /// The rendered screen.
     pub screen: Buffer,
@@ -66,7 +66,7 @@ pub(crate) fn text_of(screen: &Buffer) -> String {
     rows.map(|row| row.trim_end().to_owned() + "\n").collect()
 }
 
-/// Returns the headline shown for a run.
+/// Returns the status headline shown for a run, such as `NO LEADER`.
 pub fn verdict(lab: &Lab) -> String {
     crate::tui::incident::headline(lab).unwrap_or_else(|| overview_headline(lab))
 }
@@ -78,12 +78,14 @@ fn overview_headline(lab: &Lab) -> String {
     Headline::read(&RunSummary::read(&run)).word
 }
 
-/// Returns whether a headline is the one that a `shows` field names, in any case.
+/// Returns whether the run's status headline matches the one that the talk expects, ignoring case
+/// and accepting headline names from earlier releases.
 fn satisfies(headline: &str, expected: &str) -> bool {
     former_names::satisfies(&headline.to_uppercase(), &expected.trim().to_uppercase())
 }
 
-/// Lists the variants in a talk whose headline differs from their `shows` field.
+/// Checks the alternative runs that a talk shows side by side. Returns a message for each whose
+/// status headline differs from the one that the talk expects.
 fn surprising_variants(talk: &Talk) -> Vec<String> {
     let mut found = Vec::new();
     for (k, beat) in talk.beats.iter().enumerate() {
@@ -104,9 +106,10 @@ fn surprising_variants(talk: &Talk) -> Vec<String> {
 /// When the simulated speaker presses the next key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Pace {
-    /// Immediately, while the run is still playing.
+    /// The speaker presses the next key immediately, while the run is still playing.
     Hurried,
-    /// After playback has reached the talk's next pause. Holds the frame duration in microseconds.
+    /// The speaker waits until playback has reached the talk's next pause. The value is the frame
+    /// duration in microseconds.
     Patient(u64),
 }
 
@@ -126,7 +129,8 @@ pub fn give(talk: &Talk, pace: Pace, mut between: impl FnMut(&mut State, Stop)) 
         while !stands(&state, stop) {
             press(&mut state, Code::PageDown);
             if let Pace::Patient(frame_us) = pace {
-                // Playback stops early at the end of an incident. The next key skips the rest.
+                // Play until the talk's next pause. Playback stops earlier if an incident ends; the
+                // next key press then skips to the pause.
                 let plays = |state: &State| state.lab.as_ref().is_some_and(|lab| lab.running);
                 while screens::talk::is_playing_to_stop(&state) && plays(&state) {
                     app::tick(&mut state, frame_us, &mut || true);
@@ -150,12 +154,12 @@ fn press(state: &mut State, key: Code) {
     app::input(state, key);
 }
 
-/// Captures the screen.
+/// Captures the screen, status headline and caption while the talk is paused at `stop`.
 pub fn look(state: &State, stop: Stop) -> Shown {
     let mut screen = Buffer::empty(Rect::new(0, 0, SCREEN.0, SCREEN.1));
     draw::draw(state, screen.area, &mut screen);
-    // A talk about an incident may have been written against the generic headline instead of the
-    // incident's own, so accept whichever of the two it expects.
+    // A talk about an incident may expect either the incident's own status headline or the generic
+    // one, so use whichever matches.
     let expected = state.show.as_ref().map_or("", |show| &show.talk.beats[stop.beat].shows);
     let headlines = state.lab.as_deref().map(|lab| [verdict(lab), overview_headline(lab)]);
     let [own, former] = headlines.unwrap_or_default();
@@ -180,7 +184,8 @@ pub fn try_things(state: &mut State, salt: u64) {
             app::tick(state, FRAME_US, &mut || true);
         }
     }
-    // Votes are meant to outlast an experiment, so discard any that the keys happened to enter.
+    // Recorded audience votes persist when the talk resumes, so undo any that the random keys
+    // entered.
     if screens::talk::is_counting(state) {
         state.over = None;
     }
@@ -195,8 +200,8 @@ fn numbers(text: &str) -> Vec<&str> {
     parts.map(|part| part.trim_matches(['.', ',', ':'])).filter(|part| !part.is_empty()).collect()
 }
 
-/// Lists the numbers in `text` that appear nowhere else on the screen, and so may not match the
-/// run.
+/// Lists the numbers in the caption `text` that appear nowhere on the screen outside the caption,
+/// and so may not match the run.
 fn unseen<'a>(text: &'a str, shown: &Shown, card: &[Vec<(StyleRole, String)>]) -> Vec<&'a str> {
     let mut screen = shown.text();
     for row in card {
@@ -207,8 +212,8 @@ fn unseen<'a>(text: &'a str, shown: &Shown, card: &[Vec<(StyleRole, String)>]) -
     numbers(text).into_iter().filter(|number| !seen.contains(number)).collect()
 }
 
-/// Lists the problems in a talk: unexpected headlines, numbers that are not on screen, text that
-/// does not fit, and missing notes.
+/// Lists the problems in a talk: unexpected status headlines, caption numbers that are not on
+/// screen, text that does not fit, and missing speaker notes.
 pub fn surprises(talk: &Talk, shown: &[Shown]) -> Vec<String> {
     let mut found = Vec::new();
     for shown in shown {

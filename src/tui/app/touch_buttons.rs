@@ -14,9 +14,9 @@ use crate::tui::{home, overview};
 /// A button for an available key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Button {
-    /// The key, in keymap notation.
+    /// The key that the button presses, in keymap notation such as `enter`.
     pub key: String,
-    /// A label of one or two words.
+    /// The button's label, one or two words long.
     pub does: String,
 }
 
@@ -34,7 +34,7 @@ impl Button {
 /// Keys for choosing from a list.
 const LIST: [(&str, &str); 3] = [("up", "move"), ("down", "move"), ("enter", "choose")];
 
-/// Actions that are not in the footer but still need a button.
+/// Actions that have no key hint in the footer but still need a touch button.
 const EXTRA_ACTIONS: [(Action, &str); 2] = [(Action::Share, "share"), (Action::Palette, "search")];
 
 /// Returns a button for each available key.
@@ -95,7 +95,8 @@ fn screen_buttons(state: &State) -> Vec<Button> {
                 let arrows = ("left right".to_owned(), target.1);
                 keys.splice(place..=place, classes(state).chain([arrows]));
             }
-            // A talk's step counter is listed with the hints, but has no label and is not a key.
+            // Drop hints without a label. The only one is a talk's step counter, which is not a
+            // key.
             keys.retain(|(_, word)| !word.is_empty());
             if !keys.is_empty() {
                 keys.extend(
@@ -130,7 +131,7 @@ fn all(named: &str, word: &str) -> Vec<Button> {
 }
 
 /// Creates the buttons for an input that a lesson accepts. A choice among numbered answers or
-/// lettered probes gets one button per option, and any other input gets one button.
+/// lettered experiments gets one button per option, and any other input gets one button.
 fn of_offer(offer: &Offer) -> Vec<Button> {
     let keys: Vec<String> = match offer.input {
         Input::Digit(last) => (1..=last).map(|digit| digit.to_string()).collect(),

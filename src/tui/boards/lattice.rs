@@ -15,12 +15,12 @@ use crate::tui::widgets::paragraphs::{Prose, split};
 use crate::tui::widgets::text::clip;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
-/// The simulation runs used to check each claim in the lattice. The `faultlab lattice` command uses
-/// more runs.
+/// Number of trials, and their seed, used to check each claim that one failure class can simulate
+/// another. The `faultlab lattice` command runs more trials.
 const RUNS: Trials = Trials { count: 3, seed: 1, threads: 1 };
 
-/// The lattice of failure classes as a diagram, drawn next to the list of claims. Each edge is one
-/// claim.
+/// A diagram of which failure classes can simulate which others. Each edge is one of the claims
+/// listed next to it.
 const PICTURE: [&str; 9] = [
     "         Byzantine",
     "        :    |",
@@ -49,12 +49,12 @@ pub struct Lattice {
 }
 
 impl Lattice {
-    /// Returns whether any of the lattice's claims remain to be checked.
+    /// Returns whether any claim about two failure classes remains to be checked.
     pub fn is_busy(&self) -> bool {
         self.wrong.is_none() && self.proved.len() < ARROWS.len()
     }
 
-    /// Checks the lattice's next unchecked claim by simulation.
+    /// Checks the next unchecked claim about two failure classes by simulation.
     pub(super) fn work(&mut self) {
         let Some(arrow) = ARROWS.get(self.proved.len()) else { return };
         match arrow.prove(&RUNS) {
@@ -70,7 +70,8 @@ impl Lattice {
         };
     }
 
-    /// Opens the run that demonstrates the selected claim.
+    /// Returns the run that demonstrates the selected claim about two failure classes, or `None` if
+    /// the claim is not checked yet.
     pub(super) fn opened(&self) -> Option<Result<Start, String>> {
         let proved = self.proved.get(self.selected)?;
         let name = format!("{}, {}", proved.by.title(), proved.of.title());

@@ -10,12 +10,12 @@ use crate::tui::widgets::drawing::{boxed, put};
 use crate::tui::widgets::paragraphs::{Prose, first_visible, hidden_rows, split};
 use crate::tui::widgets::theme::StyleRole;
 
-/// Maximum width of the box, in columns.
+/// Maximum width of the dialog that lists the mechanisms, in columns.
 const WIDTH_MAX: u16 = 100;
-/// Number of rows reserved for the description of the selected switch.
+/// Number of rows reserved for the description of the selected mechanism.
 const DETAIL_ROWS: u16 = 10;
 
-/// Draws the switches and the description of the selected one.
+/// Draws the list of mechanisms with their on/off states, and the description of the selected one.
 pub(super) fn draw(context: &Context<'_>, selected: usize, area: Rect, buf: &mut Buffer) {
     let Some(lab) = context.lab else { return };
     let switches = &lab.scene.switches;

@@ -37,13 +37,14 @@ const NOT_YET: &str = "This run has not finished yet.";
 /// A full-screen page.
 #[derive(Debug)]
 pub enum Board {
-    /// The run's switches, with the index of the selected one.
+    /// The list of the run's fault-tolerance mechanisms that can be toggled, with the index of the
+    /// selected one.
     Switches(usize),
-    /// The table of protocols and failure classes.
+    /// The table of which protocols tolerate which failure classes.
     Table(Box<Table>),
-    /// Which failure classes can simulate which others.
+    /// The diagram of which failure classes can simulate which others.
     Lattice(Box<Lattice>),
-    /// The effect of each mechanism on each failure class.
+    /// The table of each fault-tolerance mechanism's effect on each failure class.
     Remedies(Box<Remedies>),
     /// The taxonomy of failure classes.
     Taxonomy(Taxonomy),
@@ -178,7 +179,7 @@ pub(super) enum Request {
     Close,
     /// Switch to the full-screen page that this action opens.
     Show(Action),
-    /// Open a run, or say why it cannot be opened.
+    /// Open this run, or show the error message if it could not be created.
     Open(Result<Start, String>),
     /// Toggle the mechanism with this index.
     Toggle(usize),

@@ -5,11 +5,12 @@ use crate::oracles::display_names::Category;
 use crate::oracles::{State, display_names};
 use crate::tui::widgets::theme::StyleRole;
 
-/// The legend of the tables.
+/// The legend that explains the cell labels in the tables of protocols and failure classes.
 pub(super) const LEGEND: &str = "✓ held · unsafe: safety violated · stalls: no progress · \
      ✓/x: varies by run · degraded: failed or slow requests, or false suspicions · – no scenario";
 
-/// The result of one run, from best to worst.
+/// The result of running one protocol against one failure class. Variants are ordered from best to
+/// worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Outcome {
     Held,
@@ -40,7 +41,8 @@ impl Outcome {
     }
 }
 
-/// Summarises the runs of one table cell; `None` is a run that has not finished.
+/// Returns the style and label of a table cell from the outcomes of its runs. `None` is a run that
+/// has not finished.
 pub(super) fn summary(runs: &[Option<Outcome>]) -> (StyleRole, String) {
     if runs.contains(&None) {
         return (StyleRole::Muted, "…".to_owned());

@@ -24,7 +24,7 @@ use crate::tui::widgets::theme::{StyleRole, Theme};
 const SEEDS: Trials = Trials { count: 8, seed: 1, threads: 1 };
 /// How much virtual time to simulate before checking whether the next frame must be drawn.
 const SLICE: Span = Span::millis(100);
-/// Minimum number of rows below the table, for the legend and the selected cell.
+/// Minimum number of rows below the table, for the legend and the details of the selected cell.
 const DETAIL_ROWS: u16 = 11;
 const LEGEND: &str = "? inconclusive · = no difference · – no failures · n/a not tested";
 
@@ -93,8 +93,8 @@ impl Remedies {
         }
     }
 
-    /// Opens the run in which the selected mechanism made the most difference, with the mechanism
-    /// turned off.
+    /// Returns the run in which the selected mechanism made the most difference, with that
+    /// mechanism turned off, ready to be opened.
     pub(super) fn opened(&self) -> Option<Start> {
         let (scenario, seed) = self.runs.as_ref().ok()?.without(self.selected, &self.played)?;
         let line = self.lines.get(self.selected.0)?;
@@ -201,7 +201,8 @@ impl Remedies {
     }
 }
 
-/// Describes one metric: `failed requests: 12 without it, 3 with it (better in 5 of 8 runs)`.
+/// Describes how a mechanism changed one metric: `failed requests: 12 without it, 3 with it (better
+/// in 5 of 8 runs)`.
 fn measured(difference: &Difference, pairs: usize) -> String {
     let Difference { metric, without, with, better, worse, .. } = *difference;
     let runs = count(pairs, "run");

@@ -1,4 +1,4 @@
-//! A table that scrolls in both directions, so that no heading or cell is ever cut.
+//! A table that scrolls in both directions, so that no heading or cell is ever truncated.
 
 use std::ops::Range;
 

@@ -25,12 +25,13 @@ use crate::tui::widgets::theme::{StyleRole, Theme};
 const SLICE: Span = Span::millis(100);
 /// Maximum width of the name of a protocol.
 const LABEL_MAX: usize = 18;
-/// Minimum number of rows below the table, for the legend and the selected run.
+/// Minimum number of rows below the table, for the legend and the details of the selected run.
 const DETAIL_ROWS: u16 = 12;
-/// Width of the outcome in a list of runs, with the gap after it.
+/// Width of the outcome column (such as `stalls`) in the list of a cell's runs, including the gap
+/// after it.
 const OUTCOME_WIDTH: usize = 9;
 
-/// The tolerance table and its results so far.
+/// The table of which protocols tolerate which failure classes, with the results computed so far.
 #[derive(Debug)]
 pub struct Table {
     cells: Vec<Cell>,
@@ -76,8 +77,8 @@ impl Table {
         };
         let scenario = &self.cells[index].scenario;
         let (until, world) = (Instant(scenario.until.0), trial.world());
-        // Advance at least to the next event, even if it is more than one time slice away, so that
-        // every call makes progress.
+        // Advance by `SLICE`, or to the next event if that is later, so that every call makes
+        // progress.
         let next = world.next_at().map_or(until, |at| at.max(world.now() + SLICE).min(until));
         trial.run(next, |_, _| ControlFlow::Continue(()));
         if next == until {
@@ -108,7 +109,8 @@ impl Table {
         self.selected = there.min_by_key(far).unwrap_or(self.selected);
     }
 
-    /// Returns a run's column and its index among the runs in the same table cell.
+    /// For the run at index `place`, returns its table column and its index among the runs in the
+    /// same table cell.
     fn spot(&self, place: usize) -> (usize, usize) {
         let cell = &self.cells[place];
         let before = self.cells[..place].iter().rev();
@@ -139,7 +141,8 @@ impl Table {
         format!("{} of {} runs done", self.found.iter().flatten().count(), self.cells.len())
     }
 
-    /// Builds a grid of these protocols and classes, without a selection.
+    /// Builds the table's contents, with one row per protocol and one column per failure class, and
+    /// nothing selected.
     pub(super) fn grid(&self, protocols: &[&'static str], classes: &[&'static Class]) -> Grid {
         let row = |protocol: &&'static str| {
             let cells = classes.iter().map(|class| {
@@ -153,12 +156,13 @@ impl Table {
         Grid { headings, rows: protocols.iter().map(row).collect(), row: None, column: 0 }
     }
 
-    /// Opens the selected run.
+    /// Returns the selected run, ready to be opened.
     pub(super) fn opened(&self) -> Option<Start> {
         self.open(self.selected)
     }
 
-    /// Opens a run at its first violation, or at its start if it has none.
+    /// Returns the run at `index`, ready to be opened at its first violation, or at its start if it
+    /// has none.
     pub(super) fn open(&self, index: usize) -> Option<Start> {
         let cell = self.cells.get(index)?;
         let name = cell.name.clone();
@@ -171,7 +175,7 @@ impl Table {
         Some(Start::Replay { session: Box::new(session), name })
     }
 
-    /// Adds a run's outcome and scenario title to a panel.
+    /// Appends a line with a run's outcome and scenario title to `prose`.
     pub(super) fn list_run(&self, index: usize, rank: u8, style: StyleRole, prose: &mut Prose<'_>) {
         let label = self.outcome(index).map_or((StyleRole::Muted, "…"), Outcome::label);
         prose.hanging(rank, label, OUTCOME_WIDTH, (style, &self.cells[index].scenario.title));
@@ -202,7 +206,8 @@ impl Table {
         prose.draw(below, buf);
     }
 
-    /// Describes the selected run, the other runs of its cell, and the protocol's assumptions.
+    /// Describes the selected run, the other runs in the same table cell, and the protocol's fault
+    /// assumptions.
     fn describe(&self, cell: &Cell, prose: &mut Prose<'_>) {
         let runs = self.runs(cell.protocol, &cell.class);
         let class = FAULTS.get(column(&cell.class)).map_or("", |class| class.title());
@@ -227,7 +232,7 @@ impl Table {
     }
 }
 
-/// Adds what a protocol tolerates and what breaks it to a panel.
+/// Appends to `prose` which faults a protocol tolerates and which break it.
 pub(super) fn describe_assumptions(protocol: &str, prose: &mut Prose<'_>) {
     let Ok(entry) = name_lookup::protocol(protocol) else { return };
     prose.gap(5);
@@ -235,7 +240,7 @@ pub(super) fn describe_assumptions(protocol: &str, prose: &mut Prose<'_>) {
     prose.hanging(3, (StyleRole::Title, "Broken by"), 11, (StyleRole::Text, entry.breaks));
 }
 
-/// Returns the name of a protocol as it is written in prose: `PBFT`.
+/// Returns a protocol's display name, such as `PBFT` for `pbft`.
 pub(super) fn display_name(protocol: &'static str) -> &'static str {
     name_lookup::protocol(protocol).map_or(protocol, |entry| entry.display_name())
 }
@@ -248,7 +253,7 @@ fn in_reading_order(mut cells: Vec<Cell>) -> Vec<Cell> {
     cells
 }
 
-/// Returns the column index of a class.
+/// Returns the index of the table column for a failure class.
 fn column(class: &str) -> usize {
     FAULTS.iter().position(|known| known.name == class).unwrap_or(FAULTS.len())
 }

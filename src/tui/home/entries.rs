@@ -13,23 +13,23 @@ use crate::tui::screen::startup_options::{EntryKind, Listed};
 use crate::tui::screen::{Context, builtin_entries};
 use crate::tui::widgets::text::count;
 
-/// The protocol that simulates service graphs.
+/// Name of the protocol that simulates service graphs.
 const MESH: &str = "mesh";
 
-/// The top page, or a sub-list.
+/// A page of the home screen: the top page or one of its sub-lists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::tui) enum Page {
     Top,
     Exercises,
     Talks,
     Protocols,
-    /// The scenarios of one protocol.
+    /// The list of built-in scenarios for the protocol with this name.
     Scenarios(&'static str),
     Files,
     Glossary,
 }
 
-/// A group of entries on a page.
+/// A group of entries on a page of the home screen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::tui) enum Section {
     Start,
@@ -41,7 +41,7 @@ pub(in crate::tui) enum Section {
     Other(&'static str),
 }
 
-/// What Enter does on an entry.
+/// What happens when the user presses Enter on a home screen entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::tui) enum Target<'a> {
     Choice(Choice<'a>),
@@ -52,7 +52,7 @@ pub(in crate::tui) enum Target<'a> {
     EndTalk,
 }
 
-/// One selectable row.
+/// One selectable row of the home screen.
 pub(in crate::tui) struct Entry<'a> {
     pub(in crate::tui) page: Page,
     pub(in crate::tui) section: Section,
@@ -131,7 +131,8 @@ fn of_listed<'a>(listed: &'a Listed, target: Target<'a>) -> Entry<'a> {
     }
 }
 
-/// Makes the entry of a built-in lesson or exercise.
+/// Creates the home screen entry for a built-in lesson or exercise. Returns `None` if the lesson is
+/// not built in.
 fn of_lesson<'a>(listed: &Listed, target: Target<'a>) -> Option<Entry<'a>> {
     let index = LESSONS.iter().position(|(name, _)| *name == listed.name)?;
     let (_, text) = LESSONS[index];
@@ -153,7 +154,8 @@ fn of_lesson<'a>(listed: &Listed, target: Target<'a>) -> Option<Entry<'a>> {
     Some(Entry { status: Some(status), ..entry(place, target, [&name, &note, &listed.line]) })
 }
 
-/// Lists the taxonomy, the glossary and the computed tables.
+/// Creates the home screen entries for the taxonomy, the glossary and the tables of simulation
+/// results.
 fn reference() -> Vec<Entry<'static>> {
     let board = |section, action: Action, name, note| {
         let about = action.entry().map_or("", |entry| entry.says);
@@ -184,7 +186,7 @@ fn incidents<'a>() -> impl Iterator<Item = Entry<'a>> {
     })
 }
 
-/// Lists the entries that open the sub-lists.
+/// Creates the entries that open the home screen's sub-lists, such as Exercises and Talks.
 fn groups<'a>(listed: &[Entry<'_>], protocols: usize) -> Vec<Entry<'a>> {
     let on = |page| listed.iter().filter(|entry| entry.page == page).count();
     let (graphs, files) = (Page::Scenarios(MESH), on(Page::Files));
@@ -227,7 +229,7 @@ fn groups<'a>(listed: &[Entry<'_>], protocols: usize) -> Vec<Entry<'a>> {
     ]
 }
 
-/// Lists the protocols that have scenarios.
+/// Creates one home screen entry for each protocol that has scenarios.
 fn protocols<'a>(listed: &[Entry<'_>]) -> Vec<Entry<'a>> {
     let mut pages: Vec<Page> = Vec::new();
     for entry in listed {

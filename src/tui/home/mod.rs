@@ -16,12 +16,13 @@ pub use crate::compat::modules::tui_home::*;
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::screen::Context;
 
-/// The home screen.
+/// The state of the home screen.
 #[derive(Clone, Debug, Default)]
 pub struct Home {
     /// Index of the selected entry.
     pub selected: usize,
-    /// The available entries, or `None` until the first frame is drawn.
+    /// The lessons, scenarios and saved runs that can be opened, or `None` if the list must be
+    /// rebuilt before the next frame.
     pub listed: Option<Vec<Listed>>,
 }
 
@@ -30,7 +31,7 @@ pub struct Home {
 pub enum Choice<'a> {
     /// Goes back to the run that is open.
     Return(&'a str),
-    /// Starts the lab.
+    /// Starts the default cluster, into which the user can inject faults freely.
     FirstRun,
     /// Opens a lesson, scenario or saved run.
     Listed(&'a Listed),
@@ -53,7 +54,7 @@ pub(super) fn selected(home: &Home, entries: &[Entry<'_>]) -> usize {
     if home.selected < entries.len() { home.selected } else { 0 }
 }
 
-/// Describes the selected entry.
+/// Returns the description of the selected home screen entry.
 pub(super) fn says(home: &Home, context: &Context<'_>) -> String {
     let mut entries = entries(context);
     let index = selected(home, &entries);
@@ -72,7 +73,8 @@ pub(super) fn footer(home: &Home, context: &Context<'_>) -> Vec<(Action, &'stati
     footer
 }
 
-/// Returns the entry that opens the current page, unless that is the top page.
+/// Returns the index of the entry that opens the current sub-list, or `None` on the home screen's
+/// top page.
 pub(super) fn parent(home: &Home, context: &Context<'_>) -> Option<usize> {
     let entries = entries(context);
     let page = entries[selected(home, &entries)].page;
@@ -85,15 +87,15 @@ pub(super) fn below(home: &Home, context: &Context<'_>, by: isize) -> Option<usi
     let ahead = |slot: &&view::Slot| if by < 0 { slot.row < here.row } else { slot.row > here.row };
     let mut ahead: Vec<&view::Slot> = slots.iter().filter(ahead).collect();
     ahead.sort_by_key(|slot| slot.row.abs_diff(here.row));
-    // A single step stays in the current column while it has more entries. At the column's end, the
-    // selection continues in the other column.
+    // Moving by one row stays in the current column while it has more entries. At the column's end,
+    // the selection continues in the other column.
     if by.unsigned_abs() == 1 && ahead.iter().any(|slot| slot.column == here.column) {
         ahead.retain(|slot| slot.column == here.column);
     }
     ahead.into_iter().take(by.unsigned_abs()).next_back().map(|slot| slot.index)
 }
 
-/// Returns the entry that the left or right arrow selects.
+/// Returns the index of the home screen entry that the left or right arrow key selects.
 pub(super) fn beside(home: &Home, context: &Context<'_>, direction: Arrow) -> Option<usize> {
     if direction == Arrow::Left
         && let Some(parent) = parent(home, context)

@@ -16,9 +16,9 @@ use crate::tui::widgets::paragraphs::{Prose, first_visible, hidden_rows, split};
 use crate::tui::widgets::text::{Row, clip};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
-/// The motto, in block letters.
+/// The text that the home screen's banner shows in block letters.
 const MOTTO: &str = "BREAK IT";
-/// Minimum width for two columns.
+/// Minimum screen width for laying out the home screen in two columns.
 const TWO_COLUMNS: u16 = 76;
 /// Screens with fewer rows than this are laid out more tightly.
 const SHORT: u16 = 28;
@@ -36,7 +36,7 @@ pub(super) struct Slot {
     pub(super) column: usize,
 }
 
-/// The contents of one column of one row.
+/// One cell of the home screen's layout grid: a blank, a section heading or the index of an entry.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Cell {
     Blank,
@@ -138,7 +138,8 @@ pub(in crate::tui) fn draw(
     about.draw(below, buf);
 }
 
-/// Draws the first row: the path to the page, and the user's progress.
+/// Draws the home screen's first row: a breadcrumb path to the page, and the number of lessons
+/// done.
 fn draw_header(theme: &Theme, entries: &[Entry<'_>], page: Page, area: Rect, buf: &mut Buffer) {
     let parent = |page| entries.iter().find(|entry| entry.target == Target::Page(page));
     let path = std::iter::successors(parent(page), |entry| parent(entry.page));
@@ -161,7 +162,7 @@ fn draw_header(theme: &Theme, entries: &[Entry<'_>], page: Page, area: Rect, buf
     }
 }
 
-/// Draws the largest banner that fits in `spare` rows; returns the number of rows it takes.
+/// Draws the largest banner that fits in `spare_rows`, and returns the number of rows it takes.
 fn draw_banner(theme: &Theme, spare: u16, area: Rect, buf: &mut Buffer) -> u16 {
     let text = |text: &'static str| Row::new(theme).say(StyleRole::Text, text);
     let first = text("Inject a ")
@@ -198,7 +199,8 @@ fn draw_banner(theme: &Theme, spare: u16, area: Rect, buf: &mut Buffer) -> u16 {
     2 + u16::from(spare > 2)
 }
 
-/// Draws the rows around the selected entry. If some are hidden, the last row counts them.
+/// Draws the rows of entries, scrolled to keep the selected one visible. If some do not fit, the
+/// last row says how many are hidden.
 fn draw_rows(
     theme: &Theme,
     entries: &[Entry<'_>],

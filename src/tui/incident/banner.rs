@@ -1,4 +1,4 @@
-//! The top of the incident view: title, clock, headline and indicators.
+//! The top of the incident view: title, clock, headline and status indicators.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -12,7 +12,7 @@ use crate::tui::widgets::paragraphs::split;
 use crate::tui::widgets::text::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
-/// The gap between the headline, the indicators and the clock, in columns.
+/// The gap between the banner's headline, status indicators and clock, in columns.
 const GAP: u16 = 3;
 
 pub(super) fn header(view: &View<'_>, speed: &str, theme: &Theme, area: Rect, buf: &mut Buffer) {
@@ -53,7 +53,7 @@ pub(super) struct Banner<'a> {
 }
 
 impl<'a> Banner<'a> {
-    /// Lays out the banner. `spare` is the number of rows that block letters may take.
+    /// Lays out the banner. `spare_rows` is the number of rows that block letters may take.
     pub fn new(view: &View<'_>, theme: &'a Theme, width: u16, spare: u16) -> Banner<'a> {
         let (day, headlines) = (&view.day, &view.incident.headlines);
         let case = day.case(headlines).expect("there is a default headline");
@@ -115,7 +115,8 @@ impl<'a> Banner<'a> {
 /// with the gap before it.
 const STATE_COLUMNS: usize = 21;
 
-/// Renders a time in block letters. The font has no colon, so it is drawn here.
+/// Renders a time such as `15:39` in block letters. The font has no colon, so this function
+/// supplies one.
 fn clock(time: &str, size: Size) -> Vec<String> {
     let colon: &[&str] = match size {
         Size::Small => &["  ", "▀ ", "▀ "],
@@ -137,7 +138,7 @@ fn state<'a>(day: &Day, indicator: &Indicator, with_time: bool, theme: &'a Theme
     Row::new(theme).say(ink(case.tone), day.fill(&case.says)).say(StyleRole::Muted, since)
 }
 
-/// Builds one row per indicator.
+/// Builds one row for each of the incident's status indicators, with its label and current state.
 fn stacked<'a>(view: &View<'_>, theme: &'a Theme) -> Vec<Row<'a>> {
     let indicators = &view.incident.indicators;
     let column = indicators.iter().map(|indicator| indicator.label.width()).max().unwrap_or(0) + 2;

@@ -1,4 +1,4 @@
-//! Draws an incident's cascade, the chain of steps from fault to failure: one row for each step
+//! Draws an incident's cascade, the chain of events from fault to failure: one row for each event
 //! that has happened so far, and a caption for the selected one.
 
 use unicode_width::UnicodeWidthStr;
@@ -10,8 +10,8 @@ use crate::tui::widgets::paragraphs::{first_visible, wrapped};
 use crate::tui::widgets::text::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
-/// Rows to keep free below the incident's steps for the caption and the chart. If listing every
-/// step would leave fewer, the recovery steps are omitted.
+/// Rows to keep free for the caption and the chart below the list of the incident's events. If
+/// listing every event would leave fewer, the recovery events are omitted.
 const ROWS_BELOW: usize = 5;
 /// Maximum width of a caption, so that its lines stay easy to read.
 const CAPTION_COLUMNS_MAX: usize = 140;
@@ -25,7 +25,7 @@ pub(super) const fn role_style(step: &Step) -> StyleRole {
     }
 }
 
-/// How much detail to show in the row of an incident step.
+/// How much detail to show in the table row for one event of the incident's cascade.
 #[derive(Clone, Copy)]
 struct Form {
     has_long_text: bool,
@@ -40,8 +40,8 @@ enum Source {
     EventAndTime,
 }
 
-/// The levels of detail for an incident step's row, widest first. The first that fits the screen is
-/// used.
+/// The levels of detail for a row of the cascade table, widest first. The first that fits the
+/// screen is used.
 const FORMS: [Form; 6] = [
     Form { has_long_text: true, has_long_role: true, source: Source::EventAndTime },
     Form { has_long_text: true, has_long_role: false, source: Source::EventAndTime },
@@ -51,8 +51,8 @@ const FORMS: [Form; 6] = [
     Form { has_long_text: false, has_long_role: false, source: Source::None },
 ];
 
-/// Returns the table cells for an incident step: its time, failure class, role (fault, error or
-/// failure), text and source.
+/// Returns the table cells for one event of the incident: its time, failure class, role (fault,
+/// error or failure), text and source.
 fn cells(view: &View<'_>, index: usize, form: Form) -> [String; 5] {
     let (step, day) = (view.incident.step(index), &view.day);
     let role = match step.role {
@@ -73,8 +73,8 @@ fn cells(view: &View<'_>, index: usize, form: Form) -> [String; 5] {
     [time, class.to_owned(), role.to_owned(), step.listed(!form.has_long_text), source]
 }
 
-/// Returns the column widths of the table of incident steps. They also allow for steps that have
-/// not happened yet, so that the columns do not move during the replay.
+/// Returns the column widths of the table of the incident's events. They also allow for events that
+/// have not happened yet, so that the columns do not move during the replay.
 fn widths(view: &View<'_>, form: Form) -> [usize; 5] {
     let mut widths = [0; 5];
     widths[0] = view.incident.time_width();
@@ -93,7 +93,7 @@ fn widths(view: &View<'_>, form: Form) -> [usize; 5] {
     widths
 }
 
-/// Builds the heading and the list of incident steps, in at most `room` rows.
+/// Builds the heading and the list of the incident's events so far, in at most `room` rows.
 pub(super) fn rows<'a>(view: &View<'_>, theme: &'a Theme, width: u16, room: usize) -> Vec<Row<'a>> {
     let needed = |form: &Form| widths(view, *form).iter().map(|width| width + 1).sum::<usize>();
     let fitting = FORMS.into_iter().find(|form| needed(form) <= usize::from(width));
@@ -119,7 +119,8 @@ pub(super) fn rows<'a>(view: &View<'_>, theme: &'a Theme, width: u16, room: usiz
     std::iter::once(rule(&title, notes, theme, width)).chain(shown).collect()
 }
 
-/// Explains the marks in the list, from the longest wording to the shortest.
+/// Returns the legend for the symbols in the cascade table (`*`, `~`, `+1`) in several lengths,
+/// longest first.
 fn legends(view: &View<'_>) -> Vec<String> {
     let incident = view.incident;
     let scripted = if incident.steps().any(|step| step.scripted) { "* scripted  " } else { "" };
@@ -139,7 +140,8 @@ struct Table {
     form: Form,
     columns: [usize; 5],
     gap: usize,
-    /// Whether each step's text has a row of its own, on a narrow screen.
+    /// Whether each event's description goes on a second row, because the screen is too narrow for
+    /// one.
     is_folded: bool,
 }
 
@@ -171,8 +173,8 @@ impl Table {
     }
 }
 
-/// Describes the selected incident step. If no step has happened yet, summarises the incident
-/// instead.
+/// Describes the selected event of the incident. If no event has happened yet, summarises the
+/// incident instead.
 pub(super) fn caption<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
     let text =
         view.selected().map_or_else(|| view.incident.summary.clone(), |step| details(view, step));
@@ -180,8 +182,8 @@ pub(super) fn caption<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<
     lines.into_iter().map(|line| Row::new(theme).say(StyleRole::Accent, line)).collect()
 }
 
-/// Returns an incident step's description. When an altered rerun (a what-if) is shown, adds a
-/// prefix to say that the text describes the real incident.
+/// Returns the description of one event of the incident. When an altered rerun (a what-if) is
+/// shown, adds a prefix to say that the text describes the real incident.
 pub(super) fn details(view: &View<'_>, step: usize) -> String {
     let step = view.incident.step(step);
     if view.real.is_some() && !step.only_in_what_ifs {

@@ -1,4 +1,5 @@
-//! The chart of an incident: one curve for each indicator, with the documented points on it.
+//! The chart of an incident: one curve over time for each status indicator, with markers for the
+//! values that the sources document.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -62,7 +63,7 @@ pub(super) fn draw(view: &View<'_>, theme: &Theme, area: Rect, buf: &mut Buffer)
     let heading = view.incident.chart.as_deref().unwrap_or("requests that succeed");
     rule(&heading.to_uppercase(), &notes, theme, area.width).draw(title, buf);
     let height = (rest.height - 1) / count;
-    // Tall curves are separated by a blank row.
+    // Separate the curves with a blank row if each is at least three rows tall.
     let gap = u16::from(height >= 3);
     let scale =
         Scale { last: view.incident.last_sample(), x: area.x + margin, width: area.width - margin };

@@ -1,4 +1,4 @@
-//! Handles the lab's actions in the incident view.
+//! Handles user actions, such as seeking or opening a page, in the incident view.
 
 use super::text_pages;
 use super::view::View;
@@ -14,9 +14,9 @@ use crate::tui::widgets::theme::Theme;
 /// How many rows a page key scrolls.
 const PAGE_ROWS: usize = 10;
 
-/// Whether the incident view used an action.
+/// Whether the incident view handled a user action.
 pub(in crate::tui) enum Handled {
-    /// The action has its usual meaning.
+    /// The incident view ignored the action, so the caller should handle it as usual.
     No,
     /// The incident view handled the action, and may have a message for the user.
     Yes(Option<String>),
@@ -76,7 +76,8 @@ pub(in crate::tui) fn act(
     Handled::Yes(said)
 }
 
-/// Opens a page, or closes it if it is open. Pages of text pause the replay.
+/// Opens a page of the incident view, or closes it if it is already open. Outside lessons and
+/// talks, any page but the chart pauses the replay.
 fn toggle(lab: &mut Lab, page: Page) {
     let is_free = lab.is_free();
     let Some(player) = &mut lab.incident else { return };
@@ -103,7 +104,8 @@ fn select(
     player.open(if player.page == Page::Why { Page::Why } else { Page::Cascade });
 }
 
-/// Handles an action in the what-if menu. Returns whether it did.
+/// Handles an action in the menu of alternative scenarios (what-ifs). Returns whether the action
+/// was handled.
 fn in_menu(player: &mut Player, action: Action, said: &mut Option<String>) -> bool {
     let (cursor, ticked) = &mut player.menu;
     let count = player.incident.what_ifs.len();
@@ -148,7 +150,7 @@ fn aim(lab: &mut Lab, forwards: bool) -> Option<String> {
     Some(format!("The keys 1 to 9 now inject faults into {}.", names.name(node)?))
 }
 
-/// Handles an action that moves through the incident's timeline, such as jumping to the next step.
+/// Handles an action that moves through the incident's timeline, such as jumping to its next event.
 /// Returns whether the action was handled.
 fn seek(lab: &mut Lab, action: Action, steps: &[(usize, usize)]) -> bool {
     let Some(player) = &lab.incident else { return false };

@@ -1,4 +1,5 @@
-//! The map of an incident: places and links in one row, in the order of the file.
+//! The system diagram of an incident: boxes for its components and the links between them, drawn in
+//! one row in the order of the incident file.
 //!
 //! Widths come from the longest text that an element can ever show, so nothing moves during a run.
 
@@ -14,16 +15,19 @@ use crate::tui::widgets::paragraphs::split;
 use crate::tui::widgets::text::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
-/// Height of a place on the map, in rows: its label, and a bordered box with three lines of text.
+/// Height of one component in the diagram, in rows: its label, and a bordered box with three lines
+/// of text.
 const BOX_ROWS: u16 = 6;
-/// Maximum number of columns by which a place or link on the map is widened to fill a wide screen.
+/// Maximum number of columns by which a component or link in the diagram is widened to fill a wide
+/// screen.
 const STRETCH_MAX: u16 = 16;
 
 pub(super) struct Map<'a> {
     day: &'a Day,
     theme: &'a Theme,
     is_short: bool,
-    /// The width of each element; `None` if the map is too narrow for boxes and becomes a list.
+    /// The width of each component and link, or `None` if the screen is too narrow for boxes and
+    /// they are drawn as a list.
     widths: Option<Vec<u16>>,
     below: Vec<Row<'a>>,
 }
@@ -32,7 +36,8 @@ fn wording(case: &Case, is_short: bool) -> &str {
     case.short.as_deref().filter(|_| is_short).unwrap_or(&case.says)
 }
 
-/// Returns the width that a place or link on the map needs for the longest text it can show.
+/// Returns the width that a component or link in the diagram needs for the longest text it can
+/// show.
 fn width(day: &Day, element: &Element, is_short: bool) -> u16 {
     let widest = |cases: &[Case]| {
         cases.iter().map(|case| day.fill_widest(wording(case, is_short)).width()).max().unwrap_or(0)
@@ -71,8 +76,8 @@ impl<'a> Map<'a> {
         row.say(ink(case.tone), self.day.fill(wording(case, is_short)))
     }
 
-    /// Lays out a label and its status items on one row below the map, or on one row per item if
-    /// they do not fit.
+    /// Lays out a labelled group of status texts below the diagram: on one row if they fit, and
+    /// otherwise on one row each.
     fn strip(&self, label: &str, items: &[Vec<Case>], columns: u16) -> Vec<Row<'a>> {
         let one_row = |is_short| {
             let mut row = Row::new(self.theme).say(StyleRole::Title, label.to_owned());
@@ -167,8 +172,8 @@ impl<'a> Map<'a> {
         self.centred(&self.text(status, self.is_short), row(3), buf);
     }
 
-    /// Lists the map's places and links from top to bottom, for a screen too narrow to draw them as
-    /// boxes.
+    /// Lists the diagram's components and links from top to bottom, for a screen too narrow to draw
+    /// them as boxes.
     fn list(&self) -> Vec<Row<'a>> {
         let row = |element: &Element| {
             let (label, lines) = match element {

@@ -1,4 +1,4 @@
-//! The incident view's text pages: the explanation of a step, the menu of alternative scenarios
+//! The incident view's text pages: the explanation of one event, the menu of alternative scenarios
 //! (what-ifs), a second account of the incident, its sources and its key figures.
 
 use ratatui::layout::Rect;
@@ -14,7 +14,7 @@ use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Maximum width of a paragraph.
 const COLUMNS_MAX: u16 = 130;
-/// Width of a paragraph's label.
+/// Width of the label in the margin of a paragraph, in columns.
 const LABEL: usize = 14;
 
 struct Sheet<'a> {
@@ -57,7 +57,8 @@ impl<'a> Sheet<'a> {
     }
 }
 
-/// Lays out the open page if it contains only text. Returns no rows for pages that show the map.
+/// Lays out the incident view's open page if it contains only text. Returns no rows for pages that
+/// show the system diagram.
 pub(super) fn rows<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
     let mut sheet = Sheet::new(theme, width);
     match (view.player.page, view.selected()) {
@@ -129,8 +130,8 @@ fn why(view: &View<'_>, index: usize, sheet: &mut Sheet<'_>) {
     }
 }
 
-/// Names the alternative scenarios (what-ifs) that prevent an incident step, meaning that the step
-/// never happens in their reruns.
+/// Names the alternative scenarios (what-ifs) in whose reruns the incident's event at index `step`
+/// never happens.
 fn prevented_by(player: &Player, step: usize) -> String {
     let all = 0..player.incident.what_ifs.len();
     let days: Option<Vec<_>> = all.clone().map(|index| player.days.get(&vec![index])).collect();
@@ -143,7 +144,8 @@ fn prevented_by(player: &Player, step: usize) -> String {
     format!("{} (each confirmed by a rerun)", titles.join(", "))
 }
 
-/// Returns how far the menu is scrolled to keep the highlighted what-if in view.
+/// Returns the scroll offset that keeps the highlighted entry of the menu of alternative scenarios
+/// (what-ifs) in view.
 pub(super) fn menu_scroll(player: &Player, area: Rect) -> usize {
     let rows_each = if area.width >= 70 { 2 } else { 3 };
     ((player.menu.0 + 2) * rows_each).saturating_sub(usize::from(area.height) - 1)
@@ -186,8 +188,8 @@ fn what_ifs(view: &View<'_>, sheet: &mut Sheet<'_>) {
     );
 }
 
-/// Shows a second account of the incident, such as an article, side by side with the steps that it
-/// describes.
+/// Lays out a second account of the incident, such as an article, side by side with the simulated
+/// events that it describes.
 fn retelling(view: &View<'_>, sheet: &mut Sheet<'_>) {
     let Some(by) = &view.incident.retold_by else {
         return sheet.text(StyleRole::Text, "This incident has no second account to compare with.");
@@ -259,7 +261,8 @@ fn sources(view: &View<'_>, sheet: &mut Sheet<'_>) {
         .for_each(|(name, _)| sheet.text(StyleRole::Text, &day.reading(name, day.now())));
 }
 
-/// Explains how the seed was chosen and which figures were fitted to the sources.
+/// Lays out a note on how the incident was modelled: why its seed was chosen, and which numbers
+/// were fitted to the published sources.
 pub(super) fn method<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
     let mut sheet = Sheet::new(theme, width);
     let seed =
@@ -270,8 +273,8 @@ pub(super) fn method<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<R
     sheet.rows
 }
 
-/// Builds a table of the run's key figures so far. An altered run is compared with the simulation
-/// of the real incident, and that simulation with the figures in the sources.
+/// Builds a table of the incident's key metrics so far. It compares a what-if rerun with the
+/// simulated real incident or, if none is shown, the simulated values with the documented ones.
 pub(super) fn figures<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
     const COLUMN: usize = 14;
     let (incident, day) = (view.incident, &view.day);

@@ -17,17 +17,17 @@ use crate::tui::widgets::text;
 use crate::tui::widgets::text::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
-/// Minimum height at which the view is useful.
+/// Minimum height of the incident view, in rows.
 pub(in crate::tui) const ROWS_MIN: u16 = 8;
-/// Maximum height of the chart when it shares the page with the list of incident steps.
+/// Maximum height of the chart when it shares the page with the list of the incident's events.
 const CHART_ROWS_MAX: u16 = 18;
 
-/// Everything that one frame shows.
+/// The data needed to draw one frame of the incident view.
 pub(super) struct View<'a> {
     pub incident: &'static Incident,
     pub player: &'a Player,
     pub lab: &'a Lab,
-    /// The run shown on the map.
+    /// The measurements of the run on screen, up to the playback position.
     pub day: Day,
     /// Set if the run shown differs from the real incident: a description of the change, and the
     /// real incident up to the same time for comparison.
@@ -58,22 +58,23 @@ impl<'a> View<'a> {
         View { incident, player, lab, day, real }
     }
 
-    /// Returns how much of an incident step may be shown. A lesson's exam hides steps or their
-    /// labels so as not to give its answers away.
+    /// Returns how much may be shown about the incident's event at index `step`. A lesson that asks
+    /// about an event hides it or its labels, so as not to give the answer away.
     pub fn visibility(&self, step: usize) -> Visibility {
         let id = &self.incident.step(step).id;
         self.lab.guide.as_ref().map_or(Visibility::Shown, |lesson| lesson.visibility(id))
     }
 
-    /// Lists the visible incident steps in chronological order, each with the index of the sample
-    /// at which it happened.
+    /// Lists the incident's visible events in chronological order, each as its index and the index
+    /// of the time sample at which it happened.
     pub fn steps(&self) -> Vec<(usize, usize)> {
         let mut steps = self.day.timeline();
         steps.retain(|(step, _)| self.visibility(*step) != Visibility::Hidden);
         steps
     }
 
-    /// Returns the step that an exam asks about, or else the selected or the latest one.
+    /// Returns the index of the incident event to highlight: the one that a lesson is asking about,
+    /// or else the one that the user selected, or else the latest.
     pub fn selected(&self) -> Option<usize> {
         let mut steps = self.steps().into_iter().map(|(step, _)| step);
         let asked = steps.clone().find(|step| self.visibility(*step) == Visibility::Unlabelled);
@@ -101,7 +102,8 @@ pub(in crate::tui) fn is_shown(lab: &Lab) -> bool {
     !compares && lab.incident.as_deref().is_some_and(fits)
 }
 
-/// Returns the headline of a run that is shown as an incident.
+/// Returns the incident's current status headline, or `None` if the run is not shown in the
+/// incident view.
 pub(in crate::tui) fn headline(lab: &Lab) -> Option<String> {
     let day = Day::of(lab.incident.as_ref().filter(|_| is_shown(lab))?.incident, lab.session());
     Some(day.fill(&day.case(&day.incident.headlines)?.says))
@@ -124,7 +126,7 @@ pub(crate) fn picture(
     draw(&lab, &controls, theme, buf.area, buf);
 }
 
-/// Draws only the map, at the top of the buffer.
+/// Draws only the incident's system diagram, at the top of the buffer.
 #[cfg(feature = "terminal")]
 pub(crate) fn draw_map(lab: &Lab, theme: &Theme, buf: &mut Buffer) {
     let Some(player) = lab.incident.as_deref() else { return };
@@ -133,7 +135,8 @@ pub(crate) fn draw_map(lab: &Lab, theme: &Theme, buf: &mut Buffer) {
     map.draw(split(buf.area, map.height()).0, buf);
 }
 
-/// Draws the view. Returns `false` if a talk shows a page of its own instead.
+/// Draws the incident view. Returns `false` without drawing if the run has no incident or a talk
+/// shows one of its own slides instead.
 pub(in crate::tui) fn draw(
     lab: &Lab,
     controls: &Controls<'_>,
@@ -192,7 +195,7 @@ fn scrolled(rows: &[Row<'_>], scroll: usize, theme: &Theme, area: Rect, buf: &mu
     Row::new(theme).say(StyleRole::Muted, hidden_rows(first, hidden - first)).draw(last, buf);
 }
 
-/// Lays out a notice, if there is one, and the keys.
+/// Lays out the footer: the status message, if there is one, and as many key hints as fit.
 fn footer<'a>(
     view: &View<'_>,
     controls: &Controls<'_>,
@@ -219,7 +222,8 @@ fn footer<'a>(
     rows
 }
 
-/// Builds a section heading: the title, a rule and, at the right, the first of `notes` that fits.
+/// Builds a section heading: the title, a horizontal line and, at the right, the first of `notes`
+/// that fits.
 pub(super) fn rule<'a>(title: &str, notes: &[&str], theme: &'a Theme, width: u16) -> Row<'a> {
     let row = Row::new(theme).say(StyleRole::Title, format!("{title} "));
     let room = usize::from(width).saturating_sub(row.width());
@@ -231,7 +235,7 @@ pub(super) fn rule<'a>(title: &str, notes: &[&str], theme: &'a Theme, width: u16
     row
 }
 
-/// Lays out those pages of the incident view that have the map at the top.
+/// Lays out the pages of the incident view that have the system diagram at the top.
 struct Layout<'a> {
     view: &'a View<'a>,
     hand: &'a Controls<'a>,
@@ -239,7 +243,8 @@ struct Layout<'a> {
 }
 
 impl<'a> Layout<'a> {
-    /// Draws the page. `steady` is the available height, ignoring temporary messages.
+    /// Draws the page. `steady` is the available height ignoring temporary messages, so that the
+    /// banner keeps its size when one appears.
     fn draw(&self, steady: u16, area: Rect, buf: &mut Buffer) {
         let (view, theme, width) = (self.view, self.theme, area.width);
         let map = map::Map::new(view, theme, width);
@@ -249,8 +254,8 @@ impl<'a> Layout<'a> {
         let (banner, gap) = (banner::Banner::new(view, theme, width, spare), u16::from(spare >= 9));
         let (top, rest) = split(area, banner.height());
         banner.draw(top, buf);
-        // Leave out the map unless at least three rows remain below it, because the list of
-        // incident steps matters more.
+        // Leave out the system diagram unless at least three rows remain below it, because the list
+        // of the incident's events matters more.
         let has_map = rest.height >= map.height() + 3;
         let (top, rest) = split(split(rest, gap).1, if has_map { map.height() } else { 0 });
         map.draw(top, buf);
@@ -264,7 +269,8 @@ impl<'a> Layout<'a> {
         draw_rows(&below, split(rest, used).1, buf);
     }
 
-    /// Chooses the rows above and below the chart, most important first, to fit a height.
+    /// Returns the text rows to draw above and below the chart. Sections are added in order of
+    /// importance while they fit in `height`.
     fn texts(&self, height: u16, gap: u16, width: u16) -> (Vec<Row<'a>>, Vec<Row<'a>>) {
         let (view, theme, page) = (self.view, self.theme, self.view.player.page);
         let (mut left, gap) = (usize::from(height), usize::from(gap));

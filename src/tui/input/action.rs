@@ -34,17 +34,18 @@ pub enum Action {
     Beginning,
     /// Goes to the latest event simulated so far.
     Frontier,
-    /// Chooses the next faster speed.
+    /// Increases the playback speed.
     Faster,
-    /// Chooses the next slower speed.
+    /// Decreases the playback speed.
     Slower,
     /// Returns to automatic playback speed.
     Follow,
-    /// Starts injecting a fault of the class with this digit.
+    /// Starts injecting a fault of the failure class bound to this digit key.
     Class(char),
-    /// Injects a fault, identified by its class digit and variant letter.
+    /// Injects a fault, identified by the digit key of its failure class and the letter key of its
+    /// variant.
     Inject(char, char),
-    /// Heals the selected target. Twice in a row heals all faults.
+    /// Heals the faults of the selected node or link. Used twice in a row, it heals all faults.
     Heal,
     /// Heals all faults.
     HealAll,
@@ -52,9 +53,9 @@ pub enum Action {
     Move(Arrow),
     /// Scrolls by a page.
     Page(Arrow),
-    /// Moves to the next pane.
+    /// Moves the keyboard focus to the next pane.
     NextPane,
-    /// Moves to the previous pane.
+    /// Moves the keyboard focus to the previous pane.
     PreviousPane,
     /// Zooms the focused pane, or shows all panes again.
     Zoom,
@@ -83,7 +84,8 @@ pub enum Action {
     Lattice,
     /// Shows which mechanisms mitigate which failure classes.
     Remedies,
-    /// Switches to another branch of the run.
+    /// Switches to another branch of the run's history. A branch is created by issuing a command
+    /// after rewinding.
     SwitchBranch,
     /// Prompts for a time and goes to it.
     GoTo,
@@ -103,15 +105,15 @@ pub enum Action {
     Mouse,
     /// Toggles message animation.
     Motion,
-    /// Opens the palette.
+    /// Opens the search palette for actions, glossary terms, lessons and scenarios.
     Palette,
     /// Opens help.
     Help,
-    /// Goes back one level.
+    /// Goes back one level: closes an overlay, clears the selection or returns to the home screen.
     Back,
     /// Suspends the program.
     Suspend,
-    /// Quits.
+    /// Quits the program.
     Quit,
     /// Shows the taxonomy of failure classes.
     Taxonomy,
@@ -119,28 +121,28 @@ pub enum Action {
     Term(usize),
     /// Controls the talk in progress.
     Talk(TalkAction),
-    /// Switches between a service graph and its service levels.
+    /// Switches between the service graph and its service levels (success rate, latency and SLO).
     ServiceLevels,
 }
 
-/// An action that exists only during a talk. Its keys may also be bound to actions of the lab.
+/// An action that exists only during a talk. Its keys may also be bound to ordinary actions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TalkAction {
-    /// Reveals the answer or goes to the next step.
+    /// Reveals the answer to the talk's current question, or goes to its next step.
     Next,
-    /// Goes back.
+    /// Goes back to the previous position at which the talk pauses.
     Previous,
     /// Blanks or restores the screen.
     Blank,
-    /// Replays the current step, or returns to it after an experiment.
+    /// Replays the talk's current step, or returns to it if the speaker has changed the run.
     Replay,
-    /// Returns to the current step without replaying it.
+    /// Returns to the talk's current step without replaying it.
     Resume,
-    /// Prompts for the vote counts.
+    /// Prompts for the number of audience votes for each answer.
     Vote,
-    /// Shows or hides the votes.
+    /// Shows or hides the results of the audience's vote.
     Results,
-    /// Starts an experiment, in which the keys act on the run as in the lab.
+    /// Lets the speaker experiment: keys control the run as they do outside a talk.
     Experiment,
 }
 
@@ -161,7 +163,7 @@ impl Group {
     /// All groups, in the order that help shows them.
     pub const ALL: [Group; 4] = [Group::Faults, Group::Time, Group::Looking, Group::Program];
 
-    /// Returns the heading in help.
+    /// Returns the heading of this section of the help screen.
     pub const fn title(self) -> &'static str {
         match self {
             Group::Faults => "Inject and heal faults",
@@ -180,7 +182,7 @@ pub struct Entry {
     pub id: &'static str,
     /// The action's display name.
     pub name: &'static str,
-    /// A one-line description.
+    /// A one-line description of the action, shown in the help screen and the palette.
     pub says: &'static str,
     /// The action's label in the footer. Adjacent actions with the same label are merged.
     pub hint: Option<&'static str>,
@@ -188,7 +190,7 @@ pub struct Entry {
     pub group: Group,
 }
 
-/// Shorthand for an entry of `ACTIONS`.
+/// Constructs an `Entry` from positional arguments, to keep the `ACTIONS` table compact.
 const fn entry(
     action: Action,
     id: &'static str,
@@ -311,7 +313,7 @@ pub static ACTIONS: &[Entry] = &[
     entry(Action::Quit, "quit", "quit", Some("quit"), Program, "Quits."),
 ];
 
-/// The actions of a talk.
+/// Names and descriptions of the actions that control a talk.
 #[rustfmt::skip]
 pub(crate) static TALK_ACTIONS: &[Entry] = &[
     entry(Action::Talk(TalkAction::Next), "talk-next", "talk-next", None, Program,
@@ -362,26 +364,29 @@ pub fn classes(digit: char) -> impl Iterator<Item = &'static Class> {
     FAULTS.iter().copied().filter(move |class| class.digit == digit)
 }
 
-/// Returns the variants of all classes bound to a digit. Pressing the digit twice selects the
-/// first.
+/// Returns the fault variants of the failure classes bound to a digit key. Pressing the digit twice
+/// injects the first variant.
 pub fn variants(digit: char) -> impl Iterator<Item = &'static Variant> {
     classes(digit).flat_map(|class| class.variants)
 }
 
-/// Lists the variants that a digit's menu offers, each with its class. A service graph has more.
+/// Lists the fault variants in the menu that a digit key opens, each with its failure class. A
+/// service graph scenario adds variants that are specific to services.
 pub(crate) fn offered(
     digit: char,
     scenario: Option<&Scenario>,
 ) -> impl Iterator<Item = (&'static Class, &'static Variant)> + use<> {
     let usual = classes(digit).flat_map(|class| class.variants.iter().map(move |it| (class, it)));
     let has_services = scenario.is_some_and(|scenario| scenario.services().is_some());
-    // A key whose class has one variant injects it at once. Another variant would make it a menu.
+    // Add service-specific variants only to keys that already open a menu. A key with a single
+    // variant injects it at once, and must keep doing so.
     let has_menu = has_services && classes(digit).any(|class| class.variants.len() > 1);
     let more = FOR_SERVICES.iter().filter(move |(class, _)| has_menu && class.digit == digit);
     usual.chain(more.map(|(class, variant)| (*class, variant)))
 }
 
-/// Finds an offered variant by the digit of its class and its letter.
+/// Finds a fault variant that is available in `scenario`, by the digit key of its failure class and
+/// its letter key.
 pub(crate) fn offered_variant(
     digit: char,
     letter: char,
@@ -390,13 +395,13 @@ pub(crate) fn offered_variant(
     offered(digit, scenario).map(|(_, variant)| variant).find(|variant| variant.letter == letter)
 }
 
-/// Finds a variant by the digit of its class and its letter.
+/// Finds a fault variant by the digit key of its failure class and its letter key.
 pub fn variant(digit: char, letter: char) -> Option<&'static Variant> {
     variants(digit).find(|variant| variant.letter == letter)
 }
 
 impl Action {
-    /// Returns the action's entry, if it has one.
+    /// Returns the action's name, description and other metadata, if it has any.
     pub fn entry(self) -> Option<&'static Entry> {
         bindable().find(|entry| entry.action == self)
     }

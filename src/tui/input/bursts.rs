@@ -1,7 +1,8 @@
-//! Recognises pasted text by its speed. Windows consoles and terminals without bracketed paste
-//! deliver it as key presses.
+//! Recognises pasted text by how fast it arrives. Windows consoles and terminals without bracketed
+//! paste deliver it as a burst of key presses.
 //!
-//! Non-goals: short pastes. They cannot be told from the keys that a script or a remote sends.
+//! Non-goals: short pastes, which are indistinguishable from the keys that a script or a
+//! presentation remote sends.
 
 use std::time::{Duration, Instant};
 
@@ -10,17 +11,20 @@ use tokio::time::timeout;
 
 use super::{Code, Event, Held, Input};
 
-/// Minimum number of characters in a burst. Repeats do not count, because a slow connection
-/// delivers those of a held key together.
+/// Minimum number of characters for a burst of key presses to count as a paste. Repeated characters
+/// do not count, because a slow connection delivers the auto-repeats of a held key together.
 const BURST_MIN: usize = 8;
-/// The longest pause between the first characters of a burst. Typing and key repeat are slower.
+/// The longest gap between key presses that still counts as the start of a paste. Typing and key
+/// repeat are slower.
 const GAP_MAX: Duration = Duration::from_millis(5);
-/// The longest pause once a burst is recognised. A long paste can arrive in several parts.
+/// The longest gap between key presses once a paste is recognised. A long paste can arrive in
+/// several chunks.
 const PAUSE_MAX: Duration = Duration::from_millis(100);
-/// How long keys are held back at most, before and after a burst is recognised.
+/// Maximum time for which key presses are buffered, before and after they are recognised as a
+/// paste.
 const DELAY_MAX: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(5));
 
-/// A part of a batch of events.
+/// One unit of input after paste detection: an ordinary event or pasted text.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Arrival {
     Event(Event),
@@ -45,11 +49,11 @@ pub(crate) async fn gather(input: &mut Input, batch: &mut Vec<TerminalEvent>) ->
     }
 }
 
-/// Splits events that arrived together into bursts and other events.
+/// Splits events that arrived together into pasted text and ordinary events.
 #[derive(Default)]
 struct Splitter {
     arrivals: Vec<Arrival>,
-    /// The latest keys, if they all write text, and that text.
+    /// The latest consecutive key presses that produce characters. `text` holds those characters.
     keys: Vec<Event>,
     text: String,
     /// Number of characters in `text` that differ from the one before.
@@ -63,7 +67,8 @@ impl Splitter {
             self.text.push(c);
             self.keys.push(event);
         } else if event != Event::Other {
-            // Ignored events do not end a burst: Windows reports a release after each key.
+            // Any other event ends a paste, except an ignored one: Windows reports a release after
+            // each key.
             self.flush();
             self.arrivals.push(Arrival::Event(event));
         }
@@ -91,7 +96,8 @@ fn character(event: &Event) -> Option<char> {
         // A line feed arrives as Ctrl-j, or as Ctrl-Enter on Windows.
         (Code::Enter, _) | (Code::Char('j'), Held::CONTROL) => Some('\n'),
         (Code::Tab, Held::NONE) => Some('\t'),
-        // Windows reports `AltGr` as Ctrl and Alt.
+        // Accept a character typed with neither Ctrl nor Alt, or with both, which is how Windows
+        // reports `AltGr`.
         (Code::Char(c), held) if held.control == held.alt => Some(c),
         _ => None,
     }

@@ -12,7 +12,7 @@ use crossterm::event::{
 pub(super) const ESCAPE: u8 = 0x1b;
 /// The byte sent by Ctrl-c.
 pub(super) const INTERRUPT: u8 = 0x03;
-/// The byte that terminates some terminal responses.
+/// The BEL byte, which terminates some terminal responses.
 const BELL: u8 = 0x07;
 /// The 8-bit form of `ESC [`.
 const CSI: u8 = 0x9b;
@@ -28,7 +28,7 @@ pub(super) enum Classification {
     Done(Option<Event>),
     /// The start marker of a bracketed paste.
     Paste,
-    /// Not a valid sequence: separate key presses that arrived together.
+    /// The bytes are not a valid escape sequence, but separate key presses that arrived together.
     Keys,
 }
 
@@ -76,7 +76,7 @@ pub(super) fn is_truncated(held: &[u8]) -> bool {
     }
 }
 
-/// Completes a sequence. One that is not a known key produces no event.
+/// Returns the result for a complete sequence: a key event, or no event if `code` is `None`.
 fn key(code: Option<KeyCode>, held: KeyModifiers) -> Classification {
     Classification::Done(code.map(|code| Event::Key(KeyEvent::new(code, held))))
 }
@@ -119,10 +119,10 @@ fn character(held: &[u8]) -> Classification {
 fn single_shift(rest: &[u8]) -> Classification {
     match rest {
         [] | [.., b'0'..=b'9' | b';'] => Classification::Unfinished,
-        // No key ends in one of these bytes, so they are separate key presses, such as Escape, O
-        // and Ctrl-c.
+        // No key's escape sequence ends in a control or non-ASCII byte, so treat the input as
+        // separate key presses, such as Escape, O and Ctrl-c.
         [.., 0..=0x1f | 0x7f..] => Classification::Keys,
-        // rxvt's Ctrl-arrows.
+        // rxvt sends Ctrl with an arrow key as `ESC O a` to `ESC O d`.
         [last @ b'a'..=b'd'] => key(arrow(last.to_ascii_uppercase()), KeyModifiers::CONTROL),
         [numbers @ .., last] => {
             let text = std::str::from_utf8(numbers).unwrap_or_default();
@@ -170,7 +170,7 @@ fn string(rest: &[u8]) -> Classification {
 fn control(rest: &[u8]) -> Classification {
     match rest {
         [] | [b'[' | b'M'] => Classification::Unfinished,
-        // The Linux console's F1 to F5.
+        // The Linux console sends F1 to F5 as `ESC [ [ A` to `ESC [ [ E`.
         [b'[', last @ b'A'..=b'E'] => {
             Classification::Done(Some(plain(KeyCode::F(last - b'A' + 1))))
         }
@@ -184,9 +184,10 @@ fn control(rest: &[u8]) -> Classification {
             }
             _ => Classification::Unfinished,
         },
-        // rxvt's Shift-arrows.
+        // rxvt sends Shift with an arrow key as `ESC [ a` to `ESC [ d`.
         [last @ b'a'..=b'd'] => key(arrow(last.to_ascii_uppercase()), KeyModifiers::SHIFT),
-        // rxvt replaces the final `~` to report modifiers. Elsewhere `$` does not end a sequence.
+        // rxvt reports modifiers by replacing a sequence's final `~` with `$`, `^` or `@`. In other
+        // sequences, `$` is not a final byte.
         [digits @ .., last @ (b'$' | b'^' | b'@')] if digits.iter().all(u8::is_ascii_digit) => {
             let held = match last {
                 b'$' => KeyModifiers::SHIFT,
@@ -249,7 +250,8 @@ fn parse_csi(numbers: &[u8], last: u8) -> Classification {
     Classification::Done(Some(Event::Key(KeyEvent::new_with_kind(code, held, kind))))
 }
 
-/// Returns a numeric parameter. Fields are separated by semicolons, and their parts by colons.
+/// Returns one number from the parameters of an escape sequence. Fields are separated by
+/// semicolons, and their parts by colons.
 fn number(text: &str, field: usize, part: usize) -> Option<u32> {
     text.split(';').nth(field)?.split(':').nth(part)?.parse().ok()
 }

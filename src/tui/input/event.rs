@@ -58,7 +58,7 @@ pub enum Code {
     End,
     PageUp,
     PageDown,
-    /// Any other key.
+    /// A key that faultlab does not use, such as Caps Lock.
     Other,
 }
 
@@ -77,11 +77,11 @@ pub struct Held {
 impl Held {
     /// No modifiers.
     pub const NONE: Held = Held { control: false, alt: false, shift: false, command: false };
-    /// Control only.
+    /// The modifier set with only Control held.
     pub const CONTROL: Held = Held { control: true, ..Held::NONE };
-    /// Alt only.
+    /// The modifier set with only Alt held.
     pub const ALT: Held = Held { alt: true, ..Held::NONE };
-    /// Shift only.
+    /// The modifier set with only Shift held.
     pub const SHIFT: Held = Held { shift: true, ..Held::NONE };
 
     /// Returns these modifiers with Shift cleared.

@@ -18,8 +18,8 @@ pub struct Input {
 }
 
 impl Input {
-    /// Starts reading. A single task owns the stream, because the stream loses keys if it is polled
-    /// with a waker that is then dropped.
+    /// Starts reading terminal events. A single task owns crossterm's event stream, because the
+    /// stream loses keys if it is polled with a waker that is then dropped.
     ///
     /// # Errors
     /// Never fails on this platform.

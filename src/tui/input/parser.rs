@@ -13,7 +13,8 @@ use super::keymap::Keymap;
 /// Maximum number of bytes buffered for a sequence. Only terminal responses are longer, and their
 /// contents are ignored.
 const SEQUENCE_MAX: usize = 4_096;
-/// Number of leading bytes kept from an overlong response, so that it is still recognised.
+/// Number of leading bytes kept from an overlong terminal response, so that it is still recognised
+/// as one.
 const SEQUENCE_HEAD: usize = 64;
 /// Maximum number of pasted bytes kept: about a thousand times the width of a text field.
 const PASTE_MAX: usize = 64 * 1024;
@@ -98,8 +99,8 @@ impl Parser {
             events.push(Event::Key(KeyCode::Esc.into()));
         }
         self.read(held.get(1..).unwrap_or_default(), events);
-        // Alt plus a letter looks like Escape followed by that letter. Treat it as Alt only if that
-        // combination is bound.
+        // Alt plus a letter arrives as Escape followed by that letter. Merge the two into an Alt
+        // combination only if that combination has a key binding.
         if let Some([Event::Key(escape), Event::Key(next)]) = events.get(first..first + 2)
             && escape.code == KeyCode::Esc
             && self.is_bound(with_alt(*next))
@@ -123,9 +124,9 @@ impl Parser {
         }
     }
 
-    /// Ends a paste whose end marker never arrives. A slow connection can also pause mid-paste, and
-    /// the remaining text must not run as commands. The paste therefore ends only on a single key
-    /// after an idle period, or on Ctrl-c.
+    /// Ends a paste whose end marker never arrived, if the user has pressed Ctrl-c or a single key
+    /// after an idle period. Being idle is not enough: a slow connection can pause mid-paste, and
+    /// the remaining text must not run as commands.
     fn end_paste(&mut self, events: &mut Vec<Event>) {
         let Some(paste) = &mut self.pasted else { return };
         let length = paste.text.len();

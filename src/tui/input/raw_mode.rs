@@ -1,4 +1,5 @@
-//! Restores the terminal. The input thread needs this to end a program that no longer responds.
+//! Restores the terminal from raw mode. The input thread also calls this when it forces an
+//! unresponsive program to exit.
 
 use std::io;
 use std::io::Write;

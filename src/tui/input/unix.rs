@@ -21,7 +21,8 @@ use crate::tui::input::raw_mode::HUNG_UP;
 /// The longest pause allowed within an escape sequence. A terminal sends a sequence at once,
 /// whereas typing is slower.
 const PAUSE_MAX: Duration = Duration::from_millis(50);
-/// Capacity of the queue. The events of one read are queued together, so that a burst stays whole.
+/// Capacity of the queue from the reader thread, in batches. The events of one read form one batch,
+/// so that a paste is not split.
 const BATCHES_MAX: usize = 512;
 /// Time allowed for a clean exit after Ctrl-c or a terminal hang-up.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -74,7 +75,7 @@ impl Input {
     }
 }
 
-/// Why the reader stopped.
+/// Why the thread that reads the terminal stopped.
 enum StopReason {
     /// The `Input` was dropped.
     Closed,

@@ -13,16 +13,16 @@ use crate::tui::widgets::event_text;
 /// The recommended playback speed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Tempo {
-    /// Normal speed.
+    /// Play at normal speed.
     #[default]
     Steady,
-    /// Slow, for the given reason.
+    /// Play slowly, for the given reason, such as `an election`.
     Slow(&'static str),
-    /// Fast, because nothing is happening.
+    /// Play fast, because nothing is happening.
     Hurry,
-    /// Fast, because the cluster is starting up.
+    /// Play fast, because the cluster is starting up.
     Opening,
-    /// Fast, because a talk's audience has already watched enough in slow motion.
+    /// Play fast, because a talk's audience has already watched enough in slow motion.
     Seen,
 }
 

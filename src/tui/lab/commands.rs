@@ -11,11 +11,12 @@ use crate::sim::{Address, EventId, FaultId, Instant};
 use crate::tui::views::context::Selection;
 use crate::tui::widgets::event_text;
 
-/// Maximum number of steps simulated when searching for the next milestone: a few milliseconds of
-/// work.
+/// Maximum number of steps simulated when searching for the next election, fault, error or failure:
+/// a few milliseconds of work.
 const SEARCH_MAX: u64 = 5_000;
-/// Maximum number of steps simulated when searching for the next milestone if the scenario has a
-/// scheduled fault, which may be far ahead: less than a second of work.
+/// Maximum number of steps simulated when searching for the next election, fault, error or failure
+/// if the scenario has a scheduled fault, which may be far ahead. This is less than a second of
+/// work.
 const PLANNED_MAX: u64 = 200_000;
 
 /// The time by which the default cluster has a leader and serves clients.
@@ -54,8 +55,8 @@ impl Lab {
             .then(|| self.session.branch().to_owned())
     }
 
-    /// Heals the selection's faults, or the latest fault if nothing is selected. Returns a message
-    /// for the user, if any.
+    /// Heals the faults of the selected node or link, or the latest fault if nothing is selected.
+    /// Returns a message for the user, if any.
     pub fn heal(&mut self) -> Option<String> {
         let active = self.faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed);
         let active: Vec<&Fault> = active.map(|(fault, _)| fault).collect();
@@ -107,7 +108,7 @@ impl Lab {
         branched.map(|branch| new_branch_message(&branch))
     }
 
-    /// Steps forward by one event.
+    /// Pauses playback and steps forward by one event. Returns `false` if there are no more events.
     pub fn forwards(&mut self) -> bool {
         self.running = false;
         let went_on = self.session.step();
@@ -118,7 +119,7 @@ impl Lab {
         went_on
     }
 
-    /// Steps back by one event.
+    /// Pauses playback and steps back by one event. Returns `false` at the start of the run.
     pub fn backwards(&mut self) -> bool {
         self.running = false;
         let went_back = self.session.back();
@@ -192,7 +193,8 @@ pub(in crate::tui) fn new_branch_message(branch: &str) -> String {
 /// The playback bounds that a talk sets for the run on screen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cue {
-    /// The earliest time at which a user command may take effect.
+    /// The start of the talk's current step. A fault that the speaker injects is never backdated to
+    /// before this time.
     pub from: Instant,
     /// The time at which the talk pauses playback, or `None` if no pause is pending.
     pub until: Option<Instant>,

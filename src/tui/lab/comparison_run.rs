@@ -10,18 +10,19 @@ const SLICE: u64 = 256;
 /// A comparison run and its display state.
 #[derive(Debug)]
 pub struct Other {
-    /// The comparison run, and the history that it shares with the main run.
+    /// The comparison run's session, and how much of its history is identical to the main run's.
     pub twin: ComparisonRun,
-    /// A description of the change: `without F1 (n1 stopped)`.
+    /// A description of how the comparison run differs from the main run: `without F1 (n1
+    /// stopped)`.
     pub name: String,
-    /// A snapshot of the comparison run's world.
+    /// A snapshot of the comparison run's nodes, links and messages.
     pub scene: WorldSnapshot,
     /// The comparison run's faults so far, each with its status.
     pub faults: Vec<(Fault, FaultStatus)>,
 }
 
 impl Other {
-    /// Starts a comparison run. Returns `None` if the variant cannot be applied.
+    /// Starts a copy of `run` with one change. Returns `None` if the change cannot be applied.
     pub fn begin(otherwise: &RunVariant, run: &Session) -> Option<Other> {
         let comparison = otherwise.begin(run)?;
         let (scene, faults) = (comparison.session.scene(), comparison.session.faults());
@@ -33,14 +34,16 @@ impl Other {
         self.twin.session.clock() == run.clock()
     }
 
-    /// Moves towards the virtual time of `run`, until it arrives or `out_of_time` returns `true`.
+    /// Advances or rewinds the comparison run to the virtual time of `run`, stopping early if
+    /// `out_of_time` returns `true`.
     pub fn follow(&mut self, run: &Session, out_of_time: &mut dyn FnMut() -> bool) {
         while !self.twin.follow(run, SLICE) && !out_of_time() {}
         self.scene = self.twin.session.scene();
         self.faults = self.twin.session.faults();
     }
 
-    /// Applies a command from the main run at the same virtual time.
+    /// Applies a user command to the comparison run, at the current virtual time of the main run
+    /// `run`.
     pub fn apply(&mut self, run: &Session, command: RunCommand) {
         self.follow(run, &mut || false);
         self.twin.session.apply(command);

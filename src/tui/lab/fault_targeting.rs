@@ -33,8 +33,8 @@ impl Lab {
         }
     }
 
-    /// Describes the target for a fault class: `n2`, `the leader`, or a link such as `n1→n3` if the
-    /// class has link faults.
+    /// Returns the label of what a fault of `class` would target: `n2`, `the leader`, or a link
+    /// such as `n1→n3` if the class has link faults.
     pub fn target_words(&self, class: &Class) -> String {
         let of_links =
             class.variants.iter().any(|variant| variant.takes.contains(&TargetKind::Link));
@@ -44,8 +44,9 @@ impl Lab {
         }
     }
 
-    /// Returns a fallback target if there is no leader and none will be elected, because too many
-    /// nodes are down or none takes over. A fault that targets the leader would then wait forever.
+    /// Returns a fallback fault target if there is no leader and none will be elected, because too
+    /// many nodes are down or the protocol has no failover. A fault that targets the leader would
+    /// then wait forever.
     ///
     /// Prefers a running node that clients use, because many faults show only there, then any
     /// running node, then the first node.
@@ -91,7 +92,8 @@ impl Lab {
         }
     }
 
-    /// Injects a fault. Returns a message if there is anything to add to what the screen shows.
+    /// Injects a fault into the current target. Returns a message for the user if the fault was
+    /// refused, is latent or had a side effect.
     pub fn inject(&mut self, variant: &Variant) -> Option<String> {
         let (mut target, scenario) = (self.target(), self.session.scenario());
         // A fault on a link needs concrete endpoints, so replace the target "the leader" with the

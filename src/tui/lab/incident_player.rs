@@ -12,8 +12,9 @@ use crate::tui::lab::playback_speed::Interest;
 /// Number of steps simulated between checks of the frame deadline.
 const SLICE: u64 = 1_024;
 
-/// Thresholds for automatic playback speed, as distances in samples from the nearest step of the
-/// incident. Playback is slow within the first, normal within the second and fast beyond it.
+/// Thresholds for automatic playback speed, as distances in samples (simulated seconds) from the
+/// incident's nearest event. Playback is slow within the first, normal within the second and fast
+/// beyond it.
 const NEAR: (usize, usize) = (2, 10);
 
 /// The page of the incident view that is shown below its header.
@@ -29,7 +30,7 @@ pub(crate) enum Page {
     Sources,
 }
 
-/// A place to jump to as soon as the simulation has reached it.
+/// The target of a seek that is deferred until the background simulation has reached it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Goal {
     Time(Instant),
@@ -42,7 +43,8 @@ pub(crate) struct Player {
     pub incident: &'static Incident,
     pub page: Page,
     pub scroll: usize,
-    /// The selected step of the incident. If `None`, the latest step is selected.
+    /// Index of the selected event in the incident's cascade. If `None`, the latest event is
+    /// selected.
     pub selected: Option<usize>,
     /// The state of the menu of alternative scenarios (what-ifs): the index of the highlighted
     /// entry, and the indices of the ticked ones.
@@ -77,8 +79,8 @@ impl Player {
         }
     }
 
-    /// Updates the record of which alternative scenarios are applied, if a lesson has replaced the
-    /// session's scenario.
+    /// Recomputes which of the incident's alternative scenarios (what-ifs) are applied, if
+    /// `scenario` has changed. This happens when a lesson replaces the run.
     pub fn follow(&mut self, scenario: &Scenario) {
         if self.applied.0 != *scenario {
             self.applied = (scenario.clone(), self.incident.applied_in(scenario));
@@ -130,8 +132,8 @@ impl Player {
         self.goal.is_some() || !self.compared.is_empty() && !self.days.contains_key(&self.compared)
     }
 
-    /// Rates how close the current time is to a step of the incident. Automatic playback slows down
-    /// near steps.
+    /// Rates how close the current time is to an event of the incident. Automatic playback slows
+    /// down near those events.
     pub fn interest(&self, session: &Session) -> Interest {
         let now = (session.clock().0 / PERIOD.0) as usize;
         let steps = match self.days.get(&self.compared) {
@@ -154,7 +156,7 @@ impl Lab {
     }
 
     /// Returns whether the incident should be simulated ahead of the playback position, so that
-    /// later jumps are fast.
+    /// later seeks are fast.
     fn looks_ahead(&self) -> bool {
         self.incident.as_ref().is_some_and(|player| {
             let is_wanted = self.is_free() || player.goal.is_some();
@@ -167,7 +169,8 @@ impl Lab {
         self.looks_ahead() || self.incident.as_deref().is_some_and(has_work)
     }
 
-    /// Simulates what the incident view needs, until the frame must be drawn.
+    /// Runs the incident view's background work (what-if reruns and simulating ahead) until it is
+    /// done or `out_of_time` returns `true`.
     pub(super) fn work_on_incident(&mut self, out_of_time: &mut dyn FnMut() -> bool) {
         loop {
             let looks_ahead = self.looks_ahead();
@@ -181,7 +184,7 @@ impl Lab {
         }
     }
 
-    /// Completes a pending jump to a time or to the incident's next step, once the simulation has
+    /// Completes a pending seek to a time or to the incident's next event, once the simulation has
     /// got that far.
     pub(in crate::tui) fn reach_goal(&mut self) {
         let Some(player) = &mut self.incident else { return };

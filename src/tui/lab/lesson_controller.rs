@@ -1,8 +1,8 @@
-//! Connects a lesson's tutor to the lab. The tutor has priority over key presses, user commands and
-//! playback.
+//! Connects a lesson's state machine (`Tutor`) to the open run. The tutor sees key presses first,
+//! and can block user commands and playback.
 //!
-//! The tutor decides what a lesson asks and how answers are graded. This module maps its inputs to
-//! keys.
+//! The tutor decides what a lesson asks and how answers are graded. This module maps keys to its
+//! inputs.
 
 use std::collections::VecDeque;
 
@@ -27,20 +27,22 @@ const WAIT_MAX_US: u64 = 3_000_000;
 pub struct LessonController {
     /// The name used to open the lesson.
     pub name: String,
-    /// The current page.
+    /// The lesson page that is currently shown.
     pub page: Page,
     tutor: Tutor,
     /// The error in the lesson's file, if an edit made it invalid.
     pub(crate) wrong: Option<String>,
     /// The last error from saving progress, stored so that it is shown only once.
     pub(crate) save_error: Option<String>,
-    /// The virtual time being waited for, and the wall-clock microseconds waited so far.
+    /// The virtual time at which the current lesson step will complete, and the wall-clock
+    /// microseconds that the learner has waited for it so far.
     waited: (Option<Instant>, u64),
-    /// In a review: the current question and the state of the review.
+    /// Set during a spaced-repetition review: the current question, and the remaining questions and
+    /// score.
     pub(crate) review: Option<(Card, Review)>,
     /// The name of the next lesson and the text that announces it. Set when this lesson ends.
     next: Option<(String, String)>,
-    /// The first row shown of a page that is too long for the screen.
+    /// Scroll offset of the lesson page, in rows.
     pub(crate) scroll: usize,
 }
 
@@ -74,7 +76,8 @@ impl LessonController {
         }
     }
 
-    /// Returns whether the question in this step was answered correctly.
+    /// Returns whether the learner correctly answered the question of the lesson step with this
+    /// name.
     pub(crate) fn is_right(&self, beat: &str) -> bool {
         self.tutor.given(beat).is_some_and(|answer| answer.right)
     }
@@ -128,8 +131,8 @@ impl LessonController {
         self.page.locked
     }
 
-    /// Advances the run, at most to the end of the current step. Returns whether there is nothing
-    /// left to simulate.
+    /// Advances the run towards `target`, stopping early if the current lesson step completes.
+    /// Returns `false` if `moves_max` simulation steps were not enough.
     pub fn advance(&mut self, session: &mut Session, target: Instant, moves_max: u64) -> bool {
         self.tutor.advance(session, target, moves_max)
     }
@@ -151,8 +154,8 @@ impl LessonController {
     /// Applies a user command if the tutor allows it, and returns whether playback should run. A
     /// task stays paused until the first command.
     pub fn apply(&mut self, session: &mut Session, command: RunCommand) -> bool {
-        // Ignore a rejection by the tutor, because the user was already told about it when they
-        // pressed the key.
+        // Ignore the error if the lesson rejects the command, because the user was already told why
+        // when they pressed the key.
         let _ = self.tutor.apply(session, command);
         self.runs()
     }
@@ -163,7 +166,7 @@ impl LessonController {
         self.tutor.judge(session);
     }
 
-    /// Returns the tutor input that a key currently maps to.
+    /// Returns the lesson input that the key `code` triggers on the current page, if any.
     pub(crate) fn asks(&self, code: Code) -> Option<Input> {
         let name = match code {
             Code::Char(digit @ '1'..='9') => {
@@ -189,12 +192,13 @@ impl LessonController {
         self.page.kind != FREE_PLAY
     }
 
-    /// Returns the runs being compared, with their current names.
+    /// Returns the runs that the lesson shows side by side, with their display names.
     pub fn beside(&self) -> Option<(&Beside, Vec<String>)> {
         Some((self.tutor.beside()?, self.tutor.names_beside()))
     }
 
-    /// Returns whether the run's verdict is hidden because it could answer an open question.
+    /// Returns whether the learner has yet to answer a question about the run, in which case the
+    /// screen hides verdicts that could reveal the answer.
     pub fn wants_pictures(&self, _rows: u16) -> bool {
         self.asks_question()
     }
@@ -217,7 +221,8 @@ impl LessonController {
         self.tutor.lesson().question.as_deref().filter(|_| self.review.is_none())
     }
 
-    /// Returns how much of an incident step may be shown without giving away the lesson's answers.
+    /// Returns how much may be shown about the incident event with the ID `step` without giving
+    /// away the lesson's answers.
     pub(crate) fn visibility(
         &self,
         step: &str,
@@ -225,7 +230,7 @@ impl LessonController {
         self.tutor.visibility(step)
     }
 
-    /// Describes the history that the compared runs share.
+    /// Returns a sentence that says up to what time the side-by-side runs are identical.
     pub fn told_beside(&self, now: Instant) -> String {
         self.tutor.told_beside(now)
     }
@@ -271,7 +276,8 @@ impl Lab {
         self.reset_view();
     }
 
-    /// Resets the view after the tutor has moved the run.
+    /// Resets the selection, scrolling and cached explanations after the lesson has moved or
+    /// replaced the run.
     pub(crate) fn reset_view(&mut self) {
         self.running = self.guide.as_ref().is_some_and(|lesson| lesson.runs());
         let selects = |lesson: &LessonController| lesson.tutor.selects(&self.session);
@@ -279,7 +285,8 @@ impl Lab {
             self.aim = Selection::Member(node);
         }
         (self.event, self.scroll, self.other, self.watcher) = (None, 0, None, None);
-        // Event ids repeat across runs, so an explanation from another step could match by chance.
+        // Discard cached explanations. Event IDs repeat across runs, so an explanation from another
+        // lesson step could match the wrong event.
         (self.chains, self.inquiry, self.helps) = (Vec::new(), None, None);
         (self.details, self.picture) = (false, crate::tui::overview::Picture::Cluster);
         self.guide.iter_mut().for_each(|lesson| lesson.scroll = 0);
@@ -292,9 +299,9 @@ impl Lab {
 #[derive(Clone, Debug, Default)]
 pub struct Review {
     pub(crate) left: VecDeque<Card>,
-    /// One-based number of the current question.
+    /// Position of the current question in the review, starting at 1.
     pub number: usize,
-    /// Total number of questions.
+    /// Total number of questions in the review.
     pub of: usize,
     pub(crate) right: usize,
 }

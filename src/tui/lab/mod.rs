@@ -36,16 +36,16 @@ use crate::sim::{Address, EventId, Instant, NodeSnapshot, ProcessState, Span, Wo
 use crate::tui::lab::incident_player::Player;
 use crate::tui::lab::lesson_controller::LessonController;
 
-/// Number of steps simulated between checks of the frame deadline.
+/// Number of simulation steps that playback runs between checks of the frame deadline.
 const SLICE: u64 = 256;
 /// Number of steps that cause analysis simulates between checks of the frame deadline.
 const ANALYSIS_SLICE: u64 = 2_048;
-/// Playback stops after this many records, because record IDs have 32 bits.
+/// Playback stops after this many trace records, because record IDs have 32 bits.
 const RECORDS_MAX: u32 = 4_000_000_000;
-/// The time needed to read a message label, in wall-clock microseconds.
+/// How long a user needs to read the label of a message in the diagram, in wall-clock microseconds.
 const READ_US: u64 = 500_000;
-/// Maximum virtual time for which a finished message stays on screen. Without this limit, message
-/// labels would fill the screen at high speeds.
+/// Maximum virtual time for which a delivered or dropped message stays on screen. Without this
+/// limit, message labels would fill the screen at high speeds.
 const GLOW_MAX: Span = Span::millis(60);
 /// Maximum number of explanations (causal chains from fault to failure) that are cached.
 const CHAINS_MAX: usize = 64;
@@ -54,7 +54,7 @@ const CHAINS_MAX: usize = 64;
 #[derive(Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "each says one thing of what is shown")]
 pub struct Lab {
-    /// The run. Modify it only through the methods of `Lab`.
+    /// The simulation session. Modify it only through the methods of `Lab`.
     pub session: Session,
     /// The run's display name.
     pub name: String,
@@ -62,7 +62,8 @@ pub struct Lab {
     pub running: bool,
     /// The playback speed.
     pub pace: Pace,
-    /// Whether the detail panes are shown instead of the overview.
+    /// Whether the detail panes (events, clients, inspector and log) are shown instead of the
+    /// single-diagram overview.
     pub details: bool,
     /// The diagram that the overview shows.
     pub picture: Picture,
@@ -79,46 +80,49 @@ pub struct Lab {
     /// Number of user commands that have been saved, or that the user has agreed to discard.
     /// Leaving a run with more commands than this asks for confirmation.
     pub kept: usize,
-    /// The selected record.
+    /// The selected trace record, if any.
     pub event: Option<EventId>,
     /// How far the focused pane is scrolled, in rows.
     pub scroll: usize,
-    /// The causal chains that the user requested, newest first.
+    /// The explanations (causal chains from fault to failure) that the user has requested, newest
+    /// first.
     pub chains: Vec<Chain>,
     /// The cause analysis in progress.
     pub inquiry: Option<CauseAnalysis>,
     /// The search for a fix, which starts once the cause analysis has finished.
     pub helps: Option<RemedySearch>,
-    /// Whether the last action was a heal. A second one in a row heals all faults.
+    /// Whether the user's last action was to heal a fault. Repeating it at once heals all faults.
     pub healed_just_now: bool,
-    /// A snapshot of the world, refreshed after each change.
+    /// A snapshot of the simulated nodes, links and messages, refreshed after each change.
     pub scene: WorldSnapshot,
     /// The faults so far, each with its status.
     pub faults: Vec<(Fault, FaultStatus)>,
     /// The status line, which describes the latest significant event.
     pub news: Line,
-    /// The comparison run, if any.
+    /// The comparison run, if any: a copy of this run with one change, shown side by side.
     pub other: Option<Box<Other>>,
     /// The node, client or monitor whose point of view is shown instead of the true state of the
     /// system, if any.
     pub watcher: Option<Watcher>,
-    /// The changes that the scenario file suggests for a comparison run (its what-ifs).
+    /// The changes that the scenario file suggests trying in a side-by-side comparison (its
+    /// what-ifs).
     pub asked: Vec<String>,
     /// The lesson that controls the run, if any.
     pub guide: Option<Box<LessonController>>,
-    /// Playback instructions from the talk that opened the run, if any.
+    /// The times between which a talk plays this run, if a talk opened it.
     pub cue: Option<Cue>,
     /// The runs that a talk shows side by side with this one, each with its label.
     pub(super) variants: Vec<(String, Session)>,
-    /// The label of this run beside its variants.
+    /// The label of this run when a talk shows it side by side with other runs.
     pub(super) label: String,
-    /// The incident view, if the run models an incident.
+    /// The state of the incident view, if the run models a real-world incident.
     pub(super) incident: Option<Box<Player>>,
-    /// The first record that has not been logged yet.
+    /// The first trace record that has not been written to the program's log yet.
     first_unlogged: EventId,
-    /// The index of the selected step in the explanation panel, if one is selected.
+    /// Index of the selected event in the panel that explains a failure, if one is selected.
     pub(super) step: Option<usize>,
-    /// After a jump to a step: the position reached and the one left, in simulation steps.
+    /// After the user jumps to an event from the explanation panel: the position jumped to and the
+    /// position to return to, both in simulation steps.
     pub(super) jumped: Option<(u64, u64)>,
     /// The digit keys of the fault classes that the user injected in earlier runs.
     pub(super) earlier_classes: BTreeSet<char>,
@@ -169,7 +173,7 @@ impl Lab {
         lab
     }
 
-    /// Returns the run.
+    /// Returns the simulation session, for reading only.
     pub const fn session(&self) -> &Session {
         &self.session
     }
@@ -217,14 +221,15 @@ impl Lab {
         self.helps.as_ref().is_some_and(|search| !search.is_done())
     }
 
-    /// Starts searching for a fix for the finding `asked`.
+    /// Starts searching for a change that would have prevented `asked`, an error or failure whose
+    /// causes have been analysed.
     pub(super) fn search_for_fix(&mut self, asked: &Finding) {
         let chain = self.chains.iter().find(|chain| chain.finding.same(asked));
         self.helps = chain.and_then(|chain| RemedySearch::begin(&self.session, chain));
     }
 
-    /// Advances the application by `real_us` microseconds of wall-clock time. Work stops early when
-    /// `out_of_time` returns `true`, so that the next frame is not late.
+    /// Advances playback and background work by `real_us` microseconds of wall-clock time. Work
+    /// stops early when `out_of_time` returns `true`, so that the next frame is not late.
     pub fn tick(&mut self, real_us: u64, out_of_time: &mut dyn FnMut() -> bool) {
         self.advance_analysis(out_of_time);
         self.work_on_incident(out_of_time);
@@ -296,8 +301,8 @@ impl Lab {
         }
         let chain = analysis.chain();
         let asked = chain.finding.clone();
-        // The analysis may have switched to a related failure, so the new causal chain replaces
-        // every cached chain for a failure that it covers.
+        // The analysis may have switched to a related failure. Drop every cached explanation of a
+        // failure that the new causal chain covers.
         let told = |known: &Chain| {
             known.finding.same(&chain.finding)
                 || chain.failures.iter().any(|failure| failure.same(&known.finding))
@@ -325,7 +330,8 @@ impl Lab {
         }
     }
 
-    /// Returns how long a message stays visible after it has ended, so that it can be read.
+    /// Returns how long a message stays on screen after it is delivered or dropped, so that its
+    /// label can be read.
     pub fn glow(&self) -> Span {
         if self.running { self.pace.within(READ_US).clamp(GLOW, GLOW_MAX) } else { GLOW }
     }
@@ -335,7 +341,8 @@ impl Lab {
         !self.details && matches!(self.picture, Picture::SpaceTime(_))
     }
 
-    /// Shows a picture in the overview, or the cluster if that picture is shown already.
+    /// Switches the overview to the diagram `picture`, or back to the cluster diagram if it is
+    /// already shown.
     pub(super) fn toggle(&mut self, picture: Picture) {
         let is_shown = !self.details && discriminant(&self.picture) == discriminant(&picture);
         self.picture = if is_shown { Picture::Cluster } else { picture };
@@ -398,7 +405,8 @@ impl Lab {
         selected.or(gravest.copied()).or_else(|| raised().last()).cloned()
     }
 
-    /// Logs new milestones with their virtual time.
+    /// Writes the run's new milestones (elections, faults, errors and failures) to the program's
+    /// log, with their virtual time.
     fn log_new_milestones(&mut self) {
         let milestones = self.session.milestones().rev();
         let new = milestones.take_while(|milestone| milestone.record >= self.first_unlogged);
@@ -415,7 +423,7 @@ impl Lab {
         self.first_unlogged = self.first_unlogged.max(next);
     }
 
-    /// Marks all records so far as logged, for example after switching branches.
+    /// Skips logging for all trace records so far, for example after switching branches.
     pub(super) fn mark_all_logged(&mut self) {
         self.first_unlogged = self.session.next_record();
     }
@@ -425,13 +433,14 @@ impl Lab {
     pub fn scroll_by(&mut self, rows: isize) {
         let rows = if self.focus == Pane::Events { -rows } else { rows };
         if self.focus == Pane::Events {
-            // Clear the selection, or the list would scroll back to it.
+            // Clear the selected event, or the list would scroll back to it.
             self.event = None;
         }
         self.scroll = self.scroll.saturating_add_signed(rows);
     }
 
-    /// Selects the record before or after the selected one.
+    /// Selects the trace record after the selected one if `later` is set, and otherwise the one
+    /// before it.
     pub(super) fn select_beside(&mut self, later: bool) {
         let Some(EventId(id)) = self.event else { return };
         let last = self.session.next_record().0.saturating_sub(1);

@@ -21,11 +21,11 @@ use crate::tui::views::context::{Hit, RunView, ViewOptions};
 /// true state of the system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Watcher {
-    /// The selected node, or else the leader.
+    /// Show the cluster as the selected node sees it, or as the leader does if none is selected.
     Node,
-    /// The first client.
+    /// Show the cluster as the scenario's first client sees it.
     Client,
-    /// The first monitor.
+    /// Show the cluster as the scenario's first health monitor sees it.
     Monitor,
 }
 
@@ -44,7 +44,8 @@ impl Lab {
         self.details = false;
     }
 
-    /// Returns whether the overview of a single run is shown, which has room for service levels.
+    /// Returns whether the view of service levels (success rate, latency and SLO) can be opened. It
+    /// needs the plain overview of one run: no incident, comparison, point of view or lesson.
     pub(crate) fn can_show_service_levels(&self) -> bool {
         let in_lesson = self.guide.as_ref().is_some_and(|lesson| lesson.leads());
         self.incident.is_none() && self.other.is_none() && self.watcher.is_none() && !in_lesson
@@ -60,7 +61,7 @@ impl Lab {
     }
 }
 
-/// The current state of a comparison run.
+/// The data needed to draw a run that is shown side by side with the main run.
 struct Shown<'a> {
     name: &'a str,
     session: &'a Session,
@@ -81,7 +82,8 @@ impl<'a> Shown<'a> {
     }
 }
 
-/// Draws the overview in its current mode.
+/// Draws the overview screen: a side-by-side comparison, one node's point of view, a talk's slide
+/// or the run alone.
 pub(crate) fn draw(
     lab: &Lab,
     run: RunView<'_>,
@@ -113,12 +115,13 @@ pub(crate) fn draw(
     }
 }
 
-/// Returns whether a talk's caption goes with a diagram of the run.
+/// Returns whether the talk's caption `card` is shown with a diagram of the run, as opposed to on a
+/// slide of text.
 fn shows_run(card: &Card) -> bool {
     matches!(card.page, None | Some(slide::Page::Asks))
 }
 
-/// Calls `use_figure` with the figure of a lesson's current step.
+/// Builds the diagram for a lesson's current step and passes it to `use_figure`.
 pub(crate) fn with_figure<T>(
     lab: &Lab,
     lesson: &LessonController,

@@ -22,7 +22,7 @@ pub(in crate::tui) const KEYS: [(&[Action], &str); 12] = [
     (&[Action::Quit], "quit"),
 ];
 
-/// Returns the keys that choose the target of the next fault.
+/// Returns the key hint for choosing the target of the next fault, as (keys, label).
 pub(crate) fn target(keymap: &Keymap, target: &Target) -> (String, String) {
     (
         [Arrow::Left, Arrow::Right].map(|way| keymap.key(Action::Move(way))).concat(),
@@ -30,7 +30,8 @@ pub(crate) fn target(keymap: &Keymap, target: &Target) -> (String, String) {
     )
 }
 
-/// Joins the bound keys into one hint with this label. Returns `None` if none is bound.
+/// Joins key names into one key hint labelled `label`, skipping empty names (unbound actions).
+/// Returns `None` if no name remains.
 pub(in crate::tui) fn named(
     keys: impl Iterator<Item = String>,
     word: &str,
@@ -39,7 +40,7 @@ pub(in crate::tui) fn named(
     (!keys.is_empty()).then(|| (keys.join(" "), word.to_owned()))
 }
 
-/// Returns the controls for a static export, which has no user interaction.
+/// Returns the default key hints and controls for a run that is exported as a still image.
 pub fn of_picture(keymap: &Keymap) -> Controls<'_> {
     let target = Target::Leader;
     let named = KEYS.iter().filter_map(|(actions, word)| {

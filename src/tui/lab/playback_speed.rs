@@ -22,15 +22,16 @@ const SPEEDS: [(u64, u64); 11] = [
 /// The ratio of virtual to wall-clock time that stands for "as fast as possible". No machine can
 /// reach it.
 const FULL: u64 = 1_000_000;
-/// Index of the default speed, 1/10 of real time, at which an election of 150 to 300 ms can be
-/// followed by eye.
+/// Index in `SPEEDS` of the default speed, 1/10 of real time, at which an election of 150 to 300 ms
+/// can be followed by eye.
 const DEFAULT_SPEED: usize = 3;
-/// How many levels the speed drops during important events, and rises during idle periods.
+/// How many entries of `SPEEDS` automatic playback drops by during important events (`SLOWER`), and
+/// rises by during idle periods (`FASTER`).
 const SLOWER: usize = 3;
 const FASTER: usize = 1;
-/// How many levels the speed rises while the cluster starts up.
+/// How many entries of `SPEEDS` automatic playback rises by while the cluster starts up.
 const OPENING: usize = 2;
-/// Index of real-time speed.
+/// Index in `SPEEDS` of real-time playback.
 const REAL_TIME: usize = 6;
 /// The longest that a talk's audience should wait for one step to play, in wall-clock microseconds.
 const AUDIENCE_WAIT_US: u64 = 15_000_000;
@@ -40,7 +41,8 @@ const SLOW_MOTION_US: u64 = 7_000_000;
 /// ahead after a stall.
 const TICK_MAX_US: u64 = 100_000;
 
-/// How closely a moment of an incident should be watched.
+/// How close the replay of an incident is to one of its events. Higher interest means slower
+/// playback.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Interest {
     High,
@@ -52,9 +54,9 @@ pub(crate) enum Interest {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Pace {
     chosen: usize,
-    /// The base speed in automatic mode, or `None` if the user set the speed.
+    /// Index in `SPEEDS` of the base speed in automatic mode, or `None` if the user set the speed.
     usual: Option<usize>,
-    /// The current recommendation for automatic mode.
+    /// The latest recommendation for the automatic speed, such as slowing down for an election.
     tempo: Tempo,
     /// Slow-motion time left in a talk step, in wall-clock microseconds. `None` if there is no
     /// limit.
@@ -93,9 +95,9 @@ impl Pace {
         }
     }
 
-    /// Chooses a speed that plays `span` within the time that an audience will wait. If that
-    /// exceeds the base speed, automatic mode is turned off. Otherwise slow motion is limited,
-    /// because an election may never end.
+    /// Chooses a speed at which `span` of virtual time plays within the time that a talk's audience
+    /// will wait. If that is faster than the current speed, automatic mode is turned off. Otherwise
+    /// the time spent in slow motion is capped, because an election may never end.
     pub fn take_at_most(&mut self, span: Span) {
         self.to_see = Some(SLOW_MOTION_US);
         let takes = |&(times, over): &(u64, u64)| span.0 * over / times <= AUDIENCE_WAIT_US;
@@ -118,7 +120,7 @@ impl Pace {
         };
     }
 
-    /// Slows playback near the steps of an incident and speeds it up between them, unless the user
+    /// Slows playback near the events of an incident and speeds it up between them, unless the user
     /// set the speed.
     pub(super) fn follow_incident(&mut self, interest: Interest) {
         if self.usual.is_some() {
@@ -170,8 +172,8 @@ impl Pace {
         Span(real_us * times / over)
     }
 
-    /// Records the virtual time simulated in `real_us` microseconds, and whether it fell short of
-    /// the target.
+    /// Updates the measured playback speed: `made` is the virtual time simulated in `real_us`
+    /// wall-clock microseconds, and `behind` is whether that fell short of the chosen speed.
     pub fn made(&mut self, made: Span, real_us: u64, behind: bool) {
         let now = made.0.saturating_mul(1_000) / real_us.clamp(1, TICK_MAX_US);
         // Use a moving average with weight 1/4, so that the displayed number is steady enough to

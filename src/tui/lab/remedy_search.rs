@@ -10,17 +10,18 @@ use crate::lab::{Change, Session};
 use crate::oracles::{Finding, Severity};
 use crate::sim::Instant;
 
-/// A series of reruns with one change each, and their results.
+/// A search for a fix to a failure: a series of reruns with one change each, and their results.
 #[derive(Debug)]
 pub struct RemedySearch {
-    /// The finding being explained.
+    /// The failure for which a fix is sought.
     pub finding: Finding,
-    /// Latent conditions that existed before the fault. Filled in once the reruns have finished.
+    /// Descriptions of latent weaknesses that existed before the fault was injected. Filled in once
+    /// the reruns have finished.
     pub dormant: Vec<String>,
     /// Sentences describing the changes that would have helped. Filled in once the reruns have
     /// finished.
     pub said: Vec<String>,
-    /// The most effective change, if any.
+    /// The change to the scenario that best prevented the failure, if any helped.
     pub best: Option<Change>,
     /// A description of the failure's probability over time, and the time of its steepest rise.
     /// `None` until computed.
@@ -54,7 +55,7 @@ impl RemedySearch {
         })
     }
 
-    /// Returns the progress of the reruns that test changes.
+    /// Returns the progress of the reruns that test candidate fixes.
     pub fn progress(&self) -> Progress {
         self.remedies.progress()
     }
@@ -65,18 +66,18 @@ impl RemedySearch {
         self.decided.as_ref().map(FailureProbability::progress)
     }
 
-    /// Returns whether all changes have been tested.
+    /// Returns whether all candidate fixes have been tested.
     pub fn is_known(&self) -> bool {
         self.progress().is_complete()
     }
 
-    /// Returns whether all changes have been tested and the probability estimate is complete or
-    /// paused.
+    /// Returns whether all candidate fixes have been tested, and the estimate of the failure's
+    /// probability is complete or paused.
     pub fn is_done(&self) -> bool {
         self.is_known() && (self.odds.is_some() || self.paused)
     }
 
-    /// Pauses or resumes the probability estimate.
+    /// Pauses or resumes the reruns that estimate the failure's probability over time.
     pub fn pause(&mut self, paused: bool) {
         self.paused = paused;
     }

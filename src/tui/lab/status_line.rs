@@ -42,8 +42,8 @@ pub fn newest(lab: &Lab) -> Line {
     Line { ink: style, text: format!("{} {sentence}{hint}", milestone.at) }
 }
 
-/// Finds the latest milestone that is not a routine commit. An injected fault takes precedence over
-/// the state change or error that it causes at the same instant.
+/// Finds the latest notable event (milestone) other than a routine commit. An injected fault takes
+/// precedence over the state change or error that it causes at the same instant.
 fn newest_milestone(lab: &Lab) -> Option<&Milestone> {
     let here = lab.session.position().moves;
     let so_far = lab.session.milestones().rev().skip_while(|m| m.moves > here);
@@ -116,7 +116,8 @@ fn injected(lab: &Lab, id: FaultId) -> String {
     format!("Fault {id}{}: {}. {summary}", class.unwrap_or_default(), label(lab, id))
 }
 
-/// Describes a finding: its severity, followed by the oracle's own message.
+/// Formats an oracle's finding for the status line: its severity and name, followed by the oracle's
+/// own message.
 fn found(
     lab: &Lab,
     milestone: &Milestone,

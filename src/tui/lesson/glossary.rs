@@ -17,13 +17,13 @@ pub(in crate::tui) const KEY: char = 'g';
 const QUERY_MAX: usize = 40;
 const SIZE_MAX: (u16, u16) = (100, 40);
 
-/// The state of the glossary box.
+/// The state of the glossary overlay in a lesson.
 #[derive(Debug)]
 pub struct Lookup {
     query: Input,
-    /// The terms that the step uses.
+    /// The glossary terms that occur in the text of the current lesson page.
     used: Vec<&'static Term>,
-    /// The index of the first term shown.
+    /// Scroll position: the index of the first term shown.
     first: usize,
 }
 

@@ -17,7 +17,7 @@ use crate::lessons::page::{Block, HOW_SURE, Mark, Reply, WHY};
 use crate::tui::widgets::paragraphs::break_rows;
 use crate::tui::widgets::split_long_words::fragments;
 
-/// Maximum width of a lesson page that is drawn without a figure.
+/// Maximum width of a lesson page that is drawn without a diagram.
 const COLUMNS_MAX: u16 = 76;
 
 /// A word of lesson text with its style. A space is drawn before it unless it continues the
@@ -36,7 +36,8 @@ struct Sheet<'a> {
     rows: Vec<Row<'a>>,
 }
 
-/// Draws a page alone, with its keys at the bottom. If the text is too long, its end is left out.
+/// Draws a lesson page without its diagram, with the key hints at the bottom. Text that does not
+/// fit is truncated.
 pub fn draw(page: &Page, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let area = Rect { width: area.width.min(COLUMNS_MAX), ..area }.intersection(buf.area);
     let (text, keys) =
@@ -63,7 +64,7 @@ fn offers<'a>(page: &Page, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
     sheet.rows
 }
 
-/// Draws the title and the step's number. Returns whether the subtitle fitted between them.
+/// Draws the lesson's title and step number. Returns whether the subtitle fitted between them.
 fn header(
     page: &Page,
     subtitle: Option<&str>,
@@ -199,7 +200,8 @@ impl<'a> Sheet<'a> {
         self.flow(&words, 0, 4);
     }
 
-    /// Lists keys with their labels. Optional keys are added only if they fit without another row.
+    /// Lays out key hints with their labels. Those in `optional` are added only if they fit without
+    /// another row.
     fn keys(&mut self, needed: &[(String, String)], optional: &[(String, String)]) {
         for (index, (key, does)) in needed.iter().chain(optional).enumerate() {
             let item = Row::new(self.theme)
@@ -243,8 +245,8 @@ impl<'a> Sheet<'a> {
         let is_unit =
             |word: &Word| matches!(word.text.trim_end_matches(['.', ',', ':', ')']), "ms" | "s");
         let room = self.width.saturating_sub(first.max(others));
-        // Each fragment, and whether a row may start with it. Punctuation stays with the word
-        // before it, and a unit with its number.
+        // Split the words into fragments, each with whether a row may start with it. Punctuation
+        // stays with the word before it, and a unit with its number.
         let mut pieces: Vec<(Word, bool)> = Vec::new();
         for word in words {
             let may_start = !word.goes_on && !is_unit(word);

@@ -1,4 +1,4 @@
-//! The lesson screen: the page above the figure, or beside it on a wide terminal.
+//! The lesson screen: the text above the diagram, or beside it on a wide terminal.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
@@ -17,24 +17,24 @@ use crate::tui::widgets::text::{Row, rows};
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::{boards, incident, views};
 
-/// The minimum screen width for showing the page beside the figure, and the page's width in that
-/// layout.
+/// The minimum screen width for showing the lesson text beside its diagram, and the width of the
+/// text in that layout.
 const BESIDE: (u16, u16) = (150, 62);
 /// Maximum width of a line of text. Longer lines are hard to read.
 const TEXT_MAX: u16 = 100;
-/// A screen height and a number of rows. On screens at least that tall, the lesson text gets at
-/// least that many rows, so that the figure below it does not jump between steps.
+/// (Screen height, text rows). On screens at least this tall, the lesson text gets at least this
+/// many rows, so that the diagram below it does not jump between steps.
 const STEADY: (u16, u16) = (30, 9);
-/// Rows to keep for the lesson's figure. Blank lines between paragraphs are dropped if they would
+/// Rows to keep for the lesson's diagram. Blank lines between paragraphs are dropped if they would
 /// leave it fewer.
 const COMFORTABLE: u16 = 11;
 
-/// How well a lesson step's text and figure fitted on the screen.
+/// How well a lesson step's text and diagram fitted on the screen.
 #[derive(Clone, Copy, Debug, Default)]
 pub(in crate::tui) struct Fit {
-    /// The rows of the page that can only be reached by scrolling.
+    /// Number of rows of lesson text that can only be reached by scrolling.
     pub hidden_rows: usize,
-    /// The figure's area, which is empty if there was no room for it.
+    /// The area of the lesson's diagram, which is empty if there was no room for it.
     pub figure: Rect,
 }
 
@@ -108,7 +108,7 @@ fn draw_page(
     hidden
 }
 
-/// Returns the minimum height of the step's figure, or 0 if it has none.
+/// Returns the minimum height of the current lesson step's diagram, or 0 if it has none.
 fn least_height(context: &Context<'_>, lab: &Lab, lesson: &LessonController, width: u16) -> u16 {
     match lesson.picture() {
         Picture::Off => 0,
@@ -180,7 +180,8 @@ fn draw_keys(
 /// Key names with their labels.
 type Keys = Vec<(String, String)>;
 
-/// Lists the keys that a step needs, and those that are shown if they fit in the same rows.
+/// Returns the key hints for the current lesson step: those that are always shown, and those that
+/// are shown only if there is room.
 pub(in crate::tui) fn keys(
     context: &Context<'_>,
     lab: &Lab,

@@ -1,4 +1,5 @@
-//! Draws the timelines of several runs on a common scale, each ending at its event.
+//! Draws the timelines of several runs on a common scale. Each ends at an event chosen by the
+//! lesson.
 
 use unicode_width::UnicodeWidthStr;
 

@@ -19,17 +19,17 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum number of free columns for showing each fault variant's description after its title.
 const SUMMARY_MIN: usize = 30;
-/// Columns reserved for a variant's letter.
+/// Columns reserved for the letter key that injects a fault variant.
 const MARGIN: usize = 3;
 
-/// Where the descriptions of the variants go.
+/// Where the menu puts the description of each fault variant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Layout {
     /// The descriptions are aligned in a column of their own.
     Table,
     /// Each description directly follows its title and wraps across the whole width.
     RunOn,
-    /// Omitted; only titles are shown.
+    /// The descriptions are omitted, and only the titles are shown.
     Titles,
 }
 
@@ -44,8 +44,8 @@ pub(crate) fn draw(
     let theme = context.theme;
     let width = usize::from(area.width.saturating_sub(4));
     let height = usize::from(area.height).saturating_sub(2);
-    // Prefer a table if it leaves the cluster visible. Otherwise, cover more of the screen to show
-    // full descriptions.
+    // Prefer the table layout if it leaves the cluster visible. Otherwise use run-on descriptions,
+    // which may cover the screen, and as a last resort only titles.
     let layouts =
         [(Layout::Table, height * 2 / 3), (Layout::RunOn, height), (Layout::Titles, usize::MAX)];
     let mut layouts =

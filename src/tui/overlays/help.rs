@@ -31,7 +31,8 @@ const OTHER_KEYBOARDS: &str = "If your number row produces letters such as é or
      those keys without Shift, unless the character is bound to an action, such as -. You can also \
      search for a class by name.";
 
-/// Explains how to change keys, if there is a configuration folder.
+/// Returns the help paragraph on how to rebind keys, or `None` if there is no path for a keymap
+/// file.
 fn own_keys(context: &Context<'_>) -> Option<String> {
     let (file, _) = context.options.keys.as_ref()?;
     Some(format!(
@@ -100,7 +101,7 @@ pub(crate) fn last_scroll(context: &Context<'_>) -> usize {
     lines.len().saturating_sub(usize::from(height.saturating_sub(2)))
 }
 
-/// Draws help.
+/// Draws the help overlay, scrolled down by `scroll` rows.
 pub(crate) fn draw(context: &Context<'_>, scroll: usize, area: Rect, buf: &mut Buffer) {
     let inner = boxed(context.theme, area, WIDTH_MAX, area.height, " Help (Esc closes) ", buf);
     let lines = text(context, usize::from(inner.width));

@@ -27,21 +27,21 @@ const WIDTH_MAX: u16 = 120;
 const HEIGHT_MAX: u16 = 28;
 /// Minimum number of rows for the description of the selected item.
 const ABOUT_ROWS: u16 = 6;
-/// Minimum width at which each row of the list also has a summary.
+/// Minimum palette width at which each search result also shows a one-line summary.
 const SUMMARY_FROM: u16 = 92;
 pub(crate) const NO_MATCH: &str = "No matches.";
 
 /// An entry in the palette.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Item {
-    /// The action that it performs.
+    /// The action performed when this palette entry is chosen.
     pub action: Action,
-    /// Its display name. A scenario is prefixed with its protocol, unless its name already starts
-    /// with it.
+    /// The entry's display name. A scenario's name is prefixed with its protocol, unless it already
+    /// starts with the protocol.
     pub name: String,
-    /// Its key or key sequence. Empty if it has none.
+    /// The key or key sequence bound to the entry's action. Empty if there is none.
     pub key: String,
-    /// Why it is unavailable, if it is.
+    /// Why the entry's action is unavailable, or `None` if it is available.
     pub reason: Option<&'static str>,
 }
 
@@ -54,7 +54,7 @@ impl AsRef<str> for Item {
 /// The state of the palette.
 #[derive(Debug)]
 pub struct Palette {
-    /// The query.
+    /// The search query typed so far.
     pub input: Input,
     /// The matching items, best first.
     pub found: Vec<Item>,
@@ -68,7 +68,7 @@ impl Palette {
         Palette { input: Input::default(), found: search(context, ""), selected: 0 }
     }
 
-    /// Handles a key.
+    /// Handles a key press in the palette, and returns what the application should do.
     pub(crate) fn key(&mut self, key: Key) -> Request {
         let last = self.found.len().saturating_sub(1);
         let control = key.held.control;
@@ -105,7 +105,7 @@ impl Palette {
 pub(crate) enum Request {
     Nothing,
     Close,
-    /// Run the item with this index.
+    /// Perform the action of the search result with this index.
     Choose(usize),
     /// Replace the list with the results for this query.
     Search(String),
@@ -270,7 +270,8 @@ fn draw_item(context: &Context<'_>, item: &Item, is_selected: bool, area: Rect, 
     put(buf, area, 0, &format!("{:<width$}", clip(&text, width)), context.theme.ink(style));
 }
 
-/// Describes an item in full.
+/// Lays out the text shown below the results for the selected item: its description and, if it is
+/// unavailable, why.
 fn about<'a>(context: &Context<'a>, item: &Item, width: u16) -> Prose<'a> {
     let mut prose = Prose::new(context.theme, width);
     prose.text(0, StyleRole::Text, summary(context, item));

@@ -10,7 +10,7 @@ use crate::tui::input::action::Action;
 /// A modal prompt that waits for user input.
 #[derive(Debug)]
 pub enum Prompt {
-    /// Choose a variant of the fault classes bound to this digit.
+    /// Choose which fault variant to inject, from the failure classes bound to this digit key.
     Variant(char),
     /// Enter a line of text.
     Text {
@@ -21,16 +21,18 @@ pub enum Prompt {
         /// Error message for the last rejected input.
         wrong: Option<String>,
     },
-    /// Choose a branch of the run.
+    /// Choose a branch of the run's history to switch to.
     Branch {
-        /// Branch descriptions, in the session's order.
+        /// A description of each branch of the run's history, in the order in which the session
+        /// lists them.
         items: Vec<String>,
         /// Index of the selected item.
         selected: usize,
     },
     /// Choose how the comparison run differs from this one.
     Other {
-        /// The available run variants.
+        /// The changes that a comparison run can make, such as removing a fault or changing a
+        /// setting.
         items: Vec<RunVariant>,
         /// Index of the selected item.
         selected: usize,
@@ -46,7 +48,7 @@ pub enum Ask {
     Time,
     /// A seed to restart the run with.
     Seed,
-    /// The learner's reason for an answer.
+    /// The learner's justification of their answer to a lesson question.
     Reason,
     /// The number of audience votes for each answer.
     Hands,

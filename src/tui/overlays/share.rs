@@ -9,7 +9,7 @@ use crate::tui::widgets::drawing::{put, wipe};
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;
 
-/// How to use the token.
+/// Instructions shown above the replay token.
 const HOW: &str = "This replay token encodes the whole run. Open it with `faultlab replay \
     'TOKEN'`; line breaks are ignored. Hold Shift to select it with the mouse. Esc closes.";
 

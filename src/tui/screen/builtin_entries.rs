@@ -15,7 +15,7 @@ use crate::tui::talk::presenter::Presenter;
 use crate::tui::widgets::text::count;
 use crate::{lessons, talks};
 
-/// The name of the entry that reviews the questions that are due.
+/// The name of the home screen entry that starts a review of the lesson questions that are due.
 pub(crate) const REVIEW: &str = "review";
 
 /// The user's progress in a lesson.
@@ -40,7 +40,7 @@ impl Status {
         }
     }
 
-    /// Builds the entry of a built-in lesson that has this status.
+    /// Builds the home screen entry of a built-in lesson, marked with this progress status.
     fn listed(self, name: &str, text: &str) -> Option<Listed> {
         let (question, minutes) = lessons::heading(text)?;
         let status = match self {
@@ -53,7 +53,7 @@ impl Status {
         Some(Listed { protocol: self.id(), ..lesson_entry(name, line) })
     }
 
-    /// Returns the status of a lesson's entry.
+    /// Reads the user's progress status from a lesson's home screen entry.
     pub(crate) fn of(listed: &Listed) -> Status {
         let mut all = [Status::Done, Status::Started, Status::Next].into_iter();
         all.find(|status| status.id() == listed.protocol).unwrap_or(Status::Open)
@@ -108,7 +108,8 @@ pub(crate) fn incident(name: &str) -> Result<Start, String> {
 
 /// Returns the title of an incident: `Facebook 2021` for `facebook-2021`.
 pub(crate) fn incident_title(name: &str) -> String {
-    // The name has lost the capitals of `GitHub`, which the file's title has.
+    // Take the company's name from the incident file's title, because `name` is lower-case and
+    // would lose capitals such as those in `GitHub`.
     let file = incidents::INCIDENTS.iter().find(|(known, _)| *known == name);
     let title = file.and_then(|(_, text)| builtin::field(text, "title")?.split_once(','));
     match title.zip(name.rsplit_once('-')) {
@@ -139,7 +140,8 @@ pub fn scenarios() -> Vec<Listed> {
     listed.collect()
 }
 
-/// Opens a lesson or the review. Returns `None` for other kinds of entry.
+/// Returns what to open for a home screen entry that is a lesson or the review of due questions.
+/// Returns `None` for other kinds of entry.
 pub fn lesson(room: EntryKind, name: &str) -> Option<Start> {
     let start = || if name == REVIEW { Start::Review } else { Start::Lesson(name.to_owned()) };
     (room == EntryKind::Lesson).then(start)

@@ -9,14 +9,14 @@ use crate::tui::lab::overview_controls::{KEYS, named, target};
 use crate::tui::overview::{Controls, Picture};
 use crate::tui::screen::Context;
 
-/// The keys that come first while two runs are compared.
+/// The key hints that are listed first while two runs are shown side by side.
 const BESIDE: [(&[Action], &str); 3] = [
     (&[Action::Open], "go to divergence"),
     (&[Action::Compare], "change"),
     (&[Action::Back], "close"),
 ];
 
-/// The keys that only a service graph has.
+/// The key hints that apply only to service graph scenarios.
 const SERVICES: [(&[Action], &str); 1] = [(&[Action::ServiceLevels], "service levels")];
 
 /// Collects the controls shown with a run: the key hints, the fault target, the playback status and
@@ -49,7 +49,8 @@ pub(crate) fn of<'a>(context: &Context<'a>, lab: &Lab) -> Controls<'a> {
         };
         keys = offered.filter_map(name).collect();
     }
-    // A question hides the lab's keys, so that the learner has one thing to do at a time.
+    // While a lesson waits for an answer, hide the run's key hints, so that the learner has one
+    // thing to do at a time.
     if lesson.is_some_and(LessonController::waits) {
         keys.clear();
     }

@@ -53,7 +53,7 @@ pub(crate) fn with_moment<T>(
 pub enum Place {
     /// The home screen.
     Home,
-    /// The lab.
+    /// The screen of the open run, where the user injects faults and watches the cluster.
     Lab,
 }
 

@@ -10,7 +10,7 @@ use crate::lessons::LessonProgress;
 use crate::talks::Kept;
 use crate::tui::talk::presenter::Presenter;
 
-/// What to open first.
+/// The screen or run that the UI should open.
 #[derive(Debug)]
 pub enum Start {
     /// The home screen.
@@ -24,7 +24,7 @@ pub enum Start {
     },
     /// A new run of a scenario file, which may also define what-if variants.
     Described {
-        /// The parsed file.
+        /// The parsed scenario file.
         described: Box<ScenarioFile>,
         seed: u64,
         /// The run's display name.
@@ -48,12 +48,12 @@ pub enum Start {
     Talk(Box<Presenter>),
     /// A built-in lesson by name, or a user's lesson by file name.
     Lesson(String),
-    /// A review of the questions that are due.
+    /// A spaced-repetition review of the lesson questions that are due.
     Review,
     /// A run of an incident file's scenario, possibly with changed settings.
     #[doc(hidden)]
     Incident {
-        /// The incident.
+        /// The incident definition that determines how the run is displayed.
         incident: &'static crate::lab::incidents::Incident,
         /// The run to open.
         run: Box<Start>,
@@ -80,14 +80,14 @@ pub enum EntryKind {
 /// One entry on the home screen.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Listed {
-    /// The kind of entry.
+    /// Whether the entry is a lesson, a scenario or a saved replay.
     pub room: EntryKind,
-    /// The name used to open the lesson.
+    /// The name by which the lesson, scenario or saved replay is opened.
     pub name: String,
     /// The entry's group: a scenario's protocol, or a lesson's status (`done`, `started`, `next`).
     /// Empty otherwise.
     pub protocol: &'static str,
-    /// A one-line description.
+    /// A one-line description of the entry, shown on the home screen and in the palette.
     pub line: String,
 }
 
@@ -109,8 +109,7 @@ pub struct Shared {
     pub file: Option<String>,
 }
 
-/// Settings and I/O callbacks for the UI. The callbacks are not called before the first frame is
-/// drawn.
+/// Settings for the UI, and the callbacks through which it performs file I/O.
 #[derive(Clone, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a setting of its own")]
 pub struct Options {
@@ -142,7 +141,7 @@ pub struct Options {
     pub today: fn() -> u32,
     /// Saves the position in a talk, or returns an error message.
     pub keep_talk: fn(&Kept) -> Result<(), String>,
-    /// Returns the talk command sent from another window since the last call, if any.
+    /// Returns the command that a talk's speaker notes window has sent since the last call, if any.
     pub asked: fn() -> Option<String>,
     /// Files and directories that contain the user's own lessons.
     pub own: Vec<PathBuf>,
@@ -180,10 +179,11 @@ impl Default for Options {
     }
 }
 
-/// The name of the run that [`first_run`] returns.
+/// The display name of the default run, whose scenario [`first_run`] returns.
 pub(crate) const FIRST_RUN: &str = "first run";
 
-/// Returns the run that Enter on the home screen opens: five Raft nodes in three zones, no fault.
+/// Returns the scenario that the home screen's Lab entry opens: five Raft nodes in three zones,
+/// with no faults.
 pub fn first_run() -> Scenario {
     let text = builtin::find(builtin::DEFAULT).expect("the default scenario is built in");
     read_scenario(builtin::DEFAULT, text).expect("built-in scenarios are valid")

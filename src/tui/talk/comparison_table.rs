@@ -14,7 +14,8 @@ use crate::tui::widgets::event_text::{over, span};
 use crate::tui::widgets::text::count;
 use crate::tui::widgets::theme::StyleRole;
 
-/// The set of columns, which must suit every run in the table.
+/// Which columns the comparison table has. The choice depends on the kind of scenario, and must
+/// suit every run in the table.
 #[derive(Clone, Copy)]
 enum Columns {
     Incident,
@@ -66,7 +67,8 @@ fn row(name: &str, session: &Session, columns: Columns) -> Row {
         Columns::Incident => [name].into_iter().chain(incident_cells(session)).collect(),
         Columns::ServiceGraph => [name, status].into_iter().chain(request_cells(session)).collect(),
         Columns::WithLeader => vec![name, leader_cell(&summary), outcome_cell(&summary)],
-        // Without clients, there are no responses to describe.
+        // Without clients there are no responses to describe, so show the first sentence of the
+        // run's headline as the outcome.
         Columns::Other if scene.clients == 0 => {
             vec![name, status, (StyleRole::Text, headline.says[0].clone())]
         }
@@ -74,7 +76,8 @@ fn row(name: &str, session: &Session, columns: Columns) -> Row {
     }
 }
 
-/// Returns the time of day and the incident's own headline.
+/// Returns the table cells for a run of an incident: the time of day and the incident's status
+/// headline.
 fn incident_cells(session: &Session) -> Row {
     let scenario = session.scenario();
     let Some((summary, incident)) = Incident::of(scenario).zip(incidents::of(scenario)) else {
@@ -116,13 +119,14 @@ fn outcome_cell(summary: &RunSummary<'_>) -> (StyleRole, String) {
     let calls = &summary.calls;
     let is_breach = summary.error.is_some_and(|(finding, _)| finding.grade == Severity::Breach);
     if summary.broken.is_some() || is_breach {
-        // For an equivocation, the headline's first sentence only says that conflicting values were
-        // sent, which is also true of runs that tolerate them. Use the second sentence, which names
-        // the violation.
+        // If a Byzantine node equivocated, the headline's first sentence only says that it sent
+        // conflicting values, which is also true of runs that tolerate them. Use the second
+        // sentence, which names the violation.
         let sentence = usize::from(summary.stories.is_some());
         return (StyleRole::Failure, Headline::read(summary).says[sentence].clone());
     }
-    // A service graph has no latency bound for single requests.
+    // A service graph has no latency bound for single requests, so describe its outcome with the
+    // headline's sentence about the effect on clients.
     if summary.flow.is_some() {
         let Headline { ink, says: [_, effect], .. } = Headline::read(summary);
         return (ink, effect);

@@ -25,7 +25,8 @@ use crate::tui::overview::slide::caption::{Card, Line};
 use crate::tui::overview::slide::{Page, Row, vote_chart};
 use crate::tui::widgets::theme::StyleRole;
 
-/// Definitions of the three terms in the chain below each diagram.
+/// Definitions of fault, error and failure for the title slide. These terms appear below each
+/// diagram of a talk.
 const CHAIN: [(&str, &str); 3] = [
     ("FAULT", "the cause: a defect or event, such as a crash or a partition"),
     ("ERROR", "the incorrect internal state that results, which may go unnoticed"),
@@ -40,16 +41,17 @@ pub struct Presenter {
     pub talk: Talk,
     /// The current position in the talk, or the position that playback is heading to.
     pub stop: Stop,
-    /// Whether the screen is blank.
+    /// Whether the speaker has blanked the screen.
     pub is_blank: bool,
-    /// Whether the speaker has started an experiment, even if the run has not changed yet.
+    /// Whether the speaker has left the talk's script to experiment with the run, even if the run
+    /// has not changed yet.
     pub(crate) is_experimenting: bool,
     /// Whether the votes on the current question fill the screen.
     pub(crate) shows_votes: bool,
     pub(crate) votes: BTreeMap<String, Votes>,
     /// Cached state of the scripted run at each position in the talk that has been reached so far.
     reached: BTreeMap<Stop, Session>,
-    /// The comparison table of the current step.
+    /// Rows of the table that compares several runs in the talk's current step.
     compared: Vec<Row>,
     variants: VariantRuns,
 }
@@ -77,7 +79,8 @@ impl Presenter {
     pub fn resume(&mut self, kept: &Kept) {
         self.stop = kept.stop(&self.talk).unwrap_or(self.stop);
         self.votes.clone_from(&kept.votes);
-        // A question may have gained or lost an answer since the votes were saved.
+        // Discard saved votes for questions that have since been removed, or have gained or lost an
+        // answer.
         self.votes.retain(|name, votes| {
             let beat = self.talk.beats.iter().find(|beat| beat.name == *name);
             let question = beat.and_then(|beat| beat.asks.as_ref());
@@ -85,7 +88,7 @@ impl Presenter {
         });
     }
 
-    /// Returns the progress to save.
+    /// Returns the talk's position and audience votes, in the form in which they are saved.
     pub fn kept(&self) -> Kept {
         Kept {
             talk: self.name.clone(),
@@ -110,7 +113,8 @@ impl Presenter {
         session
     }
 
-    /// Simulates the runs that a step compares, and stores their comparison table.
+    /// Simulates the runs that the talk's step at `stop` compares, and stores the table of their
+    /// outcomes.
     fn compare(&mut self, stop: Stop) {
         let beats = &self.talk.beats;
         let place = |name: &str| beats.iter().position(|beat| beat.name == name);
@@ -122,8 +126,8 @@ impl Presenter {
         self.compared = table(&runs);
     }
 
-    /// Moves the talk to the position `stop`, and returns a lab that displays `session` as the talk
-    /// prescribes there.
+    /// Moves the talk to the position `stop`, and returns a `Lab` that shows `session` with the
+    /// view and playback settings that the talk specifies there.
     pub(crate) fn go_to(&mut self, stop: Stop, session: Session, cue: Cue) -> Lab {
         (self.stop, self.is_experimenting) = (stop, false);
         self.shows_votes =
@@ -141,8 +145,8 @@ impl Presenter {
             lab.pace.take_at_most(until.since(cue.from));
         }
         lab.cue = Some(cue);
-        // A step does not show the target of further faults, so they go to the leader. If there is
-        // none, they go to the running node that the newest active fault affects.
+        // Choose the default target for faults that the speaker injects. It is the leader or, if
+        // there is none, the running node that the newest unhealed fault affects.
         let by_hand = |(fault, stage): &&(Fault, FaultStatus)| {
             fault.origin == Origin::Hand && *stage != FaultStatus::Healed
         };
@@ -163,7 +167,8 @@ impl Presenter {
         self.reached.entry(self.stop).or_insert_with(|| session.clone());
     }
 
-    /// Returns the number of answers to the current step's question, or 0 if it has none.
+    /// Returns the number of answer options in the talk's current question, or 0 if there is no
+    /// question.
     pub(crate) fn answers(&self) -> usize {
         let question = self.talk.beats[self.stop.beat].asks.as_ref();
         question.filter(|_| self.stop.phase != Phase::Opens).map_or(0, |asks| asks.answers.len())
@@ -174,7 +179,8 @@ impl Presenter {
         self.votes.get(&self.talk.beats[self.stop.beat].name).filter(|_| self.answers() > 0)
     }
 
-    /// Records a show of hands. The second one puts both on the screen.
+    /// Records one round of audience votes, parsed from `text`. After the second round, the results
+    /// of both are shown.
     pub(crate) fn count_votes(&mut self, text: &str) -> Result<(), String> {
         let mut votes = self.votes().cloned().unwrap_or_default();
         votes.count(text, self.answers())?;
@@ -193,13 +199,14 @@ impl Presenter {
         !self.is_experimenting && (is_playing_to_stop || is_there)
     }
 
-    /// Returns the caption, or `None` while the run has left the script.
+    /// Returns the caption for the talk's current position, or `None` while the speaker has taken
+    /// the run off the script.
     pub fn card(&self, lab: &Lab) -> Option<Card> {
         self.has_put(lab)
             .then(|| self.card_at(self.stop, lab.cue.is_some_and(|c| c.until.is_some())))
     }
 
-    /// Builds the caption for a position in the talk. `on_its_way` is set while the run is still
+    /// Builds the caption for a position in the talk. `is_playing` is set while the run is still
     /// playing towards that position.
     fn card_at(&self, stop: Stop, on_its_way: bool) -> Card {
         let beat = &self.talk.beats[stop.beat];
@@ -264,7 +271,8 @@ impl Presenter {
         })
     }
 
-    /// Returns the title of a step's run, with a note if the run has just started.
+    /// Returns the title of the run that the talk shows at `stop`, with a note if it is a different
+    /// run from the previous step's.
     fn run_of(&self, stop: Stop) -> String {
         let run = |stop: Stop| &self.talk.beats[stop.beat].run;
         let title = self.talk.run(run(stop)).map_or("", |run| &run.title);
@@ -280,12 +288,13 @@ impl Presenter {
         }
     }
 
-    /// Lists the hints for the default keys, followed by the step counter.
+    /// Lists the talk's key hints for the default keymap, followed by a step counter such as
+    /// `3/12`.
     pub fn keys(&self, lab: &Lab) -> Vec<(String, String)> {
         self.hints(lab, &Keymap::default())
     }
 
-    /// Lists the key hints, followed by the step counter.
+    /// Lists the talk's key hints for `keymap`, followed by a step counter such as `3/12`.
     pub(crate) fn hints(&self, lab: &Lab, keymap: &Keymap) -> Vec<(String, String)> {
         let is_asking = self.stop.phase == Phase::Begins && self.has_put(lab);
         let is_result = self.stop.phase == Phase::Stands;

@@ -1,4 +1,5 @@
-//! The commands that the notes window sends to a talk. Any other text is a tally of votes.
+//! The text commands that the speaker notes window sends to control a talk. Any other text is a
+//! tally of audience votes.
 
 use crate::tui::input::action::TalkAction;
 
@@ -12,12 +13,13 @@ const COMMANDS: [(TalkAction, &str); 7] = [
     (TalkAction::Experiment, "x"),
 ];
 
-/// Returns the action that a command stands for.
+/// Returns the talk action for a text command from the speaker notes window.
 pub(crate) fn parse(command: &str) -> Option<TalkAction> {
     COMMANDS.iter().find(|(_, known)| *known == command).map(|(action, _)| *action)
 }
 
-/// Returns the command for an action. Counts are typed in the notes window, so `Vote` has none.
+/// Returns the text command that triggers `action`. `Vote` has none, because the notes window sends
+/// the vote counts themselves.
 pub(crate) fn of(action: TalkAction) -> Option<&'static str> {
     COMMANDS.iter().find(|(known, _)| *known == action).map(|(_, command)| *command)
 }

@@ -1,17 +1,19 @@
-//! Simulates the variants that a talk step shows side by side with its run.
+//! Simulates the alternative runs (variants) that a step of a talk shows side by side with its main
+//! run.
 
 use std::collections::BTreeMap;
 
 use crate::lab::Session;
 use crate::talks::{Phase, Stop, Talk};
 
-/// A cache of the variants' states at the positions where a talk pauses.
+/// A cache of the states of a talk's side-by-side runs, keyed by the position in the talk and the
+/// index of the run.
 #[derive(Debug, Default)]
 pub(crate) struct VariantRuns(BTreeMap<(Stop, usize), Session>);
 
 impl VariantRuns {
-    /// Returns the variants of a step at a position, each with its label. If `plays` is set,
-    /// returns them at the start of the step instead, with its commands applied.
+    /// Returns the side-by-side runs of the talk's step at `stop`, each with its label. If `plays`
+    /// is set, they are at the start of the step with its commands applied, ready to be played.
     pub(crate) fn at(&mut self, talk: &Talk, stop: Stop, plays: bool) -> Vec<(String, Session)> {
         let variants = talk.beats[stop.beat].beside.iter().enumerate();
         let runs = variants.filter_map(|(k, variant)| {

@@ -292,8 +292,9 @@ const fn supersedes(next: &Event, this: &Event) -> bool {
     )
 }
 
-/// Handles a burst of keys as a paste. The exception is one line for a text field, which is how a
-/// script types: it may start with the key that opens the search, and end with Enter.
+/// Handles keys that arrived too fast to be typed as a paste. A single line for a text field is
+/// instead typed key by key, because scripts send that: it may start with the key that opens the
+/// search, and end with Enter.
 fn apply_burst(state: &mut State, text: &str) -> bool {
     let (mut line, has_enter) = text.strip_suffix('\n').map_or((text, false), |line| (line, true));
     let is_one_line = !line.contains('\n');

@@ -5,7 +5,7 @@ use std::io;
 /// A received signal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Caught {
-    /// Terminate. Holds the signal number.
+    /// The process was asked to terminate. The value is the signal number.
     End(u8),
     /// Restore the terminal and stop (`SIGTSTP`).
     Stop,
@@ -105,7 +105,7 @@ mod other {
     pub struct Signals;
 
     impl Signals {
-        /// Creates the stub.
+        /// Creates a listener that never reports a signal.
         ///
         /// # Errors
         /// Never fails on this platform.
@@ -113,7 +113,7 @@ mod other {
             Ok(Signals)
         }
 
-        /// Never completes.
+        /// Waits forever, because this platform has no signals to report.
         pub async fn next(&mut self) -> Caught {
             std::future::pending().await
         }

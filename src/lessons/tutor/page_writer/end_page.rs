@@ -18,7 +18,7 @@ impl Tutor {
 }
 
 impl Writer<'_> {
-    /// Writes the last page.
+    /// Writes the lesson's last page: the score, a summary and the sources.
     pub fn end(&mut self) {
         let tutor = self.tutor;
         let questions = tutor.lesson.beats.iter().filter(|step| step.is_question());
@@ -51,7 +51,7 @@ impl Writer<'_> {
     }
 }
 
-/// Counts the right, wrong and skipped answers.
+/// Formats the score line, with the numbers of correct, wrong and skipped answers.
 fn score(answers: &[(&LessonStep, Option<&Answer>)]) -> String {
     let given = || answers.iter().filter_map(|(_, answer)| *answer).filter(|a| a.choice.is_some());
     let right = given().filter(|answer| answer.right).count();

@@ -13,11 +13,12 @@ use crate::sim::{
     CallId, ClientReport, EventId, EventKind, Instant, Op, Outcome, ProtocolEvent, Record,
 };
 
-/// Maximum number of writes listed in a key's history. The newest are kept.
+/// Maximum number of writes that a lesson page lists for one key of the store. The newest are kept.
 const VALUES_MAX: usize = 5;
 
 impl Writer<'_> {
-    /// Appends the live data for the current state of the run.
+    /// Appends the requested live data to the page: a key's recent writes, or a node's queue
+    /// length.
     pub fn shown(&mut self, all: &[Shown]) {
         for shown in all {
             match shown {
@@ -43,8 +44,8 @@ impl Writer<'_> {
     }
 }
 
-/// Lists the history of `key` after the record `since`: each write at the time that a node first
-/// decided it, the duplicates that were ignored, and the latest read.
+/// Lists the history of `key` after the record `since`: each write at the time that it was first
+/// committed, the duplicate requests that were ignored, and the latest read.
 fn values(session: &Session, key: u64, since: EventId) -> Vec<Block> {
     let mut calls: BTreeMap<u64, (CallId, Op)> = BTreeMap::new();
     let (mut slots, mut written) = (BTreeSet::new(), BTreeSet::new());

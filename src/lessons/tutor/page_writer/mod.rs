@@ -157,8 +157,8 @@ impl Writer<'_> {
 
     fn mark(&mut self, name: &str) {
         if let Some(found) = self.tutor.marks.get(name) {
-            // A match that only means that some time has passed is not an event of the run, so it
-            // is not listed.
+            // List the match only if it is a real event. One with a duration but no node only says
+            // that time has passed.
             if found.who.is_some() || found.took.is_none() {
                 self.event(found);
             }
@@ -231,8 +231,8 @@ impl Writer<'_> {
         }
     }
 
-    /// Writes whether the answer was correct, and why. The feedback quotes the relevant options, so
-    /// the option list is not needed.
+    /// Writes whether the learner's answer was correct, and why. It quotes the chosen and the
+    /// correct option, so the page need not list the options again.
     fn feedback(&mut self, question: Asked<'_>, given: Option<&Answer>) {
         let Some(right) = question.options.iter().find(|choice| choice.is_right()) else { return };
         let chosen = given.and_then(|answer| question.options.get(answer.choice?));
@@ -265,8 +265,8 @@ impl Writer<'_> {
         let known = self.missing.len();
         let text = self.fill(text, seen.as_ref());
         if is_absent {
-            // Placeholders could not be filled because the event is missing, so report the event
-            // once instead of each placeholder.
+            // The event that the feedback refers to is missing from the run. Report that once,
+            // instead of each placeholder that it left unfilled.
             self.missing.truncate(known);
             self.missing.push(behind(choice.text()));
         }
@@ -351,7 +351,7 @@ impl Writer<'_> {
             let given = self.tutor.given.get(question.name);
             self.feedback(question, given);
             // When a single question is reviewed, stop after the feedback. The remaining text may
-            // refer to steps that the review skipped.
+            // refer to lesson steps that the review skipped.
             if self.tutor.last.is_some() {
                 return;
             }
@@ -362,7 +362,8 @@ impl Writer<'_> {
         let text: Vec<&str> = replies.chain([explain.text.as_str()]).collect();
         let text = text.join(" ");
         for event in &explain.events {
-            // Do not list an event that the text uses only for a count or a duration.
+            // List each event below the text, unless the text uses it only for a count or a
+            // duration.
             if !is_used_only_for_numbers(&text, &event.name) {
                 self.mark(&event.name);
             }
@@ -371,8 +372,8 @@ impl Writer<'_> {
         self.lanes(&explain.lanes);
     }
 
-    /// Appends one timeline per run, from the time when the run branched off to the event that its
-    /// entry in `lanes` matches.
+    /// Appends one timeline for each entry of `lanes`. It spans from when the entry's run branched
+    /// off to the event that the entry's predicate matches.
     fn lanes(&mut self, lanes: &[Named]) {
         let look = self.tutor.look(self.session);
         let found = lanes.iter().map(|lane| (lane, lane.is.holds(&look)));
@@ -388,7 +389,8 @@ impl Writer<'_> {
     }
 }
 
-/// Quotes an option as a sentence.
+/// Wraps an answer option's text in quotation marks, adding a full stop if it has no final
+/// punctuation.
 fn quote(option: &str) -> String {
     let stop = if option.ends_with(['.', '?', '!', '"']) { "" } else { "." };
     format!("\"{option}{stop}\"")
@@ -401,7 +403,8 @@ const fn article(tag: Tag) -> &'static str {
     }
 }
 
-/// Returns whether `text` refers to `event` only for numbers, never for its time or description.
+/// Returns whether the placeholders in `text` use the event named `event` only for a count or a
+/// duration, never for its time or description.
 fn is_used_only_for_numbers(text: &str, event: &str) -> bool {
     let slots = pieces(text).unwrap_or_default().into_iter().filter_map(|piece| match piece {
         Piece::Slot(name, wanted) if name == event => Some(field(wanted)),

@@ -66,7 +66,7 @@ fn start(state: &mut State, start: Result<Start, String>) {
     state.open_or_report(start);
 }
 
-/// Toggles the selected switch.
+/// Turns the open run's fault-tolerance mechanism at index `selected` on or off.
 fn turn(state: &mut State, selected: usize) {
     let Some(lab) = state.lab.as_deref_mut() else { return };
     let Some((switch, on)) = lab.scene.switches.get(selected).copied() else { return };
@@ -82,7 +82,8 @@ fn turn(state: &mut State, selected: usize) {
 /// By then the cluster has a leader and has served requests.
 const INJECT_AT: Instant = Instant(2_000_000);
 
-/// Starts the default cluster and injects the default variant of a class into it.
+/// Starts the default cluster and injects the default fault of the failure class bound to the key
+/// `digit`.
 fn inject(state: &mut State, digit: char) {
     let Some(variant) = action::variants(digit).next() else { return };
     leave(state);
@@ -92,7 +93,7 @@ fn inject(state: &mut State, digit: char) {
     app::update(state, Action::Inject(digit, variant.letter));
 }
 
-/// Handles a key press.
+/// Passes a key press to the open full-screen page, and carries out the request that it returns.
 pub(crate) fn key(state: &mut State, key: Key) {
     let switches = switch_count(state);
     let Some(Overlay::Board(board)) = &mut state.over else { return };
@@ -111,7 +112,7 @@ pub(crate) fn key(state: &mut State, key: Key) {
     }
 }
 
-/// Moves the selection.
+/// Moves the selection on the open full-screen page.
 pub(crate) fn step(state: &mut State, direction: Arrow) {
     let switches = switch_count(state);
     if let Some(Overlay::Board(board)) = &mut state.over {

@@ -12,7 +12,7 @@ use crate::tui::lab::remedy_search::RemedySearch;
 use crate::tui::overlays::explanation;
 use crate::tui::views::context::Pane;
 
-/// Starts analysing the cause of the error or failure in question, and opens the panel that
+/// Starts the cause analysis of the selected or current error or failure, and opens the panel that
 /// explains it.
 pub(crate) fn ask(state: &mut State) {
     let Some(lab) = state.shown_lab() else { return };
@@ -94,8 +94,8 @@ pub(crate) fn follow(state: &mut State) {
     }
 }
 
-/// Explains the longest-pending request if nothing worse has happened: either it has exceeded the
-/// SLO, or a fault is blocking it and there is no other finding.
+/// Explains why the oldest pending request is still waiting. Does so only if there is no failure to
+/// explain, and the request has either exceeded its SLO or is blocked by a fault.
 fn explain_pending_request(lab: &Lab, finding: Option<&Finding>) -> Option<Chain> {
     let (waited, promised) = pending::longest_wait(lab.session())?;
     let is_asked = match finding {
@@ -109,8 +109,8 @@ fn explain_pending_request(lab: &Lab, finding: Option<&Finding>) -> Option<Chain
     (waited > promised || !chain.faults.is_empty()).then_some(chain)
 }
 
-/// Moves the selection through the steps of the explanation, or jumps to the moment of the selected
-/// one. Returns whether the action was handled.
+/// Moves the selection through the events listed in the explanation panel, or seeks the run to the
+/// selected event. Returns whether the action was handled.
 pub(crate) fn select_step(state: &mut State, action: Action) -> bool {
     let Some(lab) = state.shown_lab().filter(|lab| lab.guide.is_none()) else { return false };
     let times = explanation::step_times(lab);
@@ -134,8 +134,8 @@ pub(crate) fn select_step(state: &mut State, action: Action) -> bool {
     true
 }
 
-/// Jumps from the panel to the failure's turning point, or back again. Returns whether the action
-/// was handled.
+/// Seeks from the explanation panel to the time at which the failure became inevitable, or back to
+/// the previous position. Returns whether the action was handled.
 pub(crate) fn jump(state: &mut State, action: Action) -> bool {
     let is_asked = matches!(state.over, Some(Overlay::Why));
     let Some(lab) = state.shown_lab() else { return false };

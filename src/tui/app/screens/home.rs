@@ -9,19 +9,19 @@ use crate::tui::screen::startup_options::Listed;
 use crate::tui::screen::{Place, builtin_entries};
 use crate::tui::{app, home};
 
-/// Refreshes the entries: the user's own lessons, then everything that is built in.
+/// Rebuilds the home screen's list: the user's own lessons, then everything that is built in.
 pub fn list(state: &mut State) {
     let listed = screens::user_lessons::listed(state).chain((state.options.listing)()).collect();
     state.home.listed = Some(listed);
     state.home.selected = home::selected(&state.home, &entries(&state.context()));
 }
 
-/// Opens the entry with this index.
+/// Opens the home screen entry with this index.
 pub(crate) fn choose(state: &mut State, index: usize) {
     let entries = entries(&state.context());
     let Some(entry) = entries.get(index) else { return };
-    // The entries of the home screen's first section change once something has been opened, so the
-    // current index could point at a different entry. Select the top entry instead.
+    // Choose the entry to select afterwards. The home screen's first section changes once something
+    // has been opened, so select its top entry instead of keeping the index.
     let next = match entry.target {
         Target::Page(page) => entries.iter().position(|entry| entry.page == page),
         _ => (entry.section == Section::Start).then_some(0),
@@ -46,7 +46,7 @@ pub(crate) fn choose(state: &mut State, index: usize) {
     state.home.selected = next.unwrap_or(index);
 }
 
-/// Opens a listed entry.
+/// Opens a lesson or scenario from the home screen's list.
 pub(crate) fn open(state: &mut State, listed: &Listed) {
     state.open_or_report((state.options.open)(listed.room, &listed.name));
 }
@@ -56,19 +56,21 @@ pub fn choices(state: &State) -> Vec<Choice<'_>> {
     home::all_choices(&state.context())
 }
 
-/// Leaves a sub-list for the page above it; returns false on the top page.
+/// Goes from a sub-list of the home screen back to its parent page. Returns `false` on the top
+/// page.
 pub(crate) fn back(state: &mut State) -> bool {
     let parent = home::parent(&state.home, &state.context());
     select(state, parent);
     parent.is_some()
 }
 
-/// Moves the selection down its column by this many entries, or up if `by` is negative.
+/// Moves the home screen's selection down its column by `by` entries, or up if `by` is negative.
 pub(crate) fn step(state: &mut State, by: isize) {
     select(state, home::below(&state.home, &state.context(), by));
 }
 
-/// Moves the selection to the other column. In a sub-list, left goes back.
+/// Moves the selection to the home screen's other column. In a sub-list, left returns to the parent
+/// page.
 pub(crate) fn sideways(state: &mut State, direction: Arrow) {
     select(state, home::beside(&state.home, &state.context(), direction));
 }

@@ -1,4 +1,4 @@
-//! Passes actions to the incident view.
+//! Passes user actions to the screen that replays an incident.
 
 use crate::tui::app::state::State;
 use crate::tui::incident;

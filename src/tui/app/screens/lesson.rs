@@ -16,7 +16,7 @@ use crate::tui::overlays::prompt::{Ask, Prompt};
 use crate::tui::screen::builtin_entries;
 use crate::tui::{home, lesson};
 
-/// Number of rows scrolled per page.
+/// Number of rows that Page Up and Page Down scroll.
 const SCROLL_PAGE: isize = 10;
 
 /// Opens a lesson at its saved position, or shows why it cannot be opened.
@@ -46,7 +46,8 @@ pub fn open(state: &mut State, name: &str) {
     ask_for_a_reason(state);
 }
 
-/// Handles a key if the lesson currently uses it. Returns whether it did.
+/// Handles a key press that has a meaning on the open lesson's current page. Returns whether the
+/// key was consumed.
 pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
     let Some(lesson) = state.shown_lab().and_then(|lab| lab.guide.as_ref()) else { return false };
     let code = key.into().code;
@@ -73,7 +74,8 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
     true
 }
 
-/// Scrolls a page that is too long for the screen. Returns `false` if there is no such page.
+/// Scrolls the lesson page by `rows`. Returns `false` if no lesson is open or its page fits on the
+/// screen.
 pub(crate) fn scroll(state: &mut State, rows: isize) -> bool {
     let hidden = hidden_rows(state);
     let lesson = state.shown_lab().and_then(|lab| lab.guide.as_mut()).filter(|_| hidden > 0);
@@ -91,7 +93,7 @@ pub(crate) fn hidden_rows(state: &State) -> usize {
         .hidden_rows
 }
 
-/// Passes an input to the tutor and saves the learner's progress.
+/// Passes a learner's input to the open lesson and saves their progress.
 pub fn step(state: &mut State, input: Input) {
     let Some(lab) = state.shown_lab() else { return };
     let Some(lesson) = &lab.guide else { return };
@@ -129,7 +131,7 @@ fn keep(state: &mut State) {
     }
 }
 
-/// Applies changes to the open lesson's file, if it is one of the user's own lessons.
+/// Reloads the open lesson after its file has changed, if it is one of the user's own lessons.
 pub(crate) fn read_again(state: &mut State) {
     let Some(lab) = &mut state.lab else { return };
     let Some(controller) = &mut lab.guide else { return };

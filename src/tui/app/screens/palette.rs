@@ -6,7 +6,7 @@ use crate::tui::input::Key;
 use crate::tui::overlays::palette;
 use crate::tui::overlays::palette::{Item, NO_MATCH, Palette, Request};
 
-/// Performs the action of the item at index `place`.
+/// Closes the search palette and performs the action of its result at index `place`.
 pub(crate) fn choose(state: &mut State, place: usize) {
     let Some(Overlay::Palette(palette)) = &state.over else { return };
     let Some(item) = palette.found.get(place) else {
@@ -29,13 +29,13 @@ pub fn items(state: &State) -> Vec<Item> {
     palette::all_items(&state.context())
 }
 
-/// Finds the matching items, best first: an available action of exactly that name, the term of
-/// that name, names that contain each word, and then names that only contain the letters.
+/// Searches the palette for `query`. Results are ranked: an available action with exactly that
+/// name, a glossary term with that name, names that contain every word, and then fuzzy matches.
 pub fn find(state: &State, query: &str) -> Vec<Item> {
     palette::search(&state.context(), query)
 }
 
-/// Handles a key press.
+/// Handles a key press while the search palette is open.
 pub(crate) fn key(state: &mut State, key: Key) {
     let Some(Overlay::Palette(palette)) = &mut state.over else { return };
     match palette.key(key) {

@@ -13,7 +13,8 @@ use crate::tui::lab::comparison_run::Other;
 use crate::tui::overlays::prompt::{Ask, Prompt};
 use crate::tui::screen::startup_options::Start;
 
-/// Maximum input length, in characters. A learner's reason is the longest input.
+/// Maximum length of a prompt's text, in characters. The longest input is a learner's justification
+/// of an answer.
 const ANSWER_MAX: usize = REASON_CHARS_MAX;
 
 /// Handles a key press in a list prompt.
@@ -183,7 +184,7 @@ pub(crate) fn begin_again(state: &mut State, seed: Option<u64>) {
     state.say(format!("Restarted with seed {seed}."));
 }
 
-/// Switches to the branch at index `place`.
+/// Switches the open run to its timeline branch at index `place`.
 fn choose_branch(state: &mut State, place: usize) {
     let Some(lab) = state.shown_lab() else { return };
     let branch = lab.go_over(place).to_owned();

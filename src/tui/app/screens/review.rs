@@ -1,4 +1,4 @@
-//! Opens the review questions that are due, one after another.
+//! Runs a spaced-repetition review: asks the lesson questions that are due, one after another.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -17,7 +17,7 @@ fn due_now(state: &State) -> Vec<Card> {
     due(&lessons, (state.options.today)())
 }
 
-/// Starts a review, or reports that nothing is due.
+/// Starts a spaced-repetition review of lesson questions, or reports that none is due.
 pub(crate) fn open(state: &mut State) {
     let mut left = VecDeque::from(due_now(state));
     left.truncate(CARDS_MAX);

@@ -11,7 +11,8 @@ use crate::tui::lab::incident_player::Page;
 use crate::tui::overlays::prompt::{Ask, Prompt};
 use crate::tui::screen::Place;
 
-/// Performs an action of the talk. While the screen is blank, any action only restores it.
+/// Performs a presenter action, such as going to the talk's next step. While the screen is blanked,
+/// any action only unblanks it.
 pub(crate) fn perform(state: &mut State, action: TalkAction) {
     if unblank(state) {
         return;
@@ -42,12 +43,12 @@ pub(crate) fn perform(state: &mut State, action: TalkAction) {
     }
 }
 
-/// Restores a blank screen. Returns whether it was blank.
+/// Shows the talk again if the speaker has blanked the screen. Returns whether it was blank.
 pub(super) fn unblank(state: &mut State) -> bool {
     state.show.as_mut().is_some_and(|show| std::mem::take(&mut show.is_blank))
 }
 
-/// Returns whether the run on the screen is as the talk prescribes.
+/// Returns whether the screen shows the talk's scripted run, unchanged by the speaker.
 pub(super) fn is_on_script(state: &State) -> bool {
     let (Some(show), Some(lab)) = (&state.show, &state.lab) else { return false };
     state.place == Place::Lab && show.has_put(lab)
@@ -67,13 +68,14 @@ pub(super) fn is_asking(state: &State) -> bool {
     is_on_script(state) && state.show.as_ref().is_some_and(|show| show.stop.phase == Phase::Begins)
 }
 
-/// Returns whether the prompt for vote counts is open.
+/// Returns whether the prompt for entering the audience's vote counts is open.
 pub(crate) fn is_counting(state: &State) -> bool {
     matches!(state.over, Some(Overlay::Prompt(Prompt::Text { ask: Ask::Hands, .. })))
 }
 
-/// Records any counts in the open prompt and closes it. If they are invalid, shows why and returns
-/// `false`. They are discarded on the second attempt, so that a remote alone can continue the talk.
+/// Records any audience vote counts typed into the open prompt, and closes it. If they are invalid,
+/// shows why and returns `false`. A second call discards invalid counts, so that the speaker can
+/// continue with only a presentation remote.
 fn submit_counts(state: &mut State) -> bool {
     let Some(Overlay::Prompt(Prompt::Text { ask: Ask::Hands, input, wrong })) = &state.over else {
         return true;
@@ -157,8 +159,8 @@ fn play(state: &mut State, stop: Stop) {
     let lived_through = session.acts().len();
     for (at, command) in show.talk.done(stop).into_iter().skip(lived_through) {
         if at > session.clock().0 + 1 {
-            // Playback requires all of a step's commands to be applied at its start. This command
-            // comes later, so jump straight to the step's end state.
+            // Animated playback requires all commands of a talk step to be applied at its start.
+            // This command comes later, so jump straight to the step's end state.
             return stand(state, stop);
         }
         session.apply(command);
@@ -200,7 +202,7 @@ pub(crate) fn arrive(state: &mut State) {
     stand(state, stop);
 }
 
-/// Records the vote counts entered in `text`.
+/// Records the audience's vote counts for the talk's current question, parsed from `text`.
 ///
 /// # Errors
 /// Returns a message for the user if `text` is invalid.
@@ -235,7 +237,7 @@ pub(crate) fn hear(state: &mut State) -> bool {
     true
 }
 
-/// Ends the talk, so that it starts from the beginning next time.
+/// Ends the talk and saves it as finished, so that it starts from the beginning next time.
 pub(crate) fn leave(state: &mut State) {
     let Some(show) = state.show.take() else { return };
     let kept = Kept { is_over: true, ..show.kept() };

@@ -1,4 +1,4 @@
-//! Decides whether a key belongs to the talk, or to the lab or an overlay.
+//! Decides whether a key press during a talk controls the talk, or goes to the run or an overlay.
 
 use super::talk::{is_asking, is_counting, is_in_front, is_on_script, is_playing_to_stop};
 use super::{prompt, talk};
@@ -16,8 +16,8 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
         return false;
     }
     let is_digit = matches!(key.code, Code::Char('0'..='9')) && key.held == Held::NONE;
-    // Any key restores a blank screen and has no other effect, except that a count must not lose
-    // its first digit.
+    // While the screen is blanked, a key only unblanks it. The exception is a digit at a question,
+    // which also starts the entry of vote counts.
     if talk::unblank(state) && !(is_digit && is_asking(state)) {
         return true;
     }
@@ -46,8 +46,8 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
     is_answer
 }
 
-/// Types pasted text into the prompt for vote counts. At a question, valid counts open that prompt.
-/// Returns whether the text was consumed.
+/// Types pasted text into the prompt for audience vote counts. If the talk is at a question and the
+/// text is a valid set of counts, opens that prompt first. Returns whether the text was consumed.
 pub(crate) fn paste(state: &mut State, text: &str) -> bool {
     let answers = state.show.as_ref().map_or(0, |show| show.answers());
     if state.over.is_none() && is_asking(state) && Votes::default().count(text, answers).is_ok() {
@@ -62,7 +62,8 @@ pub(crate) fn paste(state: &mut State, text: &str) -> bool {
     true
 }
 
-/// Returns whether a key performs its talk action now.
+/// Returns whether `key` should perform the talk action `action` now, instead of its usual
+/// function.
 fn applies(state: &State, key: Key, action: TalkAction) -> bool {
     if is_counting(state) {
         let edits = matches!(key.code, Code::Enter | Code::Esc | Code::Backspace);
@@ -72,7 +73,8 @@ fn applies(state: &State, key: Key, action: TalkAction) -> bool {
         let is_remote = matches!(key.code, Code::PageDown | Code::PageUp | Code::F(_));
         return is_remote && action != TalkAction::Vote;
     }
-    // The talk replaces paging and restarting. Other keys of the lab work during an experiment.
+    // Whether the key also has a normal binding that must keep working while the speaker
+    // experiments with the run. The talk always overrides the paging and restart keys.
     let is_shared =
         !matches!(state.keymap.action(key), None | Some(Action::Page(_) | Action::Again));
     let has_votes = state.show.as_ref().is_some_and(|show| show.votes().is_some());
@@ -85,7 +87,8 @@ fn applies(state: &State, key: Key, action: TalkAction) -> bool {
     }
 }
 
-/// Returns whether a question awaits its answer, and keys would otherwise reach the run.
+/// Returns whether the talk has a question whose answer is not yet revealed, and no overlay would
+/// intercept a key before it reaches the run.
 fn has_open_question(state: &State) -> bool {
     let has_question = state.show.as_ref().is_some_and(|show| show.answers() > 0);
     let is_open =
@@ -93,7 +96,7 @@ fn has_open_question(state: &State) -> bool {
     is_open && matches!(state.over, None | Some(Overlay::Why | Overlay::Share(_)))
 }
 
-/// Returns whether a key is the letter of one of the answers.
+/// Returns whether `key` is the letter of an answer option in the talk's current question.
 fn is_label(state: &State, key: Key) -> bool {
     let (Some(show), Code::Char(letter)) = (&state.show, key.code) else { return false };
     let mut labels = (0..show.answers()).map(label);

@@ -7,14 +7,14 @@ use crate::lessons::glossary;
 use crate::lessons::glossary::Term;
 use crate::tui::input::action;
 
-/// How many failure classes are drawn as nested boxes, each including the next. They are the first
-/// entries of `PROFILES`.
+/// How many failure classes are drawn as nested boxes, each class including the next (Byzantine
+/// down to crash-stop). They are the first entries of `PROFILES`.
 pub(super) const NESTED: usize = 5;
 
-/// The description of one class.
+/// The description of one failure class: its symptoms, detection, remedies and an example.
 pub(super) struct Profile {
     pub(super) digit: char,
-    /// The name of its glossary entry.
+    /// Name of the glossary entry that defines this failure class.
     term: &'static str,
     /// What a faulty component may do in this failure class, as a long and a short description.
     pub(super) behaviour: [&'static str; 2],
@@ -25,7 +25,7 @@ pub(super) struct Profile {
     pub(super) missed_by: &'static str,
     pub(super) remedies: &'static str,
     pub(super) example: &'static str,
-    /// A built-in incident in which the class is documented.
+    /// Name of a built-in real-world incident that involved this failure class.
     pub(super) incident: Option<&'static str>,
     pub(super) source: &'static str,
 }

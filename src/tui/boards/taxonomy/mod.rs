@@ -19,21 +19,24 @@ use crate::tui::input::action::Arrow;
 use crate::tui::lab::Lab;
 use crate::tui::screen::builtin_entries;
 
-/// The protocols in the first rows of the table: one of each family.
+/// The protocols listed first in the table of protocols and failure classes: one from each protocol
+/// family.
 const FEATURED: [&str; 4] = ["raft", "pbft", "two-phase-commit", "gossip"];
 
 /// The state of the taxonomy screen.
 #[derive(Debug)]
 pub struct Taxonomy {
     pub(in crate::tui) table: Box<Table>,
-    /// The selected class, as an index into `PROFILES`.
+    /// The selected failure class, as an index into `PROFILES`.
     selected: usize,
-    /// The selected row of the table, if the table has the focus.
+    /// The selected row in the table of protocols, or `None` while the list of failure classes has
+    /// the focus.
     row: Option<usize>,
 }
 
 impl Taxonomy {
-    /// Opens the screen on the class that the user injected last, or on crash-stop.
+    /// Creates the taxonomy screen with the failure class that the user last injected selected, or
+    /// crash-stop if there is none.
     pub(in crate::tui) fn new(table: Box<Table>, lab: Option<&Lab>) -> Taxonomy {
         let faults = lab.into_iter().flat_map(|lab| &lab.faults);
         let last = faults.rev().find(|(fault, _)| fault.origin == Origin::Hand);
@@ -68,7 +71,7 @@ impl Taxonomy {
         });
     }
 
-    /// Selects a class by its index on the screen.
+    /// Selects a failure class by its index in screen order.
     pub(in crate::tui) fn select(&mut self, index: usize) {
         (self.selected, self.row) = (index.min(PROFILES.len() - 1), None);
     }
@@ -92,12 +95,13 @@ impl Taxonomy {
         }
     }
 
-    /// Returns what Enter does.
+    /// Returns the footer label for the Enter key.
     pub(super) const fn enter(&self) -> &'static str {
         if self.row.is_some() { "open the run" } else { "inject" }
     }
 
-    /// Lists the screen's own keys, the most useful first.
+    /// Lists the keys specific to the taxonomy screen with their footer labels, the most useful
+    /// first.
     pub(super) fn keys(&self) -> Vec<(&'static str, &'static str)> {
         let mut keys = vec![
             ("Tab", if self.row.is_some() { "classes" } else { "who tolerates it" }),
@@ -110,7 +114,7 @@ impl Taxonomy {
         keys
     }
 
-    /// Handles a key, or returns `None` if the key has no special meaning on this board.
+    /// Handles a key, or returns `None` if the key has no special meaning on the taxonomy screen.
     pub(super) fn key(&mut self, code: Code) -> Option<Request> {
         let profile = self.profile();
         match code {
@@ -132,7 +136,8 @@ impl Taxonomy {
         Some(Request::Nothing)
     }
 
-    /// Handles Enter: opens the worst run of the selected cell, or injects the selected class.
+    /// Handles Enter: opens the run with the worst outcome in the selected table cell or, if no
+    /// cell is selected, injects a fault of the selected failure class.
     pub(super) fn open(&self) -> Request {
         let Some((_, runs)) = self.cell() else { return Request::Inject(self.profile().digit) };
         let table = &self.table;

@@ -1,4 +1,4 @@
-//! The taxonomy as the figure of a lesson step.
+//! Draws a non-interactive diagram of the nine failure classes, for use in lessons.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -45,7 +45,7 @@ pub(in crate::tui) fn draw_overview(theme: &Theme, area: Rect, buf: &mut Buffer)
     }
 }
 
-/// Draws each class with its remedies and its lesson.
+/// Draws a table that lists each failure class with its remedies and the number of its lesson.
 fn draw_table(theme: &Theme, area: Rect, buf: &mut Buffer) {
     let row = |inks: [StyleRole; 2], [class, lesson, remedies, clients]: [&str; 4]| {
         let mut row = Row::new(theme).say(inks[0], format!("{class:<19}"));

@@ -1,4 +1,5 @@
-//! Draws the taxonomy screen: the classes, a panel about the selection, and the table.
+//! Draws the taxonomy screen: the failure classes, a panel that describes the selection, and the
+//! table of which protocols tolerate each class.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
@@ -23,11 +24,13 @@ use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Minimum width for drawing the failure classes beside the panel that describes the selection.
 const TWO_COLUMNS: u16 = 76;
-/// Minimum height of the table below the classes: title, headings, four rows, hint and legend.
+/// Minimum height of the table of protocols below the failure classes: title, headings, four rows,
+/// scroll hint and legend.
 const TABLE_MIN: u16 = 8;
-/// Height of the table with all its rows.
+/// Height of the table of protocols when all its rows are shown.
 const TABLE_MAX: u16 = 21;
-/// Minimum height of the panel below the classes on a narrow screen.
+/// Minimum height of the panel that describes the selected failure class, when a narrow screen puts
+/// it below the list of classes.
 const PANEL_MIN: u16 = 12;
 /// Minimum panel width for listing a failure class's fault variants with their descriptions,
 /// instead of by name only.
@@ -149,7 +152,7 @@ impl Taxonomy {
     }
 }
 
-/// Draws the models that include each other as nested boxes, below a heading.
+/// Draws the failure classes that include one another as nested boxes, below a heading.
 pub(super) fn draw_nested(
     theme: &Theme,
     selected: Option<usize>,
@@ -178,7 +181,8 @@ pub(super) fn draw_nested(
     }
 }
 
-/// Lists the classes that are not part of the nesting, below a heading.
+/// Lists the failure classes that are not drawn as nested boxes (gray, correlated, partition and
+/// overload), below a heading.
 pub(super) fn draw_others(
     theme: &Theme,
     selected: Option<usize>,
@@ -196,7 +200,8 @@ pub(super) fn draw_others(
     }
 }
 
-/// Builds a class's label, followed by the longest description of its behaviour that fits.
+/// Builds a failure class's label, followed by the longest description of its behaviour that fits
+/// in `width`.
 fn label<'a>(
     theme: &'a Theme,
     is_selected: bool,
@@ -220,7 +225,8 @@ pub(super) fn nest_height(roomy: bool) -> u16 {
     NESTED as u16 * (2 + u16::from(roomy))
 }
 
-/// Returns the height of the nested boxes, the exceptions and the other classes, with headings.
+/// Returns the height of the whole list of failure classes: the nested boxes, the note on
+/// exceptions to the nesting, and the remaining classes, with headings.
 fn classes_height(theme: &Theme, width: u16, roomy: bool) -> u16 {
     nest_height(roomy) + exceptions(theme, width).height() + (PROFILES.len() - NESTED) as u16 + 3
 }
@@ -231,7 +237,8 @@ fn exceptions(theme: &Theme, width: u16) -> Prose<'_> {
     prose
 }
 
-/// Describes a class and the keys available for it, and its variants if they fit.
+/// Appends to `prose` the description of a failure class, the keys that act on it and, if they fit,
+/// its fault variants.
 fn describe<'a>(context: &Context<'a>, profile: &Profile, prose: &mut Prose<'a>, area: Rect) {
     let term = profile.term();
     prose.text(0, StyleRole::Text, &term.definition);

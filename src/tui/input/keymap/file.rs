@@ -51,7 +51,7 @@ impl File<'_> {
         at
     }
 
-    /// Parses the file and returns its valid key bindings. Appends an error to `wrong` for each
+    /// Parses the file and returns its valid key bindings. Appends an error to `errors` for each
     /// invalid one.
     pub(super) fn changes(&self, wrong: &mut Vec<KeysError>) -> Vec<Change> {
         let lines = self.lines().unwrap_or_else(|error| {

@@ -60,7 +60,7 @@ pub fn parse(text: &str) -> Option<Key> {
     Some(plain(Key { code, held }))
 }
 
-/// Finds a key by its name.
+/// Returns the key with a lower-case name such as `esc`, `pageup` or `f5`.
 fn named(name: &str) -> Option<Code> {
     Some(match name {
         "esc" => Code::Esc,

@@ -1,6 +1,7 @@
 //! The keymap, which binds keys to actions.
 //!
-//! The lab's actions and those of a talk are bound separately, so a key can have one of each.
+//! Ordinary actions and those that control a talk are bound separately, so a key can have one of
+//! each.
 //!
 //! `key` parses and formats keys, and `file` parses keymap text. Performing actions and reading the
 //! file from disk happen elsewhere.
@@ -42,21 +43,21 @@ const NEWER_BINDINGS: [Action; 11] = [
 #[derive(Clone, Debug)]
 pub struct Keymap {
     bindings: Vec<(Key, Action)>,
-    /// Index of the keyboard layout whose digit row last matched the user's input. It is tried
-    /// first, because layouts put the same character on different digits.
+    /// Index of the non-US keyboard layout whose digit row last matched the user's input. It is
+    /// tried first, because layouts put the same character on different digit keys.
     row: usize,
 }
 
 /// An error in a keymap file, with its position.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeysError {
-    /// The file name.
+    /// Name of the keymap file that contains the error.
     pub file: String,
     /// One-based line number.
     pub line: usize,
     /// One-based column, in characters.
     pub column: usize,
-    /// What is wrong, with the offending text.
+    /// The error message, including the offending text.
     pub message: String,
     /// A description of the valid values.
     pub expected: String,
@@ -94,7 +95,8 @@ impl Keymap {
         let file = File { name: file, text: text.trim_start_matches('\u{feff}') };
         let mut wrong = Vec::new();
         let mut changes = file.changes(&mut wrong);
-        // The user's bindings take precedence over default keys that may be newer than the file.
+        // If the file uses a key that a later release gave a default binding, drop that default
+        // instead of reporting a conflict.
         self.bindings.retain(|&(key, action)| {
             let is_newer = action.is_for_talks() || NEWER_BINDINGS.contains(&action);
             let mut own = changes.iter().flat_map(Change::bindings);
@@ -118,8 +120,8 @@ impl Keymap {
         wrong
     }
 
-    /// Finds a key that would be bound twice. Returns the index of the change, the index of the key
-    /// within it, and the action that already has the key.
+    /// Finds a key that `changes` would bind twice. Returns its position as indices into `changes`
+    /// and that change's keys, and the name of the action that already has the key.
     fn clash(&self, changes: &[Change]) -> Option<(usize, usize, &'static str)> {
         let kept = self.bindings.iter().filter(|(_, action)| is_kept(*action, changes));
         let id = |action: Action| action.entry().map_or("", |entry| entry.id);
@@ -151,7 +153,7 @@ impl Keymap {
         })
     }
 
-    /// Returns whether a key is bound in the lab or in talks.
+    /// Returns whether a key is bound to any action, including those that control a talk.
     pub(crate) fn is_bound(&self, key: impl Into<Key>) -> bool {
         self.actions(key.into()).next().is_some()
     }
@@ -201,7 +203,8 @@ impl Change {
     }
 }
 
-/// Returns whether two bindings use the same key, both in the lab or both in a talk.
+/// Returns whether two bindings conflict: they use the same key, and either both or neither are for
+/// talks.
 fn conflict(one: (Key, Action), other: (Key, Action)) -> bool {
     one.0 == other.0 && one.1.is_for_talks() == other.1.is_for_talks()
 }

@@ -1,4 +1,5 @@
-//! The fault, error and failure sections of the `w` panel, in time order.
+//! Builds the fault, error and failure sections of the explanation panel, with their events in time
+//! order.
 
 use std::collections::BTreeSet;
 
@@ -23,7 +24,8 @@ const FAULTS_MAX: usize = 3;
 pub(super) struct Section {
     pub label: &'static str,
     pub ink: StyleRole,
-    /// The standard name of what happened, or "none".
+    /// The section's heading: the standard name of the fault, error or failure, or a phrase such as
+    /// "none so far".
     pub name: String,
     pub events: Vec<(Option<Instant>, String)>,
 }
@@ -66,7 +68,8 @@ fn fault(lab: &Lab, chain: Option<&Chain>) -> Content {
     (name, shown.iter().map(event).collect())
 }
 
-/// Names the class of a fault and, if it has its own name, the variant.
+/// Formats a fault's failure class, followed by the name of its variant if that differs: `class:
+/// variant`.
 fn class(fault: &Fault) -> String {
     match (faults::class(&fault.spec).title(), faults::variant(&fault.spec).title()) {
         (class, variant) if class == variant => class.to_owned(),
@@ -103,7 +106,8 @@ fn error(lab: &Lab, chain: Option<&Chain>) -> Content {
     let shown = shown.filter(|it| chain.faults.iter().any(|named| Some(named.fault) == it.fault));
     let shown_name = shown.as_ref().map(|shown| shown.name);
     let other = shown.filter(|shown| steps.iter().all(|step| step.name != shown.name));
-    // The heading names the error that the overview shows. Other rows name their own.
+    // Use the error that the overview screen shows as the section's heading. Rows about a different
+    // error are prefixed with its name.
     let name = match shown_name.or(steps.first().map(|step| step.name)) {
         Some(name) => name,
         None if lab.inquiry.is_some() => "not found yet",
@@ -174,7 +178,7 @@ fn failure_name(finding: &Finding) -> String {
     format!("{}: {}", names.class.map_or("liveness failure", FailureClass::title), names.violation)
 }
 
-/// Joins names in order, each once.
+/// Joins `names` with commas, in order and without duplicates.
 fn distinct(names: impl Iterator<Item = &'static str>) -> String {
     let mut seen = BTreeSet::new();
     names.filter(|name| seen.insert(*name)).collect::<Vec<_>>().join(", ")

@@ -1,4 +1,5 @@
-//! The `w` panel: explains one finding as fault, error and failure, and lists possible fixes.
+//! The explanation panel, opened with the `w` (why) key. It traces a problem from fault to error to
+//! failure, and lists possible fixes.
 
 mod chain;
 
@@ -22,7 +23,7 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// Maximum width of the panel, in columns.
 const WIDTH_MAX: u16 = 100;
-/// The width of the column with the labels and the times.
+/// Width of the panel's left column, which holds section labels and event times.
 const GUTTER: usize = 10;
 
 /// Returns the panel's title, which shows the progress of the analysis.
@@ -55,7 +56,8 @@ struct Paragraph {
     gutter: Option<String>,
     ink: StyleRole,
     text: String,
-    /// Whether it describes a moment of the run, and so can be selected.
+    /// Whether the paragraph describes an event at a known time, so that the user can select it and
+    /// jump there.
     is_step: bool,
 }
 
@@ -74,8 +76,8 @@ impl Paragraph {
     }
 }
 
-/// Lays out a section. If space is short, its heading has the highest priority, then its last
-/// event.
+/// Converts a section (fault, error or failure) to paragraphs. If space is short, its heading is
+/// kept first, then its last event.
 fn paragraphs(Section { label, ink, name, events }: Section) -> Vec<Paragraph> {
     let heading = Paragraph { gutter: Some(label.to_owned()), ..Paragraph::new(0, ink, name) };
     let count = events.len();
@@ -87,7 +89,7 @@ fn paragraphs(Section { label, ink, name, events }: Section) -> Vec<Paragraph> {
     std::iter::once(heading).chain(events).collect()
 }
 
-/// Returns the time of each step that can be selected, from top to bottom.
+/// Returns the time of each selectable event in the explanation panel, from top to bottom.
 pub(crate) fn step_times(lab: &Lab) -> Vec<Instant> {
     let events = sections(lab, lab.chains.first()).into_iter().flat_map(|section| section.events);
     events.filter_map(|(at, _)| at).collect()
@@ -169,7 +171,7 @@ fn fixes(context: &Context<'_>, lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
         ));
     }
     // Show the failure's probability over time only if it rose at some point, since the text offers
-    // to jump to that moment.
+    // to jump to that point.
     if let Some((text, Some(_))) = &search.odds {
         let key = context.keymap.key(Action::NextMilestone);
         lines.push(Paragraph::new(6, StyleRole::Text, format!("{text} Press {key} to go there.")));
