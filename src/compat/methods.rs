@@ -47,6 +47,8 @@ impl OracleSet {
 
 #[doc(hidden)]
 impl Tutor {
+    /// Old name of `Tutor::apply`.
+    ///
     /// # Errors
     /// See [`Tutor::apply`].
     pub fn make(

@@ -137,8 +137,8 @@ impl FaultSpec {
         }
     }
 
-    /// Returns the target of the fault; for a link fault, the sender. Returns `None` if the fault
-    /// has no node target.
+    /// Returns the nodes that the fault targets (for a link fault, the sending end), or `None` if
+    /// it targets no node.
     pub fn target(&self) -> Option<&Target> {
         self.ends().0
     }
@@ -164,7 +164,8 @@ impl FaultSpec {
         targets!(self, as_ref, ends)
     }
 
-    /// Returns whether any target is defined relative to a leader, so that the fault needs one.
+    /// Returns whether the fault selects its nodes by role (such as the leader or its followers),
+    /// so that it needs a leader.
     pub fn wants_leader(&self) -> bool {
         self.aims(|target| {
             matches!(target, Target::Leader | Target::NextLeader | Target::Chosen(_))
@@ -188,7 +189,7 @@ impl FaultSpec {
         }
     }
 
-    /// Describes a Byzantine behaviour, as the phrase that follows the node's name.
+    /// Returns the verb phrase that describes a Byzantine fault, such as `sends nothing to n2`.
     fn byzantine_behaviour(&self) -> String {
         let [s, ..] = self.number();
         match self {
@@ -216,7 +217,7 @@ impl FaultSpec {
         }
     }
 
-    /// Describes a disk fault.
+    /// Writes the one-line description of a slow, stalled or full disk.
     fn disk(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             FaultSpec::SlowDisk { node, by } => write!(f, "slow disk on {node}, +{by} per write"),
@@ -226,7 +227,7 @@ impl FaultSpec {
         }
     }
 
-    /// Describes a silent corruption fault.
+    /// Writes the one-line description of a bit flip or a faulty CPU core.
     fn corruption(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             FaultSpec::FlipBit { node, place: CorruptionSite::Transit, rate } => {
@@ -242,7 +243,8 @@ impl FaultSpec {
         }
     }
 
-    /// Describes a gray fault.
+    /// Writes the one-line description of a gray fault. `s` is the verb ending and `its` the
+    /// possessive pronoun, which depend on the number of target nodes.
     fn gray(&self, f: &mut fmt::Formatter<'_>, [s, its]: [&str; 2]) -> fmt::Result {
         match self {
             FaultSpec::Gray { node, rate, delay: None } => {

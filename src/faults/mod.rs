@@ -33,8 +33,9 @@ pub use crate::compat::modules::faults::*;
 #[doc(hidden)]
 pub use crate::compat::types::faults::*;
 
-/// The nine failure classes in the order of their digit keys, plus silent corruption and
-/// configuration faults. Each of those two follows the class whose key it shares.
+/// The fault catalogue: the nine failure classes, ordered by their keyboard shortcuts 1 to 9.
+/// Silent corruption and configuration faults are extra entries, each listed after the class whose
+/// shortcut it shares.
 pub static FAULTS: [&Class; 11] = [
     &classes::crash_stop::CRASH_STOP,
     &classes::crash_recovery::CRASH_RECOVERY,

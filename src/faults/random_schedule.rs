@@ -34,8 +34,8 @@ pub struct FaultMix {
     pub from: Span,
     /// The time by which all faults have healed.
     pub until: Span,
-    /// If set, only faults of this failure class are generated; it must be listed in `STORMY`. If
-    /// `None`, the schedule mixes crashes, omissions, timing faults and partitions.
+    /// If set, only faults of this failure class are generated; it must be one of the names in
+    /// `STORMY`. If `None`, the schedule mixes crashes, omissions, timing faults and partitions.
     pub only: Option<String>,
     /// The only nodes that Byzantine and silent corruption faults may target.
     pub liars: Vec<Address>,
@@ -51,7 +51,7 @@ pub fn storm(seed: u64, fault_mix: &FaultMix) -> Vec<ScheduledFault> {
     strikes
 }
 
-/// The failure classes that a schedule can be restricted to.
+/// Names of the failure classes that a random fault schedule can be restricted to.
 pub const STORMY: [&str; 11] = [
     "crash-stop",
     "crash-recovery",
@@ -66,7 +66,7 @@ pub const STORMY: [&str; 11] = [
     "configuration",
 ];
 
-/// The random number generator for one fault.
+/// The random number generator that picks the time, kind and target of one scheduled fault.
 struct FaultRng {
     chance: KeyedRng,
     strike: Identity,
@@ -108,7 +108,8 @@ fn strike(seed: u64, k: u32, fault_mix: &FaultMix) -> ScheduledFault {
     ScheduledFault { at, until: at + lasts, fault: fault_of_class(&mut rng, lasts, fault_mix) }
 }
 
-/// Generates a random fault of the requested class.
+/// Generates a random fault of the class named by `fault_mix.only`. If that is `None`, generates a
+/// crash, omission, timing fault or partition.
 fn fault_of_class(rng: &mut FaultRng, lasts: Span, fault_mix: &FaultMix) -> FaultSpec {
     match fault_mix.only.as_deref() {
         Some("gray") => return gray(rng, lasts, fault_mix.nodes),
@@ -134,7 +135,8 @@ fn fault_of_class(rng: &mut FaultRng, lasts: Span, fault_mix: &FaultMix) -> Faul
     }
 }
 
-/// Generates a correlated fault. A power loss discards only unsynced writes.
+/// Generates a fault that affects a random rack, zone, region or software version. If it is a power
+/// loss, only unsynced writes are lost.
 fn correlated(rng: &mut FaultRng, nodes: u16) -> FaultSpec {
     let domains = [Domain::Rack, Domain::Zone, Domain::Region, Domain::Version];
     let domain = domains[rng.next_in(0, 3) as usize];
@@ -217,7 +219,7 @@ fn fault(rng: &mut FaultRng, lasts: Span, fault_mix: &FaultMix) -> FaultSpec {
     }
 }
 
-/// Generates a slow node, or a slow, stalled or full disk.
+/// Generates a fault that slows `node` down, or that makes its disk slow, stalled or full.
 fn slow(rng: &mut FaultRng, node: Target) -> FaultSpec {
     let by = Span::millis(rng.next_in(1, 30));
     match rng.next_in(0, 5) {

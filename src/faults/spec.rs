@@ -16,8 +16,8 @@ use crate::sim::{
 pub enum Cut {
     /// No messages pass between the two sides, in either direction.
     Complete,
-    /// Both sides still reach one bridge node: the lowest-numbered node of the larger side or, if
-    /// the sides are equal in size, of the side that was not named.
+    /// The two sides cannot reach each other, but both reach one bridge node. The bridge is the
+    /// lowest-numbered node of the larger side or, on a tie, of the side not listed in `isolate`.
     Partial,
     /// Messages from the isolated side are dropped; messages to it arrive.
     CannotSend,
@@ -43,9 +43,9 @@ pub enum Effect {
 pub enum Change {
     /// The node's peer list is wrong, so it cannot communicate with other nodes.
     DropPeers,
-    /// The node does not wait for fsync.
+    /// The node acknowledges writes without waiting for fsync.
     NoSync,
-    /// The node's timers are multiplied by this factor: `SlowTimers(10)`.
+    /// The durations of the node's timers are multiplied by this factor: `SlowTimers(10)`.
     SlowTimers(u32),
     /// The node runs a release that crashes on any input.
     BadVersion,
@@ -54,17 +54,17 @@ pub enum Change {
 /// A signed clock offset, written as `"+200ms"` or `"-1.5s"`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Shift {
-    /// The offset in microseconds. Negative values move the clock backwards.
+    /// The clock offset in microseconds. Negative values move the clock backwards.
     pub micros: i64,
 }
 
 impl Shift {
-    /// Creates a forward jump.
+    /// Creates an offset that moves a clock forwards by `span`.
     pub const fn forwards(span: Span) -> Shift {
         Shift { micros: span.0 as i64 }
     }
 
-    /// Creates a backward jump.
+    /// Creates an offset that moves a clock backwards by `span`.
     pub const fn backwards(span: Span) -> Shift {
         Shift { micros: -(span.0 as i64) }
     }
@@ -123,27 +123,27 @@ pub enum FaultSpec {
     CrashRecovery {
         /// The affected node.
         node: Target,
-        /// Which writes the crash loses. `Durable` adds no loss of its own, so an active
-        /// `ForgetfulDisk` fault still takes effect.
+        /// Which disk writes the crash loses. With `Durable`, none are lost unless a
+        /// `ForgetfulDisk` fault is also active.
         #[serde(default)]
         disk: CrashDurability,
-        /// The downtime.
+        /// Time until the node restarts.
         #[serde(default = "two_seconds")]
         down: Span,
     },
     /// A service's process is killed, but its host keeps running. Callers get a connection reset
     /// or refused at once, instead of waiting for their timeout.
     Kill {
-        /// The affected instances.
+        /// The service instances to kill.
         node: Target,
-        /// The downtime. If omitted, it lasts until the fault is healed.
+        /// Time until the process restarts. If omitted, it stays down until the fault is healed.
         #[serde(default)]
         down: Option<Span>,
     },
     /// A service responds to a fraction of its requests with an immediate error. Its health check
     /// keeps passing.
     Errors {
-        /// The affected instances.
+        /// The service instances that return errors.
         node: Target,
         /// The fraction of requests that fail.
         rate: Rate,
@@ -173,9 +173,9 @@ pub enum FaultSpec {
     },
     /// One direction of one link drops a fraction of its messages.
     ChannelOmission {
-        /// The sender: nodes, clients (`Node("c1")`) or monitors (`Node("m1")`).
+        /// The sending end of the link: nodes, clients (`Node("c1")`) or monitors (`Node("m1")`).
         from: Target,
-        /// The receiver, in the same form as `from`.
+        /// The receiving end of the link: nodes, clients or monitors.
         to: Target,
         /// The fraction of messages dropped.
         rate: Rate,
@@ -199,21 +199,21 @@ pub enum FaultSpec {
     ClockStep {
         /// The affected node.
         node: Target,
-        /// The signed size of the jump.
+        /// How far the clock jumps: positive is forwards and negative is backwards.
         by: Shift,
     },
     /// The node's clock and timers run too fast or too slow.
     ClockDrift {
         /// The affected node.
         node: Target,
-        /// The drift in parts per million. Positive is fast and negative is slow.
+        /// The clock drift in parts per million. Positive is fast and negative is slow.
         ppm: i32,
     },
     /// One direction of one link has extra latency.
     SlowLink {
-        /// The sender: nodes, clients (`Node("c1")`) or monitors (`Node("m1")`).
+        /// The sending end of the link: nodes, clients (`Node("c1")`) or monitors (`Node("m1")`).
         from: Target,
-        /// The receiver, in the same form as `from`.
+        /// The receiving end of the link: nodes, clients or monitors.
         to: Target,
         /// The extra latency per message.
         by: Span,
@@ -225,7 +225,7 @@ pub enum FaultSpec {
     SlowDisk {
         /// The affected node.
         node: Target,
-        /// The extra time per write.
+        /// The extra time that each disk write takes.
         by: Span,
     },
     /// The node's disk hangs: no write completes until the fault is healed. Heartbeats continue.
@@ -249,9 +249,10 @@ pub enum FaultSpec {
     Gray {
         /// The affected node.
         node: Target,
-        /// The fraction of requests affected.
+        /// The fraction of client requests that are dropped or delayed.
         rate: Rate,
-        /// The delay added to those requests. If omitted, they are dropped.
+        /// The delay added to each affected request. If omitted, affected requests are dropped
+        /// instead.
         #[serde(default)]
         delay: Option<Span>,
     },
@@ -260,13 +261,13 @@ pub enum FaultSpec {
     Leak {
         /// The affected node.
         node: Target,
-        /// How long the fault has no symptoms.
+        /// How long the memory leak has no symptoms.
         #[serde(default = "latent")]
         latent: Span,
-        /// How long clients are affected before the crash.
+        /// How long the leaking node delays and drops client requests before it crashes.
         #[serde(default = "gray_for")]
         gray: Span,
-        /// The request delay just before the crash.
+        /// The delay added to each request just before the leaking node crashes.
         #[serde(default = "delay")]
         delay: Span,
     },
@@ -275,7 +276,7 @@ pub enum FaultSpec {
     GrayContent {
         /// The affected node.
         node: Target,
-        /// The fraction of keys affected.
+        /// The fraction of keys whose reads return stale or wrong values.
         #[serde(default = "half")]
         keys: Rate,
         /// Whether reads return overwritten values (`Stale`), as from a cache that is never
@@ -305,26 +306,27 @@ pub enum FaultSpec {
         #[serde(default)]
         second: Option<Target>,
     },
-    /// The nodes alter the content of their messages.
+    /// Byzantine nodes alter the content of the messages that they send.
     Lie {
         /// The Byzantine nodes, which collude.
         nodes: Target,
-        /// How messages are altered.
+        /// How the Byzantine nodes alter their messages.
         says: LieKind,
-        /// The recipients of altered messages. Defaults to all, or for `Contrary` to half of the
-        /// other nodes.
+        /// The peers that receive altered messages. Defaults to all peers, or to half of the other
+        /// nodes for `LieKind::Contrary`.
         #[serde(default)]
         to: Option<Target>,
     },
-    /// The nodes send nothing to some peers and behave correctly towards the rest.
+    /// Byzantine nodes send nothing to some peers and behave correctly towards the rest.
     Withhold {
         /// The Byzantine nodes.
         nodes: Target,
-        /// The peers that receive nothing. Defaults to half of the other nodes.
+        /// The peers to which the Byzantine nodes send nothing. Defaults to half of the other
+        /// nodes.
         #[serde(default)]
         from: Option<Target>,
     },
-    /// The nodes occasionally resend old messages.
+    /// Byzantine nodes occasionally resend old messages.
     Replay {
         /// The Byzantine nodes.
         nodes: Target,
@@ -338,7 +340,7 @@ pub enum FaultSpec {
         node: Target,
         /// Where the bit flips: `Memory`, `Disk` or `Transit`.
         place: CorruptionSite,
-        /// The fraction of messages corrupted. Used only with `Transit`.
+        /// The fraction of outgoing messages that are corrupted. Used only if `place` is `Transit`.
         #[serde(default = "a_tenth")]
         rate: Rate,
     },
@@ -346,7 +348,7 @@ pub enum FaultSpec {
     WrongCore {
         /// The affected node.
         node: Target,
-        /// The fraction of results corrupted.
+        /// The fraction of the node's results that the faulty core corrupts.
         rate: Rate,
     },
     /// One cause affects every node in a failure domain.
@@ -357,10 +359,11 @@ pub enum FaultSpec {
         /// `name` and `of` must be set.
         #[serde(default)]
         name: Option<String>,
-        /// Selects the domain that contains this node.
+        /// Selects the failure domain (such as the rack) that contains this node, instead of naming
+        /// it.
         #[serde(default)]
         of: Option<Target>,
-        /// The effect on the nodes of the domain.
+        /// What happens to the nodes of the failure domain, such as a power loss.
         effect: Effect,
         /// Which writes a power loss discards. Defaults to `UnsyncedLost`.
         #[serde(default)]
@@ -368,12 +371,13 @@ pub enum FaultSpec {
     },
     /// A bad configuration change is applied to one or more nodes.
     Config {
-        /// The change to apply.
+        /// The bad configuration change to apply.
         change: Change,
-        /// The nodes to change, in order. Defaults to all.
+        /// The nodes that receive the configuration change, in rollout order. Defaults to all.
         #[serde(default = "everywhere")]
         nodes: Target,
-        /// The delay between one node and the next. If omitted, all change at once.
+        /// The interval between applying the change to one node and to the next. If omitted, all
+        /// nodes change at once.
         #[serde(default)]
         every: Option<Span>,
         /// Whether this is a staged rollout, which checks each node after its change and rolls back
@@ -381,27 +385,29 @@ pub enum FaultSpec {
         #[serde(default)]
         guarded: bool,
     },
-    /// A protocol switch is set differently on some nodes, as in an unfinished migration.
+    /// An on/off protocol setting differs between some nodes and the rest, as in an unfinished
+    /// migration.
     OwnSetting {
-        /// The nodes with the different setting.
+        /// The nodes whose setting differs from the rest of the cluster.
         nodes: Target,
-        /// The name of the switch. Defaults to the protocol's first switch.
+        /// The name of the on/off protocol setting that differs. Defaults to the first one that the
+        /// protocol declares.
         #[serde(default)]
         switch: Option<String>,
-        /// Whether the switch is on for these nodes. Defaults to the opposite of its state on the
-        /// other nodes.
+        /// The value of the setting on the affected nodes. Defaults to the opposite of its value on
+        /// the other nodes.
         #[serde(default)]
         on: Option<bool>,
     },
-    /// A latent software bug in a service that audits commands (`guards`): it approves a command
-    /// that it should reject.
+    /// A latent software bug in a service that checks operators' commands for safety: it approves a
+    /// command that it should reject.
     SoftwareBug {
         /// The service that has the bug.
         nodes: Target,
     },
     /// All clients send requests at a higher rate.
     Surge {
-        /// The rate multiplier, from 2 to 1,000.
+        /// The factor by which the request rate is multiplied, from 2 to 1,000.
         factor: u32,
     },
     /// Many requests arrive at once.
@@ -418,15 +424,16 @@ pub enum FaultSpec {
     },
     /// Defers another fault until an event occurs.
     After {
-        /// The triggering event.
+        /// The event, such as an election, that triggers the deferred fault.
         event: TriggerEvent,
-        /// How many times the event must occur, counted from the injection.
+        /// How many times the trigger event must occur after the injection before the deferred
+        /// fault starts.
         #[serde(default = "once")]
         times: u32,
         /// How long the fault lasts once triggered. Defaults to the fault's own duration.
         #[serde(default)]
         lasts: Option<Span>,
-        /// The deferred fault.
+        /// The fault to inject when the trigger fires.
         fault: Box<FaultSpec>,
     },
 }

@@ -10,7 +10,8 @@ use crate::sim::{Address, Choice};
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(from = "Written", into = "Written")]
 pub enum Target {
-    /// The leader at the time of injection. If there is none, the fault waits for one.
+    /// Targets the node that is leader at the time of injection. If there is no leader, the fault
+    /// waits for one.
     Leader,
     /// The next node to become leader after the injection.
     NextLeader,
@@ -20,14 +21,15 @@ pub enum Target {
     All,
     /// A group of nodes: `Nodes(["n1", "n2"])`.
     Nodes(Vec<Address>),
-    /// A group that is resolved at run time: `LeaderAnd(2)`, `Followers(1)`, `Voters(1)`.
+    /// Nodes selected by role when the fault is injected: `LeaderAnd(2)`, `Followers(1)`,
+    /// `Voters(1)`.
     Chosen(Choice),
     /// Instances of a service graph, by name: `Node("db")` is every instance of that service and
     /// `Node("web.2")` is one instance. The caller must resolve these names to addresses.
     Named(Vec<String>),
 }
 
-/// The serialised form of a target.
+/// The form in which a `Target` is written in scenario files.
 #[derive(Serialize, Deserialize)]
 #[serde(rename = "Target")]
 enum Written {

@@ -9,13 +9,13 @@ pub use crate::compat::types::faults_catalogue::*;
 /// The kind of target that a fault variant applies to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum TargetKind {
-    /// One node.
+    /// The fault targets a single node.
     Node,
-    /// One direction of the links between a node and others.
+    /// The fault targets one direction of the links between a node and its peers.
     Link,
-    /// Several nodes at once.
+    /// The fault targets several nodes at once.
     Group,
-    /// All clients, regardless of which node the user has selected.
+    /// The fault targets all clients, regardless of which node the user has selected.
     Clients,
 }
 
@@ -27,32 +27,33 @@ pub struct Class {
     pub name: &'static str,
     /// The digit key that selects the class, which is also its position in the taxonomy.
     pub digit: char,
-    /// A one-line description.
+    /// A one-line description of the failure class.
     pub summary: &'static str,
-    /// The kinds of fault in this class. Pressing the digit key twice selects the first.
+    /// The kinds of fault in this class. The first is the default, which the user selects by
+    /// pressing the class's keyboard shortcut twice.
     pub variants: &'static [Variant],
 }
 
 /// A specific kind of fault within a class.
 #[derive(Debug)]
 pub struct Variant {
-    /// The letter key that selects the variant within its class.
+    /// The keyboard shortcut that selects this fault variant once its class is selected.
     pub letter: char,
-    /// The name, unique across the taxonomy.
+    /// The identifier of this fault variant, unique across all classes.
     pub name: &'static str,
     /// A short description of the fault.
     pub summary: &'static str,
-    /// The state or messages that the fault destroys.
+    /// Text that describes the state or messages that the fault destroys.
     pub lost: &'static str,
-    /// The state or guarantees that the fault leaves intact.
+    /// Text that describes the state or guarantees that the fault leaves intact.
     pub kept: &'static str,
-    /// The symptoms that other nodes observe, and the faults that look the same.
+    /// Text that describes the symptoms that other nodes observe, and which faults look the same.
     pub observed: &'static str,
-    /// How the fault ends.
+    /// Text that describes how the fault ends.
     pub heals: &'static str,
     /// The kinds of target that the fault can be injected into.
     pub takes: &'static [TargetKind],
-    /// Literature reference.
+    /// Citation of the paper that describes this kind of fault.
     pub source: &'static str,
     /// Builds the default fault of this variant, given a target and the cluster size.
     pub make: fn(&Target, u16) -> FaultSpec,

@@ -1,5 +1,5 @@
-//! Consistency tests for the catalogue: each variant builds a fault of its own kind that is valid
-//! and has a non-empty plan.
+//! Consistency tests for the fault catalogue: the default fault of each variant must map back to
+//! that variant, pass validation and compile to at least one primitive.
 
 use std::collections::BTreeSet;
 

@@ -15,12 +15,13 @@ use crate::sim::{Address, Choice, CorruptionSite, CrashDurability, Rate, Span};
 pub struct Wrong {
     /// The name of the invalid field, as written in a scenario file.
     pub field: &'static str,
-    /// The zero-based position of the invalid node, if the field holds a list of nodes.
+    /// If the invalid field holds a list of nodes, the zero-based position of the invalid node in
+    /// it.
     pub member: Option<usize>,
     /// Whether the error is in the node name inside a `Node("n1")` target, rather than in the
     /// target as a whole.
     pub names_a_node: bool,
-    /// A description of the error.
+    /// A description of what is wrong with the field.
     pub message: String,
     /// A description of the accepted values.
     pub expected: String,
@@ -253,7 +254,7 @@ fn end(field: &'static str, target: &Target, nodes: u16) -> Result<(), Wrong> {
     each(field, target, |who| if who.is_node() { member(who, nodes) } else { Ok(()) })
 }
 
-/// Applies `check` to each address that a target names.
+/// Calls `check` on each address that `target` lists, and also rejects empty groups and duplicates.
 fn each(
     field: &'static str,
     target: &Target,

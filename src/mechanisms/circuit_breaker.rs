@@ -19,7 +19,7 @@ pub struct BreakerSpec {
     pub failures: u16,
     /// Time that the circuit stays open before a trial request is allowed.
     pub open: Span,
-    /// Whether each node has its own circuit.
+    /// Whether there is one circuit per node or a single one for the whole cluster.
     pub scope: Scope,
 }
 
@@ -53,8 +53,8 @@ pub struct Breaker {
     spec: BreakerSpec,
     /// Whether the breaker is enabled.
     pub on: bool,
-    /// Circuit states by node, or by `None` for the whole cluster. A missing entry is closed and
-    /// has no failures.
+    /// The state of each circuit, keyed by node (or by `None` if one circuit covers the whole
+    /// cluster). A circuit without an entry is closed and has no recorded failures.
     circuits: BTreeMap<Option<Address>, State>,
 }
 

@@ -1,7 +1,8 @@
-//! Display names of mechanisms and switches.
+//! Display names of fault-tolerance mechanisms and of their on/off settings (switches).
 //!
 //! `Mechanism::name` and the names of switches are identifiers: files, traces and JSON output use
-//! them, so they never change. User-facing text uses the titles, and files may use them as aliases.
+//! them, so they never change. User-facing text uses the display names, and files may use those as
+//! aliases.
 
 use serde::{Deserialize, Deserializer};
 
@@ -14,8 +15,8 @@ impl Mechanism {
     }
 }
 
-/// Returns the display name for a `Mechanism::name`, such as the `by` of a
-/// `ProtocolEvent::Contained`.
+/// Returns the display name for a mechanism's identifier (`Mechanism::name`): `idempotency key` for
+/// `request id`.
 pub(crate) fn title(name: &str) -> &str {
     match name {
         "request id" => "idempotency key",
@@ -40,7 +41,7 @@ pub(crate) fn title(name: &str) -> &str {
     }
 }
 
-/// Returns the display name of a switch: `fsync before acknowledging` for `sync_first`.
+/// Returns the display name of an on/off setting: `fsync before acknowledging` for `sync_first`.
 pub(crate) fn switch_title(switch: &str) -> String {
     let title = of_switch(switch).map_or_else(|| option_title(switch), |found| found.title());
     title.replace('_', " ")
@@ -58,9 +59,8 @@ fn option_title(switch: &str) -> &str {
     }
 }
 
-/// Resolves an alias to the name of its switch: `fsync_before_acknowledging` to `sync_first`. The
-/// alias of a switch is its display name, in any case and with any separators. Other names are
-/// returned unchanged.
+/// Resolves the display name of an on/off setting to its identifier: `fsync_before_acknowledging`
+/// to `sync_first`. Case and separators are ignored. Other names are returned unchanged.
 pub(crate) fn switch_id(name: &str) -> &str {
     fn letters(name: &str) -> impl Iterator<Item = char> {
         name.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase)
@@ -69,7 +69,7 @@ pub(crate) fn switch_id(name: &str) -> &str {
     aliased.and_then(|mechanism| mechanism.switch).unwrap_or(name)
 }
 
-/// Deserializes the name of a switch and resolves aliases.
+/// Deserializes the name of an on/off setting, accepting its display name as an alias.
 pub(crate) fn deserialize_switch<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
     Ok(switch_id(&String::deserialize(from)?).to_owned())
 }

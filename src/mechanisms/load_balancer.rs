@@ -16,47 +16,51 @@ use crate::sim::{Address, CallFailure, Instant, Rate};
 /// How a caller selects an instance.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Balancer {
-    /// Each instance in turn.
+    /// Selects the instances one after another, in a fixed order.
     #[default]
     RoundRobin,
-    /// Any instance, with equal probability.
+    /// Selects an instance uniformly at random.
     Random,
-    /// The instance with the fewest unanswered requests from this caller. Ties take turns.
+    /// Selects the instance with the fewest outstanding requests from this caller. Ties are broken
+    /// round-robin.
     LeastRequest,
 }
 
-/// One caller's view of the instances of a service.
+/// A client-side load balancer, which tracks the health of a service's instances and selects one
+/// for each request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct LoadBalancer {
     first: u16,
     count: u16,
     keep: Rate,
-    /// The instances that are out of rotation.
+    /// The instances that are out of rotation because they are considered unhealthy.
     out: BTreeSet<Address>,
     /// Index of the most recently selected instance.
     turn: u16,
     policy: Balancer,
-    /// The instances that are not endpoints of the service: those that an autoscaler has not added,
-    /// and those that are restarting. Not even the panic threshold uses them.
+    /// The instances that are not currently endpoints of the service, because they are restarting
+    /// or an autoscaler has not added them. They are never selected, even if all others are
+    /// unhealthy.
     absent: BTreeSet<Address>,
-    /// The number of unanswered requests of each instance, if the policy needs it.
+    /// The number of outstanding requests to each instance. Not tracked for round robin.
     open: BTreeMap<Address, u32>,
 }
 
 impl LoadBalancer {
-    /// Creates a balancer over `count` nodes starting at `first`, all in rotation. `keep` is the
-    /// panic threshold: if a smaller fraction is in rotation, all instances are used.
+    /// Creates a balancer over `count` nodes starting at `first`, all in rotation. If the fraction
+    /// in rotation falls below `panic_threshold`, all instances are used regardless of health.
     pub fn new(first: u16, count: u16, keep: Rate) -> LoadBalancer {
         let (out, policy, absent, open) = Default::default();
         LoadBalancer { first, count, keep, out, turn: 0, policy, absent, open }
     }
 
-    /// Sets the policy, and makes all but the first `present` instances absent.
+    /// Sets the balancing policy, and registers only the first `present` instances as endpoints.
     pub(crate) fn configured(self, policy: Balancer, present: u16) -> LoadBalancer {
         LoadBalancer { policy, absent: self.all().skip(present.into()).collect(), ..self }
     }
 
-    /// Sets the starting offset, so that different callers start with different instances.
+    /// Sets the initial round-robin position, so that different callers start with different
+    /// instances.
     #[must_use]
     pub fn from(mut self, place: u64) -> LoadBalancer {
         self.turn = (place % u64::from(self.count.max(1))) as u16;
@@ -83,7 +87,7 @@ impl LoadBalancer {
         !self.absent.contains(&copy) && self.out.insert(copy)
     }
 
-    /// Removes an instance from the endpoints until it joins again.
+    /// Deregisters an instance, so that it is never selected until `join` is called for it.
     pub(crate) fn remove(&mut self, copy: Address) {
         self.absent.insert(copy);
     }
@@ -109,16 +113,16 @@ impl LoadBalancer {
         self.turn = copy.index() as u16 + 1 - self.first;
     }
 
-    /// Selects the next instance in turn, avoiding `not` if there is an alternative. Returns `None`
-    /// if no instance is available.
+    /// Selects the next instance in round-robin order, skipping `avoid` if there is an alternative.
+    /// Returns `None` if no instance is available.
     pub fn next(&mut self, not: Option<Address>) -> Option<Address> {
         let other = self.candidates().find(|copy| Some(*copy) != not);
         other.inspect(|copy| self.take_turn(*copy)).or_else(|| self.candidates().next())
     }
 
-    /// Selects an instance that the breaker allows, avoiding `not` if there is an alternative.
-    /// `draw` returns a random number below its argument. The caller must report the end of the
-    /// request to `finished`.
+    /// Selects an instance that the circuit breaker allows, skipping `avoid` if there is an
+    /// alternative. `draw` returns a random number below its argument. The caller must call
+    /// `finished` when the request ends.
     pub(crate) fn select(
         &mut self,
         not: Option<Address>,
@@ -154,7 +158,7 @@ impl LoadBalancer {
         }
     }
 
-    /// Forgets all unanswered requests.
+    /// Resets the count of outstanding requests to zero for every instance.
     pub(crate) fn forget_requests(&mut self) {
         self.open.clear();
     }

@@ -32,20 +32,20 @@ pub use crate::compat::modules::mechanisms::*;
 pub struct Mechanism {
     /// The stable identifier used in files, traces and JSON output.
     pub name: &'static str,
-    /// The errors that the mechanism stops from spreading.
+    /// Text that describes the errors that the mechanism stops from spreading.
     pub contains: &'static str,
-    /// The errors that the mechanism does not protect against.
+    /// Text that describes the errors that the mechanism does not protect against.
     pub misses: &'static str,
-    /// Its overhead and other drawbacks.
+    /// Text that describes the mechanism's overhead and other drawbacks.
     pub costs: &'static str,
-    /// A literature reference.
+    /// Citation of the paper or book that describes the mechanism.
     pub source: &'static str,
-    /// The protocol or client switch that turns it off, or `None` if it is an essential part of the
-    /// algorithm.
+    /// The name of the on/off setting that controls the mechanism, or `None` if the mechanism is an
+    /// essential part of the algorithm.
     pub switch: Option<&'static str>,
 }
 
-/// All mechanisms, grouped by topic.
+/// All fault-tolerance mechanisms, in groups such as elections, gossip and overload.
 pub static MECHANISMS: &[&[Mechanism]] = &[
     &catalogue::clients::CLIENTS,
     &catalogue::elections::ELECTIONS,
@@ -75,7 +75,7 @@ pub fn find(name: &str) -> Option<&'static Mechanism> {
     all().find(|mechanism| mechanism.name == name)
 }
 
-/// Finds the mechanism that `switch` controls.
+/// Finds the mechanism that is controlled by the on/off setting named `switch`.
 pub fn of_switch(switch: &str) -> Option<&'static Mechanism> {
     all().find(|mechanism| mechanism.switch == Some(switch))
 }

@@ -61,7 +61,7 @@ pub enum RetryOn {
 /// The limits on the retries of a call between services.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct RetryLimits {
-    /// The failures that are retried. All of them if `None`.
+    /// The kinds of failure that are retried, or `None` to retry all kinds.
     pub on: Option<Vec<RetryOn>>,
     /// Upper bound on the delay before a retry.
     pub max_delay: Option<Span>,
@@ -88,7 +88,8 @@ impl RetrySpec {
     }
 }
 
-/// Maximum number of times that the delay doubles. By then every deadline has long passed.
+/// Maximum number of times that exponential backoff doubles the retry delay. By then every deadline
+/// has long passed.
 const DOUBLINGS_MAX: u32 = 16;
 /// Cost of one retry, in budget tokens.
 const COST: u32 = 1_000_000;
@@ -96,7 +97,7 @@ const COST: u32 = 1_000_000;
 /// idle period.
 pub const RESERVE_TRIES: u32 = 10;
 
-/// A client's retry policy, with its switches and budget.
+/// A client's retry policy: its configuration, the features that are enabled, and its retry budget.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Retry {
     spec: RetrySpec,
@@ -116,7 +117,7 @@ pub struct Retry {
 pub struct Budget {
     /// Whether the budget is enforced.
     pub on: bool,
-    /// Tokens added per request.
+    /// Tokens that each new request adds to the retry budget.
     earned: u32,
     tokens: u32,
 }
@@ -157,8 +158,8 @@ impl Retry {
         retry
     }
 
-    /// Like `again`, for an attempt that failed for the reason `why` with `left` until the call's
-    /// deadline.
+    /// Decides whether to retry a service call that failed with `why` after `tried` attempts, and
+    /// returns the range of the retry delay if so. `left` is the time until the call's deadline.
     pub(crate) fn after(
         &mut self,
         tried: u16,
@@ -184,7 +185,7 @@ impl Retry {
         Some(capped(*delay.start())..=capped(*delay.end()))
     }
 
-    /// Charges the budget for one extra attempt. Returns `false` if it is exhausted.
+    /// Charges the retry budget for one extra attempt. Returns `false` if the budget is exhausted.
     pub(crate) fn spend(&mut self) -> bool {
         let left = self.budget.tokens.checked_sub(if self.budget.on { COST } else { 0 });
         left.inspect(|left| self.budget.tokens = *left).is_some()

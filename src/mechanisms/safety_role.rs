@@ -1,19 +1,20 @@
 //! Classifies each on/off setting as protecting, weakening or not affecting safety, so that a
 //! suggested fix never weakens a guarantee without saying so.
 
-/// The effect on safety of turning a switch on.
+/// How enabling an on/off setting affects safety.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SafetyRole {
-    /// A safety property depends on it.
+    /// A safety property depends on the setting being enabled.
     Protects,
-    /// It gains availability or speed by giving up a guarantee, as described.
+    /// Enabling the setting gains availability or speed but gives up a guarantee. The string
+    /// explains which.
     Weakens(&'static str),
-    /// It affects only timing, load or detection.
+    /// The setting affects only timing, load or failure detection, not safety.
     None,
 }
 
-/// Returns the role of a switch. An unknown switch, such as one of a custom protocol, is assumed to
-/// protect safety, so that nobody is advised to turn it off.
+/// Returns how the on/off setting named `switch` affects safety. An unknown setting, such as one of
+/// a custom protocol, is assumed to protect safety, so that turning it off is never suggested.
 pub(crate) fn safety_role(switch: &str) -> SafetyRole {
     match switch {
         "heuristic" => {

@@ -34,7 +34,7 @@ impl Address {
         }
     }
 
-    /// Returns the sort key.
+    /// Returns an integer sort key that orders nodes before clients, and clients before monitors.
     pub(super) const fn rank(self) -> u32 {
         match self {
             Address::Node(k) => k as u32,

@@ -34,12 +34,13 @@ pub(crate) const BACKLOG: &str = "its consumers fall behind, so a backlog builds
 /// Trace text for a message queue that delivers messages again.
 pub(crate) const REDELIVERING: &str =
     "it redelivers messages that were not acknowledged within the visibility timeout";
-/// Trace text for a message queue that gives up on messages.
+/// Trace text for a message queue that dead-letters messages after their last allowed delivery.
 pub(crate) const DEAD_LETTERS: &str = "it dead-letters messages after their last allowed delivery";
 /// Trace text for a message queue that drops messages which have outlived their TTL.
 pub(crate) const EXPIRED_MESSAGES: &str = "it drops messages that are older than their TTL";
 
-// Trace texts for the impairments of the rules in `mesh::instance::recovery`.
+// Trace texts for service instances that are impaired by a failover, a bad update or a restore (see
+// `mesh::instance::recovery`).
 pub(crate) const NO_LEASE: &str = "its lease has expired, so it rejects requests";
 pub(crate) const DEMOTED: &str = "it is no longer the primary, so it refuses requests";
 pub(crate) const DIVERGED: &str = "it has writes that the new primary lacks, and cannot replicate";

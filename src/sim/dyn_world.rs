@@ -1,4 +1,4 @@
-//! The `Sim` trait, which erases the protocol type of a world.
+//! The `Sim` trait, an object-safe interface to a `World` that hides its protocol and client types.
 
 use std::fmt::Debug;
 
@@ -38,8 +38,8 @@ pub trait Sim: Debug + Send + Sync {
     /// Returns the number of events processed.
     fn events(&self) -> u64;
 
-    /// Returns the largest number of events that were ever scheduled at once. A copy of the world
-    /// has room for that many.
+    /// Returns the largest number of events that were ever scheduled at once. The event queue keeps
+    /// that capacity, so this estimates the memory that a clone uses.
     fn pending_peak(&self) -> usize {
         0
     }
@@ -64,7 +64,8 @@ pub trait Sim: Debug + Send + Sync {
         None
     }
 
-    /// Returns a copy that behaves identically until either world receives a different input.
+    /// Clones the simulation. The clone behaves identically until one of the two receives a
+    /// different input.
     fn fork(&self) -> Box<dyn Sim>;
 
     /// Reseeds the random number generator, so that the run diverges from this point.
@@ -73,8 +74,8 @@ pub trait Sim: Debug + Send + Sync {
     /// Returns a platform-independent hash of the run so far.
     fn digest(&self) -> u64;
 
-    /// Returns the digest without the outcomes of requests to services. Replays that were saved up
-    /// to version 0.2.0 store this one.
+    /// Returns a hash of the run like `digest`, but excluding the outcomes of requests to services.
+    /// Replays saved by version 0.2.0 or earlier store this hash.
     fn event_digest(&self) -> u64 {
         self.digest()
     }

@@ -2,7 +2,7 @@
 //!
 //! This module contains the models of links, disks, clocks and processes, the fault primitives, the
 //! random number generator and the trace. It has no protocols, fault classes, oracles, file I/O or
-//! UI, and it depends on no other module of this crate except `collections`.
+//! UI, and it depends on no other module of this crate.
 //!
 //! To add a fault primitive, add a variant to `FaultPrimitive` and handle it in
 //! `kernel/faults/mod.rs`. To add a protocol effect, add variants to `Effect` and `HostEffect` and

@@ -13,12 +13,14 @@ use super::time::{Rate, Span};
 #[doc(hidden)]
 pub use crate::compat::types::sim_rng::*;
 
-/// The identity of an event or effect: a hash of its parent's identity and its index in the outbox.
+/// The key from which an event's random values are derived: a hash of the identity of the event
+/// that caused it and of its index among that event's effects.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Identity(pub u64);
 
 impl Identity {
-    /// Returns the identity of this event's effect at index `place`.
+    /// Derives the identity of the effect (such as a sent message) at index `place` among those
+    /// that this event produces.
     #[must_use]
     #[inline]
     pub const fn child(self, place: u64) -> Identity {
@@ -28,9 +30,9 @@ impl Identity {
         ))
     }
 
-    /// Returns an independent identity for a sibling message, such as a duplicate. Using `child`
-    /// instead would share random values with one of the effects, and two nodes with the same
-    /// random values start elections simultaneously forever.
+    /// Derives an independent identity for a second copy of a message, such as a network duplicate.
+    /// Using `child` instead would share random values with one of the message's effects, and two
+    /// nodes with the same random values start elections simultaneously forever.
     #[must_use]
     pub const fn twin(self) -> Identity {
         Identity(mix(self.0.rotate_left(32) ^ GOLDEN))
@@ -41,8 +43,8 @@ const fn hash_index(place: u64) -> u64 {
     mix(place.wrapping_add(0xA076_1D64_78BD_642F))
 }
 
-/// Precomputed hashes of the outbox indices 0 to 31, which speed up deriving an effect's identity.
-/// Few protocol steps have more than 32 effects.
+/// Precomputed hashes of the effect indices 0 to 31, which speed up `Identity::child`. Few events
+/// produce more than 32 effects.
 static INDEX_HASHES: [u64; 32] = {
     let (mut places, mut place) = ([0; _], 0);
     while place < places.len() {
@@ -128,8 +130,8 @@ impl KeyedRng {
         mix(self.seed ^ mix(identity.0 ^ mix(purpose.stream())))
     }
 
-    /// Returns the first output of the generator seeded with `key`. Nearly every sample needs only
-    /// this output, which depends on just half of the generator's state.
+    /// Computes the first output of xoshiro256++ seeded with `key`, without building the generator.
+    /// Nearly every sample needs only this output, which depends on just half of the state.
     const fn first(key: u64) -> u64 {
         let (first, last) = (mix(key), mix(key.wrapping_add(GOLDEN.wrapping_mul(3))));
         first.wrapping_add(last).rotate_left(23).wrapping_add(first)

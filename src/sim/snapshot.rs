@@ -30,7 +30,7 @@ pub struct NodeSnapshot {
     pub clock_offset_us: i64,
     /// Clock drift, in parts per million. Positive values mean a fast clock.
     pub clock_drift_ppm: i32,
-    /// Service time per event imposed by a fault.
+    /// Time that the node takes to process each event because a fault has slowed it.
     pub service: Span,
     /// Faults active on the node itself: process state, disk, clock, omission or service time.
     pub faults: Vec<FaultId>,
@@ -45,9 +45,9 @@ pub struct Flight {
     pub to: Address,
     /// Summary of the message.
     pub detail: MessageSummary,
-    /// Send time.
+    /// When the message was sent.
     pub sent_at: Instant,
-    /// Scheduled arrival time.
+    /// When the message is scheduled to arrive.
     pub due: Instant,
     /// The trace record of the send.
     pub sent: EventId,
@@ -56,9 +56,9 @@ pub struct Flight {
 /// A fault that is active on a directed link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LinkSnapshot {
-    /// The sending end.
+    /// The sending end of the faulty link.
     pub from: Address,
-    /// The receiving end.
+    /// The receiving end of the faulty link.
     pub to: Address,
     /// The fault that affects the link.
     pub fault: FaultId,
@@ -69,7 +69,7 @@ pub struct LinkSnapshot {
 /// The state of the world at one instant.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct WorldSnapshot {
-    /// Virtual time.
+    /// The virtual time at which the snapshot was taken.
     pub now: Instant,
     /// The nodes, in index order.
     pub nodes: Vec<NodeSnapshot>,
@@ -83,7 +83,7 @@ pub struct WorldSnapshot {
     pub flights: Vec<Flight>,
     /// Links with an active fault.
     pub links: Vec<LinkSnapshot>,
-    /// Each switch's name and whether it is on.
+    /// The name and current value of each on/off setting.
     pub switches: Vec<(&'static str, bool)>,
 }
 
@@ -112,11 +112,11 @@ pub struct Pool {
 /// A timer that has been started and has not expired.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RunningTimer {
-    /// The protocol's name for it, such as `election timeout`.
+    /// The protocol's name for the timer, such as `election timeout`.
     pub name: &'static str,
-    /// When it was last started or reset.
+    /// When the timer was last started or reset.
     pub started: Instant,
-    /// When it expires.
+    /// When the timer expires.
     pub due: Instant,
 }
 

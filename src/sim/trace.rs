@@ -30,13 +30,14 @@ impl fmt::Display for EventId {
     }
 }
 
-/// A cause of an event: either another event or the absence of one.
+/// A cause of a trace event: either another event, or the absence of an expected message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum CausalParent {
-    /// An event that occurred.
+    /// The referenced event directly caused this one.
     Of(EventId),
-    /// An event that was dropped or prevented. This deliberately over-approximates: the causal
-    /// chain suggests a cause, and only a rerun without the fault confirms it.
+    /// The referenced event, such as a message drop or a crash, may have prevented an expected
+    /// message. This deliberately over-approximates: only a rerun without the fault confirms the
+    /// cause.
     LackOf(EventId),
 }
 
@@ -57,7 +58,7 @@ pub type Causes = SmallVec<[CausalParent; 2]>;
 pub enum DropReason {
     /// Lost to the network's baseline loss rate.
     Network,
-    /// The network was at capacity.
+    /// The network was congested: too many messages were already in flight.
     Congested,
     /// Dropped by a fault.
     Fault(FaultId),
@@ -93,12 +94,13 @@ pub enum EventKind {
     Delivered {
         /// The sender.
         from: Address,
-        /// Summary of the message.
+        /// A service or client recorded an RPC-level event, such as a failed attempt or an enqueued
+        /// message.
         detail: MessageSummary,
     },
-    /// A message was dropped. The record's `who` is the intended receiver.
+    /// A message was dropped. The trace record is attributed to the intended receiver.
     Withheld {
-        /// The sender.
+        /// The sender of the dropped message.
         from: Address,
         /// Summary of the message.
         detail: MessageSummary,
@@ -120,27 +122,28 @@ pub enum EventKind {
         /// Sequence number of the last acknowledged write.
         ticket: u64,
     },
-    /// A crash lost the unsynced writes, or the whole disk.
+    /// A crash lost disk writes: either the unsynced ones or the whole disk.
     Forgot {
         /// Number of writes lost.
         writes: u64,
     },
     /// A bit flipped silently.
     Corrupted {
-        /// The site of the corruption.
+        /// Where the bit flipped: in memory, on disk, in transit or in the CPU.
         spot: CorruptionSite,
     },
     /// A node reported a protocol event.
     Noted(ProtocolEvent),
     /// A service or its client reported on a call or a queued message.
     Call(CallEvent),
-    /// A client reported on a request.
+    /// A client or monitor recorded an event, such as the start or end of a request.
     Client(ClientReport),
-    /// A node's process state changed.
+    /// A node crashed, paused, restarted or resumed, and is now in this state.
     Life(ProcessState),
     /// A fault was injected. It may stay dormant until it affects something.
     Injected(FaultId),
-    /// One of a fault's primitives was applied to its resolved target.
+    /// A fault primitive (one low-level effect of a fault, such as cutting a link) was applied to
+    /// its target nodes.
     Pulled {
         /// The fault that the primitive belongs to.
         fault: FaultId,
@@ -149,11 +152,11 @@ pub enum EventKind {
     },
     /// A fault was healed.
     Healed(FaultId),
-    /// A switch was turned on or off.
+    /// A named on/off setting was changed.
     Switched {
-        /// Name of the switch.
+        /// Name of the setting that changed.
         switch: &'static str,
-        /// Its new value.
+        /// The new value of the setting.
         on: bool,
     },
 }
@@ -175,12 +178,12 @@ pub struct Record {
 /// How much of the trace a sink retains.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum TraceLevel {
-    /// No records. For callers that only need the state.
+    /// Retains no records. For callers that need only the final state of the simulation.
     Nothing,
-    /// What oracles need: protocol events, client reports, process state changes and faults. Omits
-    /// messages and causes.
+    /// Retains only what the property checkers need: protocol events, client reports, process state
+    /// changes and faults. Omits messages and causal links.
     Milestones,
-    /// All records, with causes.
+    /// Retains all records, with their causal links.
     #[default]
     Everything,
 }

@@ -30,7 +30,7 @@ pub struct Setup<P: Protocol, C: Client> {
     pub clients: Vec<C>,
     /// Monitors. They are external to the cluster like clients, but have their own addresses.
     pub monitors: Vec<C>,
-    /// The locations of the nodes.
+    /// The region, zone, rack and software version of each node.
     pub topology: Topology,
     /// Network behaviour without faults.
     pub network: Network,
@@ -69,13 +69,14 @@ impl<P: Protocol, C: Client> World<P, C> {
         World { kernel: Kernel::new(parts, sink), types: PhantomData }
     }
 
-    /// Returns the state of a node, for tests and experiments that know its type.
+    /// Returns a node's protocol state, for tests and experiments that know the protocol's concrete
+    /// type.
     pub fn state(&self, who: Address) -> &P::State {
         let program: &dyn Any = &*self.kernel.program;
         program.downcast_ref::<ProtocolHost<P>>().expect("it runs this protocol").state(who.index())
     }
 
-    /// Returns a client, for tests and experiments that know its type.
+    /// Returns the state of a client, for tests and experiments that know its concrete type.
     pub fn client(&self, who: Address) -> &C {
         let client: &dyn Any = &*self.kernel.callers[who.index()].client;
         client.downcast_ref().expect("its clients are of this type")

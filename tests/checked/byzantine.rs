@@ -3,7 +3,8 @@
 //!
 //! Full asynchrony is tractable for a single exchange. Across several views or rounds it is
 //! tractable only if one replica is permanently down, so that every quorum needs all the others.
-//! Byzantine behaviour across several views is therefore checked in lockstep.
+//! Byzantine behaviour across several views is therefore checked with synchronous message rounds
+//! (lockstep).
 
 use faultlab::protocols::generals::{Generals, GeneralsSpec};
 use faultlab::protocols::hotstuff::{self, HotStuff, HotStuffSpec};
@@ -24,13 +25,13 @@ const OF_THREE: &[Face] = &[Face { of: 1, seen_by: &[3] }];
 
 const NO_FAULTS: Limits = Limits { timeouts: 0, crashes: 0, losses: 0 };
 
-/// Builds a model of the generals protocol configured for one traitor. A missing message counts as
-/// an order, so a round ends only after all sent messages have arrived.
+/// Builds a model of the Byzantine generals protocol configured for one traitor. A missing message
+/// counts as a default order, so a round ends only after all sent messages have arrived.
 fn generals(nodes: u16, signatures: bool, traitors: &'static [u16]) -> Checked<Generals> {
     let spec = GeneralsSpec { depth: Some(1), signatures, ..GeneralsSpec::default() };
     Checked {
         calls: vec![(vec![1], write(10))],
-        // Two rounds for each of four nodes.
+        // Allow one timeout to end each of the two rounds on each of up to four nodes.
         limits: Limits { timeouts: 8, ..NO_FAULTS },
         pace: Pace::Patient,
         liars: traitors,
@@ -59,14 +60,14 @@ fn generals_fail_with_late_messages() {
     caught("OM(1), late messages", late, Search::Near, "IC1");
 }
 
-/// Whether a replica has decided after a view change.
+/// Returns whether a PBFT replica has decided a request in a view after the first.
 const PBFT_LATER: fn(&pbft::State) -> bool = |state| {
     let decided = |slot: &pbft::Slot| slot.decided.as_ref().is_some_and(|d| d.view > 0);
     state.slots.values().any(decided)
 };
 
-/// Builds a model with four replicas. If the primary equivocates, each of its two instances gets a
-/// request from a different client.
+/// Builds a PBFT model with four replicas. An equivocating primary is modelled as two instances,
+/// and each gets a request from a different client.
 fn pbft(faces: &'static [Face]) -> Checked<Pbft> {
     Checked {
         calls: two_calls(faces, &[1], &[5]),
@@ -80,7 +81,8 @@ fn pbft(faces: &'static [Face]) -> Checked<Pbft> {
     }
 }
 
-/// Returns the client requests. The second is included only if some node equivocates.
+/// Returns one write addressed to the replicas in `first` and, only if some node equivocates, a
+/// conflicting write addressed to those in `second`.
 fn two_calls(faces: &[Face], first: &[u16], second: &[u16]) -> Vec<(Vec<u16>, Op)> {
     let mut calls = vec![(first.to_vec(), write(10))];
     if !faces.is_empty() {
@@ -89,13 +91,14 @@ fn two_calls(faces: &[Face], first: &[u16], second: &[u16]) -> Vec<(Vec<u16>, Op
     calls
 }
 
-/// Explores view 0 in every order, without timeouts.
+/// Explores every message order in PBFT's first view, with an equivocating primary and no timeouts.
 #[test]
 fn pbft_tolerates_an_equivocating_primary() {
     holds("pbft, two faces", pbft(ONE), 100_000);
 }
 
-/// Explores, in lockstep, all views reachable with three timeouts and one lost message.
+/// Explores all views reachable with three timeouts and one lost message, delivering messages in
+/// synchronous rounds.
 #[test]
 #[ignore = "a long sweep"]
 fn pbft_tolerates_equivocation_across_view_changes() {
@@ -104,8 +107,8 @@ fn pbft_tolerates_equivocation_across_view_changes() {
     holds("pbft, two faces in rounds", rounds, 800_000);
 }
 
-/// Explores view 0 in lockstep. Each message from the primary may be dropped or replaced by any
-/// supported forgery, independently for each receiver.
+/// Explores the first view in synchronous rounds. Each message from the primary may be dropped or
+/// replaced by any supported forgery, independently for each receiver.
 #[test]
 fn pbft_tolerates_arbitrary_messages_from_the_primary() {
     let model = Checked { liars: &[1], pace: Pace::Lockstep, ..pbft(&[]) };
@@ -113,7 +116,7 @@ fn pbft_tolerates_arbitrary_messages_from_the_primary() {
 }
 
 /// One replica is down throughout, and another crashes and restarts with its disk intact. Explores
-/// every order.
+/// every message order.
 #[test]
 fn pbft_tolerates_a_restart() {
     let limits = Limits { crashes: 1, ..NO_FAULTS };
@@ -144,14 +147,15 @@ fn pbft_is_unsafe_if_a_third_is_byzantine() {
     caught("pbft, one of three lies", model, Search::Near, "agreement");
 }
 
-/// Whether a replica has decided after a view change.
+/// Returns whether a `HotStuff` replica has decided a block in a view after the first.
 const HOTSTUFF_LATER: fn(&hotstuff::State) -> bool = |state| {
     let views = state.chain.iter().filter_map(|decided| Some(decided.proof.as_ref()?.view));
     views.max() > Some(1)
 };
 
-/// Builds a model with four replicas, in which a client sends to all of them. With equivocation, a
-/// second client sends to the second instance and the replicas that see it.
+/// Builds a `HotStuff` model with four replicas, in which a client sends to all of them. An
+/// equivocating leader is modelled as two instances, and each side of the split gets a request from
+/// a different client.
 fn hotstuff(faces: &'static [Face]) -> Checked<HotStuff> {
     Checked {
         calls: if faces.is_empty() {
@@ -177,8 +181,9 @@ fn hotstuff_view_change_preserves_decisions() {
     holds("hotstuff, a restart", Checked { limits, ..model }, 25_000);
 }
 
-/// In lockstep, the first leader either equivocates across all views reachable with three timeouts
-/// and two lost messages, or forges arbitrary messages in the first view.
+/// With messages delivered in synchronous rounds, the first leader either equivocates across all
+/// views reachable with three timeouts and two lost messages, or forges arbitrary messages in the
+/// first view.
 #[test]
 #[ignore = "a long sweep"]
 fn hotstuff_tolerates_a_byzantine_leader() {
@@ -195,7 +200,8 @@ fn hotstuff_is_unsafe_if_a_third_is_byzantine() {
     caught("hotstuff, two of four lie", model, Search::Far, "agreement");
 }
 
-/// Uses the same bounds within which the protocol is safe with locks.
+/// Erasing the replicas' locks must violate agreement, with the same numbers of timeouts and lost
+/// messages for which unmodified `HotStuff` is safe.
 #[test]
 fn hotstuff_without_locks_decides_twice() {
     let limits = Limits { timeouts: 3, crashes: 0, losses: 2 };
@@ -210,8 +216,9 @@ fn hotstuff_without_locks_decides_twice() {
 const TENDERMINT_LATER: fn(&tendermint::State) -> bool =
     |state| state.chain.iter().any(|decided| decided.commit.round > 0);
 
-/// Builds a model with four validators, in which a client sends to all of them. With equivocation,
-/// a second client sends to the second instance and the validators that see it.
+/// Builds a Tendermint model with four validators, in which a client sends to all of them. An
+/// equivocating proposer is modelled as two instances, and each side of the split gets a request
+/// from a different client.
 fn tendermint(faces: &'static [Face]) -> Checked<Tendermint> {
     Checked {
         calls: if faces.is_empty() {
@@ -224,15 +231,15 @@ fn tendermint(faces: &'static [Face]) -> Checked<Tendermint> {
         ..Checked::new(
             Tendermint::new(4, TendermintSpec::default()),
             4,
-            // For accountability, only checks that no honest node is accused. The rest of that
-            // property depends on time.
+            // For accountability, the model checks only that no honest node is accused. The rest of
+            // that property depends on time, which the model lacks.
             &["agreement", "validity", "accountability"],
         )
     }
 }
 
 /// One validator is down throughout. Six timers fire, or three fire and a validator restarts.
-/// Explores every order.
+/// Explores every message order.
 #[test]
 fn tendermint_is_safe_across_rounds() {
     let model = Checked { absent: &[4], comes_to: TENDERMINT_LATER, ..tendermint(&[]) };
@@ -242,14 +249,16 @@ fn tendermint_is_safe_across_rounds() {
     holds("tendermint, a restart", Checked { limits, ..model }, 180_000);
 }
 
-/// Explores round 0 in every order, without timeouts.
+/// Explores every message order in Tendermint's first round, with an equivocating proposer and no
+/// timeouts.
 #[test]
 fn tendermint_tolerates_an_equivocating_proposer() {
     let calls = two_calls(ONE, &[1], &[5]);
     holds("tendermint, two faces", Checked { calls, ..tendermint(ONE) }, 200_000);
 }
 
-/// Explores, in lockstep, all rounds reachable with six timeouts and two lost messages.
+/// Explores all Tendermint rounds reachable with six timeouts and two lost messages, delivering
+/// messages in lockstep.
 #[test]
 #[ignore = "a long sweep"]
 fn tendermint_tolerates_equivocation_across_rounds() {
@@ -259,8 +268,8 @@ fn tendermint_tolerates_equivocation_across_rounds() {
     holds("tendermint, two faces in rounds", rounds, 400_000);
 }
 
-/// Explores round 0 in lockstep. Each message from the proposer may be dropped or replaced by any
-/// supported forgery, independently for each receiver.
+/// Explores Tendermint's first round, delivering messages in lockstep. Each message from the
+/// proposer may be dropped or replaced by any supported forgery, independently for each receiver.
 #[test]
 #[ignore = "a long sweep"]
 fn tendermint_tolerates_arbitrary_messages_from_the_proposer() {
@@ -274,7 +283,8 @@ fn tendermint_is_unsafe_if_a_third_is_byzantine() {
     caught("tendermint, two of four lie", model, Search::Far, "agreement");
 }
 
-/// Uses the same bounds within which the protocol is safe with locks.
+/// Erasing the validators' locks must violate safety, with the same numbers of timeouts and lost
+/// messages for which unmodified Tendermint is safe.
 #[test]
 #[ignore = "a long sweep"]
 fn tendermint_without_locks_decides_twice() {

@@ -8,12 +8,12 @@ use crate::model::{Checked, Limits, Pace};
 use crate::{Search, caught, holds, write};
 
 const PROPERTIES: &[&str] = &["AC1 agreement", "AC2 no reversal", "AC3 unanimity"];
-/// Adds AC4, which applies only to fault-free runs. A model has no clock to tell how long ago a
-/// fault ended.
+/// The atomic commitment properties including AC4 (no needless abort). AC4 is checked only in
+/// fault-free runs, because a model has no clock to tell how long ago a fault ended.
 const WITHOUT_FAULTS: &[&str] =
     &["AC1 agreement", "AC2 no reversal", "AC3 unanimity", "AC4 no needless abort"];
 
-/// A coordinator, two participants and one transaction.
+/// Builds a two-phase commit model with a coordinator, two participants and one transaction.
 fn two_phases(spec: TwoPhaseCommitSpec) -> Checked<TwoPhaseCommit> {
     Checked {
         calls: vec![(vec![1], write(10))],
@@ -22,7 +22,7 @@ fn two_phases(spec: TwoPhaseCommitSpec) -> Checked<TwoPhaseCommit> {
     }
 }
 
-/// The second participant votes NO.
+/// Returns two-phase commit settings in which the second participant votes NO.
 fn refused() -> TwoPhaseCommitSpec {
     TwoPhaseCommitSpec { refuses: 2, ..TwoPhaseCommitSpec::default() }
 }
@@ -80,7 +80,8 @@ fn two_phase_coordinator_that_misreads_votes_is_detected() {
     caught("2pc, YES is NO", model, Search::Near, "AC4 no needless abort");
 }
 
-/// A coordinator, two participants and one transaction. A timeout implies that a node has crashed.
+/// Builds a three-phase commit model with a coordinator, two participants and one transaction.
+/// Message delays are bounded, so a timeout implies that a node has crashed.
 fn three_phases() -> Checked<ThreePhaseCommit> {
     Checked {
         calls: vec![(vec![1], write(10))],
@@ -90,8 +91,8 @@ fn three_phases() -> Checked<ThreePhaseCommit> {
     }
 }
 
-/// Allows any three timeouts and any two crashes, including the coordinator's. Explores every order
-/// with two participants, and lockstep with three.
+/// Allows any three timeouts and any two crashes, including the coordinator's. Explores every
+/// message order with two participants, and synchronous rounds with three.
 #[test]
 #[ignore = "a long sweep"]
 fn three_phase_commit_is_atomic() {
@@ -124,8 +125,9 @@ fn three_phase_commit_is_unsafe_with_late_or_lost_messages() {
     caught("3pc, lost messages", lost, Search::Near, "AC1 agreement");
 }
 
-/// Uses the same bounds within which three-phase commit is safe. The new coordinator finds no
-/// participant that knows that all voted YES, although the old one committed before it crashed.
+/// If participants forget their pre-commit state, a new coordinator finds none that knows that all
+/// voted YES, and aborts although the old one committed before it crashed. The exploration bounds
+/// are those for which the unmodified protocol is safe.
 #[test]
 fn three_phase_commit_is_unsafe_if_precommit_is_forgotten() {
     let forgoes = |state: &mut three_phase_commit::State| {

@@ -8,7 +8,7 @@ use crate::{Search, caught, holds, write};
 
 const PROPERTIES: &[&str] = &["agreement", "validity"];
 
-/// Two proposers with a value each.
+/// Builds a Paxos model in which two proposers each propose a different value.
 fn paxos(nodes: u16, spec: PaxosSpec) -> Checked<Paxos> {
     Checked {
         calls: vec![(vec![1], write(10)), (vec![2], write(20))],
@@ -16,8 +16,8 @@ fn paxos(nodes: u16, spec: PaxosSpec) -> Checked<Paxos> {
     }
 }
 
-/// Explores every message order with three nodes, and also any one lost message with two. No timer
-/// fires, so each proposer proposes once.
+/// Explores every message order with three nodes, and also any one lost message with two nodes. No
+/// timer fires, so each proposer proposes once.
 #[test]
 fn two_proposers_choose_one_value() {
     holds("paxos, three", paxos(3, PaxosSpec::default()), 130_000);
@@ -48,7 +48,7 @@ fn paxos_is_unsafe_with_an_amnesiac_or_byzantine_acceptor() {
     }
 }
 
-/// Two clients, each of which sends its request to every node.
+/// Builds a Multi-Paxos model with two clients, each of which sends its request to every node.
 fn multi(nodes: u16, spec: MultiPaxosSpec) -> Checked<MultiPaxos> {
     let all: Vec<u16> = (1..=nodes).collect();
     Checked {
@@ -57,15 +57,15 @@ fn multi(nodes: u16, spec: MultiPaxosSpec) -> Checked<MultiPaxos> {
     }
 }
 
-/// Explores every order with two nodes, two timeouts and one crash.
+/// Explores every message order with two nodes, two timeouts and one crash.
 #[test]
 fn multi_paxos_is_safe_with_two_nodes() {
     let limits = Limits { timeouts: 2, crashes: 1, losses: 0 };
     holds("multi-paxos, two", Checked { limits, ..multi(2, MultiPaxosSpec::default()) }, 200_000);
 }
 
-/// Explores three nodes in lockstep with one lost message, and either three timeouts or two
-/// timeouts and a crash.
+/// Explores three nodes in synchronous rounds with one lost message, and either three timeouts or
+/// two timeouts and a crash.
 #[test]
 fn multi_paxos_is_safe_with_three_nodes() {
     let rounds = Checked { pace: Pace::Lockstep, ..multi(3, MultiPaxosSpec::default()) };
@@ -75,7 +75,8 @@ fn multi_paxos_is_safe_with_three_nodes() {
     holds("multi-paxos, three and a crash", Checked { limits, ..rounds }, 280_000);
 }
 
-/// Uses the same bounds within which three nodes are safe.
+/// Wiping the disk on a crash must violate agreement, with the same exploration bounds for which
+/// three nodes with intact disks are safe.
 #[test]
 fn multi_paxos_is_unsafe_with_amnesia() {
     let limits = Limits { timeouts: 2, crashes: 1, losses: 1 };

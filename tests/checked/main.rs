@@ -23,12 +23,12 @@ use faultlab::sim::{Enumerable, Op};
 use model::{ANSWERED, Checked, Exploration, Move, SAFE, SHOWN, World};
 use stateright::{Checker, HasDiscoveries, Model, Path, UniformChooser};
 
-/// Maximum number of steps to explore. A model that exceeds it needs smaller bounds.
+/// Maximum number of state transitions to explore. A model that exceeds it needs smaller bounds.
 const STEPS_MAX: usize = 3_000_000;
 
-/// Explores all reachable states and asserts that they are safe, that a client gets a response in
-/// some, and that some node reaches the `comes_to` condition. `states_min` guards against a model
-/// in which little happens.
+/// Explores all reachable states and asserts that they are safe. To rule out a vacuous model, also
+/// asserts that a client gets a response in some state, that some node satisfies `must_reach`, and
+/// that there are at least `states_min` states.
 fn holds<P: Enumerable + Eq + Hash>(name: &str, model: Checked<P>, states_min: usize) {
     let began = Instant::now();
     let explored = Exploration::of(model).checker().target_state_count(STEPS_MAX);
@@ -78,7 +78,7 @@ fn caught<P: Enumerable + Eq + Hash>(
     );
 }
 
-/// A sequence of states and the actions between them.
+/// A path to an unsafe state: a sequence of model states and the actions between them.
 type Counterexample<P> = Path<World<P>, Move<P>>;
 
 /// Returns the number of states explored, and the path to an unsafe state if one was found.

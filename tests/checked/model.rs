@@ -1,5 +1,6 @@
-//! A model of any enumerable protocol: all interleavings of messages, losses, timeouts, crashes and
-//! forgeries within given bounds. The simulator's oracles check each state.
+//! A model-checker model for any protocol that uses neither clocks nor randomness. It covers all
+//! interleavings of messages, losses, timeouts, crashes and forgeries within given bounds. The
+//! simulator's oracles check each state.
 //!
 //! Disk writes are durable immediately. Slow disks are covered by the simulation sweeps.
 
@@ -20,11 +21,12 @@ use crate::oracle_state::{Judge, Said};
 /// Maximum number of each kind of event in a run.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Limits {
-    /// Timer expirations.
+    /// Maximum number of timer expirations in a run.
     pub timeouts: u8,
-    /// Node crashes, possibly in the middle of a broadcast. A node restarts with its disk.
+    /// Maximum number of node crashes in a run. A crash may interrupt a broadcast, and the node
+    /// restarts with its disk.
     pub crashes: u8,
-    /// Lost messages.
+    /// Maximum number of lost messages in a run.
     pub losses: u8,
 }
 
@@ -36,21 +38,23 @@ pub enum Pace {
     /// Messages arrive in any order, but timers fire only when none is in flight. This models
     /// bounded delays with longer timeouts.
     Patient,
-    /// Like `Patient`, but in rounds: a message sent in one round arrives in the next or never, and
-    /// clients send only when no message is in flight. A node receives a round's messages in any
-    /// order. Nodes are processed one at a time, since they cannot affect each other until the next
-    /// round.
+    /// Synchronous rounds: a message sent in one round arrives in the next or never, and timers
+    /// fire and clients send only when no message is in flight. A node receives a round's messages
+    /// in any order. Nodes are processed one at a time, since they cannot affect each other until
+    /// the next round.
     Lockstep,
 }
 
 /// An equivocating node, modelled as in the simulator by two honest instances with one identity.
-/// The first is the node itself, and the second is numbered after the last node. Colluding nodes
-/// take part in both versions.
+/// The first instance keeps the node's number, and the second is numbered after the last node.
+/// Equivocating nodes collude: their first instances talk to each other, and so do their second
+/// ones.
 #[derive(Clone, Copy, Debug)]
 pub struct Face {
     /// The equivocating node.
     pub of: u16,
-    /// The nodes that see the second instance instead of the first.
+    /// The peers that communicate with the equivocating node's second instance instead of its
+    /// first.
     pub seen_by: &'static [u16],
 }
 
@@ -59,7 +63,8 @@ pub struct Face {
 pub struct Checked<P: Protocol> {
     pub protocol: P,
     pub nodes: u16,
-    /// The requests, each with the instances that it is sent to. Request k comes from client k.
+    /// The client requests, each with the numbers of the nodes that it is sent to. Request k comes
+    /// from client k.
     pub calls: Vec<(Vec<u16>, Op)>,
     pub limits: Limits,
     /// The properties that must hold in every state.
@@ -76,12 +81,12 @@ pub struct Checked<P: Protocol> {
     /// Byzantine nodes. Each of their messages may arrive unchanged, as any forgery from
     /// `Protocol::forge`, or not at all, independently for each receiver.
     pub liars: &'static [u16],
-    /// A condition that some node must reach in some run, which shows that the model covers the
-    /// intended case.
+    /// A condition that some node must satisfy in some run, which shows that the model is large
+    /// enough to cover the behaviour under test.
     pub comes_to: fn(&P::State) -> bool,
     /// Alters each received message, to create a broken variant of the protocol.
     pub hears: fn(&mut P::Msg),
-    /// Erases state after each step, to create a broken variant of the protocol.
+    /// Erases part of a node's state after each event, to create a broken variant of the protocol.
     pub forgoes: fn(&mut P::State),
 }
 
@@ -106,7 +111,8 @@ impl<P: Enumerable + Hash> Checked<P> {
         }
     }
 
-    /// Returns the node that an instance belongs to.
+    /// Returns the node number for an instance number. They differ only for the second instance of
+    /// an equivocating node.
     fn name(&self, body: u16) -> u16 {
         if body <= self.nodes { body } else { self.faces[usize::from(body - self.nodes) - 1].of }
     }
@@ -119,8 +125,9 @@ impl<P: Enumerable + Hash> Checked<P> {
         self.liars.contains(&name) || self.face(name).is_some()
     }
 
-    /// Returns the instance that receives a message, or `None` if the receiver sees the sender's
-    /// other instance or is permanently down.
+    /// Returns the instance of node `to` that receives a message (an equivocating node has two).
+    /// Returns `None` if the receiver is permanently down, or communicates only with the sender's
+    /// other instance.
     fn route(&self, from: u16, to: u16) -> Option<u16> {
         let name = self.name(from);
         let (ours, theirs) = (self.face(name), self.face(to));
@@ -173,7 +180,8 @@ pub struct World<P: Protocol> {
     members: Vec<Shared<Member<P>>>,
     /// Messages in flight, sorted into a canonical order because the network is unordered.
     flights: Vec<Flight<P>>,
-    /// In lockstep, the messages sent in the current round.
+    /// Messages sent in the current round, to be delivered in the next. Used only with lockstep
+    /// timing.
     next: Vec<Flight<P>>,
     pub judge: Judge,
     /// Whether a client's write has been acknowledged.
@@ -196,7 +204,8 @@ impl<P: Protocol + Hash> World<P> {
         self.flights.remove(place.expect("what arrives was on its way"));
     }
 
-    /// Starts the next round if the current one is complete.
+    /// In lockstep timing, starts the next round once all messages of the current one are delivered
+    /// or lost.
     fn advance_round(&mut self) {
         if self.flights.is_empty() {
             std::mem::swap(&mut self.flights, &mut self.next);
@@ -225,11 +234,13 @@ type DeliveryKey = (u16, u64, u16, u64);
 pub struct Exploration<P: Protocol> {
     checked: Checked<P>,
     turns: Mutex<BTreeMap<DeliveryKey, Option<Arc<Turn<P>>>>>,
-    /// Cached oracle transitions, keyed by the digests of the oracles' state and of the events.
+    /// Cached state transitions of the property checkers, keyed by the digests of their state and
+    /// of the observed events.
     hearings: Mutex<BTreeMap<(u64, u64), Judge>>,
 }
 
-/// The reason why the mutexes cannot be poisoned.
+/// The `expect` message for locking a cache. The mutexes cannot be poisoned, because a panic ends
+/// the exploration.
 const NO_PANIC: &str = "a panic ends the exploration";
 
 impl<P: Enumerable + Hash> Exploration<P> {
@@ -414,5 +425,6 @@ impl<P: Enumerable + Eq + Hash> Model for Exploration<P> {
 pub const SAFE: &str = "every safety property holds";
 /// Name of the property that some state has a successful request, which rules out vacuous models.
 pub const ANSWERED: &str = "a client is answered";
-/// Name of the property that some state satisfies `comes_to`.
+/// Name of the property that some node satisfies the model's `must_reach` condition, which rules
+/// out vacuous models.
 pub const SHOWN: &str = "a node comes to what it should";

@@ -26,14 +26,14 @@ impl<P: Protocol> Member<P> {
         Member { state: None, disk: None, armed: BTreeSet::new() }
     }
 
-    /// Returns the node after a crash. If `forgets` is set, the disk is lost too.
+    /// Returns the node's state after a crash. If `wipes_disk` is set, the disk is lost too.
     pub fn crashed(&self, forgets: bool) -> Member<P> {
         let disk = self.disk.clone().filter(|_| !forgets);
         Member { disk, ..Member::blank() }
     }
 }
 
-/// A node's state after an event, and its outputs.
+/// The result of one node handling one event: its new state and its outputs.
 #[derive(Debug)]
 pub struct Turn<P: Protocol> {
     pub member: Shared<Member<P>>,
@@ -45,7 +45,7 @@ pub struct Turn<P: Protocol> {
 }
 
 impl<P: Protocol + Hash> Turn<P> {
-    /// Boots `member` as node `name`.
+    /// Starts node number `name` from the disk of `member`.
     pub fn boot(checked: &Checked<P>, name: u16, member: &Member<P>) -> Turn<P> {
         let mut out = outbox(name);
         let mut member = member.clone();
@@ -54,7 +54,8 @@ impl<P: Protocol + Hash> Turn<P> {
         Turn::apply_effects(checked, name, member, out)
     }
 
-    /// Delivers an event to `member` as node `name`. Returns `None` if it is down.
+    /// Passes an event to node number `name`, whose state is `member`. Returns `None` if the node
+    /// is down.
     pub fn step(
         checked: &Checked<P>,
         name: u16,
@@ -66,7 +67,8 @@ impl<P: Protocol + Hash> Turn<P> {
         Some(Turn::apply_effects(checked, name, member, out))
     }
 
-    /// Applies the effects of a step, and of the steps triggered by its completed disk writes.
+    /// Applies the effects that a node produced for one event. Disk writes complete at once, so the
+    /// effects of their completion events are applied too.
     fn apply_effects(
         checked: &Checked<P>,
         name: u16,
@@ -121,8 +123,8 @@ fn step<P: Protocol>(
     out
 }
 
-/// Creates an outbox. Writes complete before the next step, so write IDs can restart with each
-/// step.
+/// Creates an outbox for one event. Disk writes complete before the next event, so write IDs can
+/// restart each time.
 fn outbox<P: Protocol>(name: u16) -> Outbox<P> {
     Outbox::new(Address::Node(name), Instant::ZERO, KeyedRng::new(0), Identity(0), WriteId(0))
 }

@@ -47,8 +47,8 @@ impl Hash for Judge {
 }
 
 impl Judge {
-    /// Creates the oracles for the properties in `judged`. They ignore events reported by the
-    /// Byzantine nodes in `byzantine_nodes`.
+    /// Creates the oracles that check `properties`. They ignore events reported by the nodes in
+    /// `byzantine_nodes`.
     pub fn new(nodes: u16, judged: &[&str], byzantine_nodes: Vec<Address>) -> Judge {
         for property in judged {
             assert!(find(property).is_some(), "`{property}` is no property");

@@ -23,7 +23,7 @@ const HEALS: &str =
 /// Default fraction of a node's messages that are followed by a replay of an old one.
 pub const REPLAYS: Rate = Rate::ppm(200_000);
 
-/// The catalogue entry for this class.
+/// The catalogue entry for the Byzantine failure class.
 pub static BYZANTINE: Class = Class {
     name: "byzantine",
     digit: '6',

@@ -15,14 +15,15 @@ use crate::sim::{
 pub const TIMERS_FACTOR: u32 = 10;
 /// How long writes stay buffered without fsync. Roughly a kernel's writeback delay.
 pub const FLUSH_AFTER: Span = Span::secs(5);
-/// How long a staged rollout observes each node, if no interval is specified.
+/// How long a staged rollout monitors a changed node before its health check, if the fault
+/// specifies no interval.
 pub const WATCHED: Span = Span::secs(1);
 
 const SOURCE: &str = "A. Avižienis et al., Basic concepts and taxonomy, IEEE TDSC 1(1), 2004, on \
                       operational faults";
 const KEPT: &str = "Every component: each works as configured.";
 
-/// The catalogue entry for this class.
+/// The catalogue entry for configuration faults.
 pub static CONFIGURATION: Class = Class {
     name: "configuration",
     digit: '9',
@@ -30,7 +31,7 @@ pub static CONFIGURATION: Class = Class {
     variants: &[DROP_PEERS, NO_SYNC, SLOW_TIMERS, BAD_VERSION, MIXED],
 };
 
-/// A wrong peer list or firewall rule.
+/// A wrong peer list or firewall rule that blocks all traffic between a node and its peers.
 pub const DROP_PEERS: Variant = Variant {
     letter: 'p',
     name: "drop peers",
@@ -101,7 +102,8 @@ pub const MIXED: Variant = Variant {
     make: |target, _| FaultSpec::OwnSetting { nodes: target.clone(), switch: None, on: None },
 };
 
-/// Returns a one-line description of a fault that sets a protocol switch differently on some nodes.
+/// Returns a one-line description of a fault that gives an on/off protocol setting a different
+/// value on some nodes.
 pub(crate) fn turned(nodes: &Target, switch: Option<&str>, on: Option<bool>) -> String {
     let Some(switch) = switch else { return format!("different settings on {nodes}") };
     let how = match on {

@@ -15,7 +15,7 @@ use crate::sim::{
 const SOURCE: &str = "A. Avižienis et al., Basic concepts and taxonomy, IEEE TDSC 1(1), 2004, on \
                       related faults";
 
-/// The catalogue entry for this class.
+/// The catalogue entry for the correlated failure class.
 pub static CORRELATED: Class = Class {
     name: "correlated",
     digit: '7',

@@ -18,7 +18,7 @@ const SILENCE_THEN_RESTART: &str =
     "Silence, then the node responds again. Peers learn of the restart only if it tells them.";
 const BY_ITSELF: &str = "Automatically: the node restarts after its downtime.";
 
-/// The catalogue entry for this class.
+/// The catalogue entry for the crash-recovery failure class.
 pub static CRASH_RECOVERY: Class = Class {
     name: "crash-recovery",
     digit: '2',
@@ -26,7 +26,8 @@ pub static CRASH_RECOVERY: Class = Class {
     variants: &[DISK_KEPT, UNSYNCED_LOST, WIPED, FORGETFUL, FULL_DISK],
 };
 
-/// Partial amnesia in Cristian's terms: memory is lost and the disk is intact.
+/// A process restart that loses memory but keeps the disk intact (partial amnesia in Cristian
+/// 1991).
 pub const DISK_KEPT: Variant = Variant {
     letter: 'k',
     name: "disk kept",
@@ -106,9 +107,9 @@ fn recovery(target: &Target, disk: CrashDurability) -> FaultSpec {
     FaultSpec::CrashRecovery { node: target.clone(), disk, down: DOWN }
 }
 
-/// Plans a crash followed by a restart. When the fault heals, the node restarts before the disk
-/// returns to its normal durability mode, so the node starts from only the data that survived the
-/// crash.
+/// Plans a crash followed by a restart after `down`. The disk's durability mode, which decides the
+/// writes that are lost, is set before the crash and reset only after the restart, so the node
+/// recovers from just the data that survived.
 pub(crate) fn plan(node: &Target, disk: CrashDurability, down: Span) -> Plan {
     let mut plan =
         if disk == CrashDurability::Durable { Plan::default() } else { set_durability(node, disk) };
@@ -123,9 +124,9 @@ fn set_durability(node: &Target, durability: CrashDurability) -> Plan {
     Plan { steps, ..Plan::default() }
 }
 
-/// Plans a fault in which a crash loses writes that the disk had confirmed. With `UnsyncedLost`,
-/// the plan also makes the disk confirm fsyncs while the data is still in its volatile cache, or no
-/// confirmed write could be lost.
+/// Plans a fault in which the next crash loses writes that the disk had confirmed. For
+/// `UnsyncedLost`, the disk also confirms fsyncs while the data is still in its volatile cache;
+/// otherwise every confirmed write would survive.
 pub(crate) fn forgetful(node: &Target, durability: CrashDurability) -> Plan {
     let mut plan = set_durability(node, durability);
     if durability == CrashDurability::UnsyncedLost {

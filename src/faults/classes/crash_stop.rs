@@ -5,7 +5,7 @@ use crate::faults::taxonomy_types::{CRISTIAN, Class, TargetKind, Variant};
 use crate::faults::to_primitives::{cue, whom};
 use crate::sim::{FaultPrimitive, Plan, ProcessState};
 
-/// The catalogue entry for this class.
+/// The catalogue entry for the crash-stop failure class.
 pub static CRASH_STOP: Class = Class {
     name: "crash-stop",
     digit: '1',

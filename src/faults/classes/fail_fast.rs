@@ -8,7 +8,7 @@ use crate::faults::taxonomy_types::{CRISTIAN, Class, TargetKind, Variant};
 use crate::faults::to_primitives::{cue, whom};
 use crate::sim::{FaultPrimitive, Plan, ProcessState, Rate, Rejection, Span};
 
-/// The variants for service graphs, each with its class.
+/// The fault variants that apply only to service graphs, each paired with its failure class.
 pub(crate) static FOR_SERVICES: [(&Class, Variant); 3] = [
     (&crash_stop::CRASH_STOP, KILLED),
     (&crash_recovery::CRASH_RECOVERY, RESTARTED),

@@ -23,12 +23,13 @@ pub const GROWS: Span = Span::secs(6);
 /// Default request delay just before a leaking node crashes.
 pub const DELAY: Span = Span::millis(400);
 
-/// Number of stages in which a memory leak worsens before the node crashes.
+/// Number of equal time intervals over which a memory leak worsens before the node crashes.
 const LEAK_STAGES: u64 = 8;
-/// The zero-based stage of a memory leak from which client requests are dropped as well as delayed.
+/// The zero-based interval of a worsening memory leak from which client requests are dropped as
+/// well as delayed.
 const FIRST_LOSSY_STAGE: u64 = 4;
-/// How much the request drop rate rises with each stage of a memory leak, once requests are being
-/// dropped.
+/// How much a leaking node's request drop rate rises in each interval, once it has started to drop
+/// requests.
 const LOSS_STEP: Rate = Rate::ppm(150_000);
 
 const SOURCE: &str =
@@ -36,7 +37,7 @@ const SOURCE: &str =
 const OBSERVED_HEALTHY: &str = "Peers and health checks see a healthy node while clients see \
     failures. A synthetic probe detects it.";
 
-/// The catalogue entry for this class.
+/// The catalogue entry for the gray failure class.
 pub static GRAY: Class = Class {
     name: "gray",
     digit: '5',
@@ -149,7 +150,8 @@ pub(crate) fn plan(node: &Target, rate: Rate, delay: Option<Span>) -> Plan {
 }
 
 /// Plans a memory leak. The target node is chosen immediately, but is unaffected for the duration
-/// `latent`. It then gets worse in stages until it crashes.
+/// `latent`. It then delays and drops more and more client requests for `lasts`, and finally
+/// crashes.
 pub(crate) fn leak(node: &Target, latent: Span, lasts: Span, delay: Span) -> Plan {
     let gray = |rate, delay| FaultPrimitive::Gray { node: whom(node), rate, delay };
     let mut then = Vec::new();

@@ -14,7 +14,7 @@ pub const RATE: Rate = Rate::ppm(500_000);
 const SOURCE: &str =
     "V. Hadzilacos and S. Toueg, A modular approach to fault-tolerant broadcasts, 1994";
 
-/// The catalogue entry for this class.
+/// The catalogue entry for the omission failure class.
 pub static OMISSION: Class = Class {
     name: "omission",
     digit: '3',
@@ -68,8 +68,8 @@ pub const CHANNEL: Variant = Variant {
     },
 };
 
-/// Returns the default other end of a link: the next node if `target` is a single named node,
-/// otherwise all nodes.
+/// Returns the default receiver for a link fault whose sender is `target`: the node with the next
+/// number if `target` is a single named node, otherwise all nodes.
 pub(super) fn peer(target: &Target, nodes: u16) -> Target {
     let next = |k: u16| Target::Node(Address::Node(k % nodes.max(1) + 1));
     match target {

@@ -15,7 +15,7 @@ pub const BURST: u32 = 200;
 
 const SOURCE: &str = "N. Bronson et al., Metastable failures in distributed systems, HotOS 2021";
 
-/// The catalogue entry for this class.
+/// The catalogue entry for the overload failure class.
 pub static OVERLOAD: Class = Class {
     name: "overload",
     digit: '9',

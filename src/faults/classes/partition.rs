@@ -11,7 +11,7 @@ use crate::sim::{Address, Fate, FaultPrimitive, NodeSelector, Plan};
 const KEPT: &str = "Every node with its state, and the links within each side.";
 const HEALS: &str = "When you heal it. Messages dropped in the meantime are not recovered.";
 
-/// The catalogue entry for this class.
+/// The catalogue entry for network partitions.
 pub static PARTITION: Class = Class {
     name: "partition",
     digit: '8',
@@ -19,7 +19,7 @@ pub static PARTITION: Class = Class {
     variants: &[COMPLETE, PARTIAL, CANNOT_SEND, CANNOT_RECEIVE],
 };
 
-/// No messages pass in either direction.
+/// A partition in which no messages pass between the two sides, in either direction.
 pub const COMPLETE: Variant = Variant {
     letter: 'c',
     name: "complete partition",

@@ -17,7 +17,7 @@ const KEPT: &str = "The process and its links. The node still follows the protoc
 /// Default fraction of a node's outgoing messages that are corrupted.
 pub const FLIPS: Rate = Rate::ppm(100_000);
 
-/// The catalogue entry for this class.
+/// The catalogue entry for silent corruption faults.
 pub static SILENT_CORRUPTION: Class = Class {
     name: "silent corruption",
     digit: '6',

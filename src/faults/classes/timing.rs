@@ -23,7 +23,7 @@ pub const LINK_BY: Span = Span::millis(100);
 /// Default extra time per write on a slow disk. Longer than a client's timeout.
 pub const DISK_BY: Span = Span::millis(300);
 
-/// The catalogue entry for this class.
+/// The catalogue entry for the timing failure class.
 pub static TIMING: Class = Class {
     name: "timing",
     digit: '4',
@@ -31,7 +31,7 @@ pub static TIMING: Class = Class {
     variants: &[SLOW, PAUSED, STEPPED, DRIFTING, SLOW_LINK, EARLY, SLOW_DISK, FROZEN_DISK],
 };
 
-/// A performance failure of a node.
+/// A node that processes every event slowly (a performance failure).
 pub const SLOW: Variant = Variant {
     letter: 's',
     name: "slow node",
@@ -88,7 +88,7 @@ pub const DRIFTING: Variant = Variant {
     make: |target, _| FaultSpec::ClockDrift { node: target.clone(), ppm: DRIFT_PPM },
 };
 
-/// A performance failure of a link.
+/// A link that adds latency to every message (a performance failure).
 pub const SLOW_LINK: Variant = Variant {
     letter: 'l',
     name: "slow link",
@@ -134,7 +134,7 @@ const DISK_OBSERVED: &str = "A node that sends heartbeats but completes no write
 const DISK_SOURCE: &str = "H. S. Gunawi et al., Fail-slow at scale: evidence of hardware \
     performance faults in large production systems, FAST 2018";
 
-/// A performance failure of a disk.
+/// A disk on which every write is slow (a performance failure).
 pub const SLOW_DISK: Variant = Variant {
     letter: 'w',
     name: "slow disk",

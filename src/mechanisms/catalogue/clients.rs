@@ -2,7 +2,7 @@
 
 use crate::mechanisms::Mechanism;
 
-/// The client-facing mechanisms.
+/// The mechanisms on the client request path, such as retries, timeouts and circuit breakers.
 pub static CLIENTS: [Mechanism; 8] = [
     Mechanism {
         name: "retry",

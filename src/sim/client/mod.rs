@@ -36,8 +36,8 @@ pub enum Op {
     },
 }
 
-/// Writing this value deletes the key. No other write uses it, and it is sent only to stores that
-/// support deletes.
+/// The sentinel value whose write deletes a key. No ordinary write uses it, and clients send it
+/// only to stores that support deletes.
 pub const DELETED: u64 = 0;
 
 impl Op {
@@ -48,13 +48,13 @@ impl Op {
         }
     }
 
-    /// Attaches a deadline to a request to a service. Such a request has no payload, and the low
-    /// byte of its key is its kind, so the other bytes are free.
+    /// Encodes a deadline in the upper seven bytes of the key, for a request to a service. Such a
+    /// request uses only the low byte of its key, which holds the request type.
     pub(crate) const fn with_deadline(self, deadline: Instant) -> Op {
         Op::Read { key: self.key() | deadline.0 << 8 }
     }
 
-    /// Returns the deadline of a request to a service.
+    /// Decodes the deadline that `with_deadline` stored in the key, if any.
     pub(crate) fn deadline(self) -> Option<Instant> {
         Some(Instant(self.key() >> 8)).filter(|deadline| deadline.0 > 0)
     }
@@ -82,7 +82,8 @@ pub struct CallId {
 }
 
 impl CallId {
-    /// Returns a nonzero key for the request that is the same for all its attempts.
+    /// Packs the client and serial number into a nonzero integer, which identifies the request
+    /// across all its attempts.
     pub const fn key(self) -> u64 {
         let client = match self.client {
             Address::Client(k) | Address::Node(k) => k,
@@ -92,8 +93,8 @@ impl CallId {
     }
 
     /// Maximum number of outstanding requests per client. A deduplication table must therefore
-    /// remember more than this many request IDs for each of a client's series (normal load and
-    /// surge load).
+    /// remember more than this many request IDs per client, separately for normal load and for
+    /// surge load.
     pub const OPEN_MAX: usize = 256;
 
     /// Size of each range of request serial numbers, called a series. A client numbers its normal
@@ -107,7 +108,8 @@ impl CallId {
         (self.client, self.serial / CallId::SERIES)
     }
 
-    /// Offset added to monitor numbers in a key, so that they do not collide with client numbers.
+    /// Offset that `CallId::key` adds to monitor numbers, so that they do not collide with client
+    /// numbers.
     const MONITORS: u16 = Address::LARGEST;
 
     /// Decodes a value returned by `CallId::key` into the request's sender and serial number.
@@ -154,7 +156,7 @@ impl fmt::Display for CallId {
 /// The result of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Outcome {
-    /// The key's value, or `None` if it has none.
+    /// A read succeeded with this value, or with `None` if the key has no value.
     Read(Option<u64>),
     /// The write took effect.
     Written,
@@ -163,13 +165,13 @@ pub enum Outcome {
     /// The node was overloaded and rejected this attempt without processing it. An earlier attempt
     /// may still have taken effect.
     Busy,
-    /// Retry at the given node, or at any other node if the leader is unknown.
+    /// The client should retry at the given leader, or at any other node if this is `None`.
     Redirect(Option<Address>),
 }
 
 impl Outcome {
-    /// A degraded response: the service responded without an optional dependency. It is encoded as
-    /// a read of a sentinel value that no key ever holds.
+    /// A degraded response: the service skipped an optional dependency. It is encoded as a read of
+    /// a sentinel value that no key ever holds.
     pub const IN_PART: Outcome = Outcome::Read(Some(u64::MAX));
     /// A response from cached data that may be stale.
     pub const OLD: Outcome = Outcome::Read(Some(u64::MAX - 1));
@@ -219,7 +221,8 @@ pub static CALL: MessageKind = MessageKind {
 pub static ANSWER: MessageKind =
     MessageKind { name: "answer", glyph: '!', nature: MessageClass::Reply, fields: &["call"] };
 
-/// The result of one attempt at one node.
+/// A client's observation of one request attempt at one node: its latency and whether the node
+/// responded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Sample {
     /// The node that the attempt was sent to.
@@ -282,9 +285,9 @@ pub enum ClientEvent {
     Answer {
         /// The responding node.
         from: Address,
-        /// The request that it responds to.
+        /// The request that this response answers.
         call: CallId,
-        /// The result.
+        /// The result of the request.
         outcome: Outcome,
     },
     /// A timer expired.
@@ -294,16 +297,16 @@ pub enum ClientEvent {
 /// A client's timers. Timers of the same variant for different requests are independent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ClientTimer {
-    /// Time to send the next request.
+    /// Fires when the client should send its next request.
     Next,
-    /// Time to send the next of the extra requests that a traffic surge adds to the normal load.
+    /// Fires when the client should send the next extra request of a traffic surge.
     Extra,
     /// Timeout of a single attempt.
     Patience {
         /// Serial number of the request whose attempt times out.
         serial: u32,
     },
-    /// Time to retry a request.
+    /// Fires when the client should retry a request.
     Retry {
         /// Serial number of the request to retry.
         serial: u32,
@@ -315,7 +318,7 @@ pub enum ClientTimer {
     },
     /// Timeout of a monitor's probe.
     Probe {
-        /// The probe's number.
+        /// Sequence number of the health probe that times out.
         serial: u32,
     },
 }
@@ -364,74 +367,75 @@ pub enum ClientReport {
     /// A fault-tolerance mechanism steered a request away from the node that the client would
     /// otherwise have chosen.
     Avoided {
-        /// The diverted request.
+        /// The request that was sent to another node instead.
         call: CallId,
-        /// The avoided node.
+        /// The node that the client avoided.
         node: Address,
-        /// The mechanism's name, as listed in `mechanisms`.
+        /// Name of the fault-tolerance mechanism that diverted the request, such as `ejection`.
         by: &'static str,
     },
-    /// A monitor started watching all nodes.
+    /// A monitor started to check the health of all nodes.
     Watches {
-        /// Name of the monitor's probe.
+        /// The kind of health check that the monitor uses, such as `deep` or `synthetic`.
         probe: &'static str,
-        /// Maximum time to mark an unresponsive node unhealthy.
+        /// Maximum time that the monitor takes to mark an unresponsive node unhealthy.
         within: Span,
     },
     /// A monitor changed a node's health status. All nodes start as healthy.
     Judged {
         /// The monitored node.
         node: Address,
-        /// The new status.
+        /// Whether the monitor now considers the node healthy.
         healthy: bool,
-        /// Name of the probe that determined the status.
+        /// The kind of health check that determined the status, such as `deep` or `synthetic`.
         by: &'static str,
     },
-    /// A request started.
+    /// The client issued a new request.
     Called {
         /// The request ID.
         call: CallId,
-        /// The operation.
+        /// The read or write that the request performs.
         op: Op,
     },
     /// A request was retried after a timeout or a redirect.
     Retried {
         /// The request ID, with the new attempt number.
         call: CallId,
-        /// The target of the retry.
+        /// The node that the retry is sent to.
         to: Address,
     },
     /// A request received its response.
     Returned {
         /// The request ID, with the attempt that received the response.
         call: CallId,
-        /// The operation.
+        /// The read or write that the request performed.
         op: Op,
-        /// The result, which is never a redirect.
+        /// The final result of the request, which is never a redirect.
         outcome: Outcome,
     },
     /// A mechanism, such as a circuit breaker or retry budget, suppressed an attempt.
     Spared {
-        /// The request ID, with the suppressed attempt.
+        /// The request ID, with the number of the attempt that was not sent.
         call: CallId,
-        /// The mechanism's name, as listed in `mechanisms`.
+        /// Name of the fault-tolerance mechanism that suppressed the attempt, such as `retry
+        /// budget`.
         by: &'static str,
     },
     /// One of the client's circuit breakers changed state.
     Circuit {
-        /// The request that triggered the change.
+        /// The request that made the circuit breaker change state.
         call: CallId,
         /// The node that the breaker guards, or `None` if it guards all nodes.
         node: Option<Address>,
-        /// The new state.
+        /// The circuit breaker's new state.
         state: Circuit,
     },
-    /// The client stopped waiting. The request may or may not have taken effect, and may still do
-    /// so.
+    /// The client timed out and abandoned a request. The request may or may not have taken effect,
+    /// and may still do so.
     GaveUp {
         /// The request ID.
         call: CallId,
-        /// The operation.
+        /// The read or write whose outcome is unknown.
         op: Op,
     },
 }
@@ -460,11 +464,11 @@ pub trait Client: Clone + Debug + Eq + Hash + Send + Sync + 'static {
     fn boot(&mut self, out: &mut ClientOutbox);
     /// Handles one event.
     fn step(&mut self, event: ClientEvent, out: &mut ClientOutbox);
-    /// Sets a switch by name. Returns whether the client has that switch.
+    /// Changes the on/off setting named `switch`. Returns whether the client has that setting.
     fn set(&mut self, _switch: &str, _on: bool) -> bool {
         false
     }
-    /// Returns the name and value of each switch.
+    /// Returns the name and value of each of the client's on/off settings.
     fn switches(&self) -> Vec<(&'static str, bool)> {
         Vec::new()
     }

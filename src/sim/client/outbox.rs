@@ -1,4 +1,5 @@
-//! The outbox that collects the effects of a client's step.
+//! The outbox, which collects the effects (requests, timers and reports) that a client produces
+//! while it handles one event.
 
 use std::ops::RangeInclusive;
 
@@ -17,7 +18,7 @@ pub enum ClientEffect {
         to: Address,
         /// The request ID.
         call: CallId,
-        /// The operation.
+        /// The read or write to perform.
         op: Op,
     },
     /// Sends a health message.
@@ -34,7 +35,8 @@ pub enum ClientEffect {
     Note(ClientReport),
 }
 
-/// Collects the effects of one client step.
+/// Collects the effects (requests, timers and reports) that a client produces while it handles one
+/// event.
 #[derive(Clone, Debug)]
 pub struct ClientOutbox {
     now: Instant,
@@ -46,7 +48,7 @@ pub struct ClientOutbox {
 }
 
 impl ClientOutbox {
-    /// Creates an outbox for one step.
+    /// Creates an empty outbox for handling the event identified by `identity`.
     pub fn new(now: Instant, rng: KeyedRng, identity: Identity) -> ClientOutbox {
         ClientOutbox {
             now,
@@ -58,7 +60,7 @@ impl ClientOutbox {
         }
     }
 
-    /// Resets the outbox for the next step, keeping its allocation.
+    /// Resets the outbox for handling the next event, keeping its allocation.
     pub(crate) fn reuse(&mut self, now: Instant, identity: Identity) {
         (self.now, self.identity, self.drawn) = (now, identity, 0);
         self.effects.clear();
@@ -69,7 +71,7 @@ impl ClientOutbox {
         self.now
     }
 
-    /// Returns a random number in `range` from the client's own stream.
+    /// Returns a deterministic random number in `range`, derived from the event being handled.
     pub fn draw(&mut self, range: &RangeInclusive<u64>) -> u64 {
         self.drawn += 1;
         self.chance.number(self.identity.child(u64::MAX - self.drawn), Purpose::Own, range)
@@ -99,8 +101,8 @@ impl ClientOutbox {
         self.effects.push(ClientEffect::Note(note));
     }
 
-    /// Reports on a call. The report is not an effect, so it changes neither the run nor its
-    /// digest.
+    /// Records an RPC-level event, such as a failed attempt, in the trace. This is purely
+    /// informational: it changes neither the run nor the run's hash.
     pub(crate) fn trace(&mut self, event: CallEvent) {
         self.traced.push(event);
     }
@@ -114,7 +116,8 @@ impl ClientOutbox {
         std::mem::take(&mut self.effects)
     }
 
-    /// Puts the effect buffer back into the outbox, so that the next step reuses its allocation.
+    /// Puts the effect buffer back into the outbox, so that its allocation is reused for the next
+    /// event.
     pub(crate) fn restore_buffer(&mut self, effects: Vec<ClientEffect>) {
         self.effects = effects;
     }

@@ -68,7 +68,7 @@ impl<T: Clone> Chunks<T> {
         self.end.push(item);
     }
 
-    /// Inserts an item at index `place`. The cost grows with the number of items after it.
+    /// Inserts an item at `index`. The cost grows with the number of items after it.
     pub fn insert(&mut self, place: usize, item: T) {
         if place == self.len() {
             return self.push(item);
@@ -132,7 +132,7 @@ impl<T: Clone> Chunks<T> {
         self.end.iter_mut()
     }
 
-    /// Moves the older part of the tail into shared chunks.
+    /// Moves the older items of the unshared tail into chunks that clones can share.
     fn share(&mut self) {
         let count = (self.end.len() / CHUNK - 1) * CHUNK;
         for chunk in self.end[..count].chunks(CHUNK) {
@@ -142,7 +142,8 @@ impl<T: Clone> Chunks<T> {
         self.before += count;
     }
 
-    /// Copies shared chunks into the tail until the tail starts at or before `place`.
+    /// Copies shared chunks into the unshared tail, so that all items from `index` on can be
+    /// modified in place.
     fn own_from(&mut self, place: usize) {
         if place >= self.before {
             return;

@@ -5,7 +5,8 @@
 
 use std::ops::{Index, IndexMut};
 
-/// Numbered slots. The most recently freed slot is reused first.
+/// A slab: stores values in a vector and identifies them by index. The most recently freed index is
+/// reused first.
 #[derive(Clone, Debug)]
 pub struct Slots<T> {
     places: Vec<Option<T>>,
@@ -26,7 +27,7 @@ impl<T> Slots<T> {
         self.places.len()
     }
 
-    /// Stores a value and returns its slot number.
+    /// Stores a value and returns its index.
     #[inline(always)]
     pub fn insert(&mut self, thing: T) -> u32 {
         let slot = self.free.pop().unwrap_or_else(|| self.grow());

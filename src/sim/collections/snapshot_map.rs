@@ -6,10 +6,12 @@ use imbl::OrdMap;
 
 use super::Table;
 
-/// Maximum number of entries in the unshared table, which every snapshot copies.
+/// Maximum number of entries in the `recent` hash table, which is copied in full on every clone.
+/// Older entries move to a persistent map that clones share.
 const RECENT_MAX: usize = 1_792;
 
-/// A map from which entries are never removed.
+/// An insert-only map that is cheap to clone, because clones share all but the recently updated
+/// entries.
 #[derive(Clone, Debug)]
 pub struct Memo<K: Ord, V> {
     /// Entries recently accessed through `get_or`. They take precedence over those in `shared`.

@@ -38,13 +38,13 @@ impl From<FaultId> for Identity {
     }
 }
 
-/// Selects the targets of a fault primitive. All variants except `Only` are resolved when the
-/// primitive is applied.
+/// Selects the nodes or clients that a fault primitive targets. Every variant except `Only` is
+/// resolved to addresses when the primitive is applied.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum NodeSelector {
     /// Exactly these addresses.
     Only(Vec<Address>),
-    /// The leader with the highest epoch. If there is no leader, waits for one.
+    /// The leader with the highest epoch. If there is no leader, the fault waits for one.
     Leader,
     /// All nodes except the leader. If there is no leader, the fault waits for one.
     NotLeader,
@@ -57,7 +57,7 @@ pub enum NodeSelector {
     /// The nodes described by a `Choice`, such as two followers, determined when the fault is
     /// applied.
     Chosen(Choice),
-    /// All nodes that `Chosen` would not select.
+    /// The complement of `Chosen`: all nodes that the `Choice` does not describe.
     Unchosen(Choice),
     /// Every node.
     Nodes,
@@ -72,11 +72,11 @@ pub enum NodeSelector {
 /// Identifies a failure domain, by name or by a member.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Of {
-    /// The domain with this name.
+    /// The failure domain with this name, such as `a` for a zone.
     Name(String),
-    /// The domains that contain these nodes.
+    /// The failure domains that contain these nodes.
     Nodes(Vec<Address>),
-    /// The leader's domain. If there is no leader, waits for one.
+    /// The failure domain that contains the leader. If there is no leader, the fault waits for one.
     Leader,
 }
 
@@ -106,7 +106,7 @@ pub enum Lie {
     Tell {
         /// How the messages are altered.
         says: LieKind,
-        /// The recipients of the altered messages. `None` means all.
+        /// The peers that receive altered messages, or `None` for all peers.
         to: Option<NodeSelector>,
     },
     /// Sends conflicting histories to different peers, by running two honest instances of the
@@ -114,12 +114,13 @@ pub enum Lie {
     /// even-numbered clients, and the first to everyone else. Nodes targeted by the same primitive
     /// collude: their first instances talk to each other, and so do their second ones.
     Equivocate {
-        /// The nodes that talk to the second instance.
+        /// The peers that communicate with the equivocating node's second protocol instance, and so
+        /// see its conflicting history.
         second: NodeSelector,
     },
     /// Sends nothing to some nodes and behaves correctly toward all others.
     Withhold {
-        /// The nodes that receive nothing.
+        /// The peers to which the Byzantine node sends nothing.
         from: NodeSelector,
     },
     /// Resends earlier messages.
@@ -134,17 +135,19 @@ pub enum Lie {
 pub enum CorruptionSite {
     /// The node's in-memory state is corrupted once, when the fault is injected.
     Memory,
-    /// On disk, once. Takes effect when the node next starts.
+    /// Data on the node's disk is corrupted once. The corruption takes effect when the node next
+    /// starts.
     Disk,
-    /// In transit, in a fraction of the node's outgoing messages. A checksum detects it.
+    /// A fraction of the node's outgoing messages are corrupted in transit. A checksum detects
+    /// this.
     Transit,
-    /// In the CPU, in a fraction of the node's outgoing messages. The checksum covers the wrong
-    /// result, so it does not detect it.
+    /// A faulty CPU corrupts a fraction of the node's outgoing messages. A checksum does not detect
+    /// this, because it is computed over the wrong result.
     Core,
 }
 
 impl CorruptionSite {
-    /// Returns the display phrase that precedes a node's name.
+    /// Returns a phrase for the location, to be followed by a node's name: `in the memory of`.
     pub const fn words(self) -> &'static str {
         match self {
             CorruptionSite::Memory => "in the memory of",
@@ -184,16 +187,16 @@ pub enum Content {
 pub enum FaultPrimitive {
     /// Impairs the directed links from one group to another.
     Link {
-        /// Senders.
+        /// The sending ends of the impaired links.
         from: NodeSelector,
-        /// Receivers.
+        /// The receiving ends of the impaired links.
         to: NodeSelector,
         /// The impairment applied to messages on these links.
         fate: Fate,
     },
     /// Drops a fraction of a node's outgoing or incoming messages at the node itself.
     Omit {
-        /// Target nodes.
+        /// The nodes that drop messages.
         node: NodeSelector,
         /// Whether outgoing or incoming messages are dropped.
         way: Direction,
@@ -202,37 +205,37 @@ pub enum FaultPrimitive {
     },
     /// Crashes, pauses, restarts or resumes a node.
     Power {
-        /// Target nodes.
+        /// The nodes to crash, pause, restart or resume.
         node: NodeSelector,
         /// The new process state.
         to: ProcessState,
     },
     /// Changes which writes a node's disk retains in a crash.
     Disk {
-        /// Target nodes.
+        /// The nodes whose disks are affected.
         node: NodeSelector,
-        /// The disk's durability mode.
+        /// Which disk writes survive a crash.
         mood: CrashDurability,
     },
     /// Delays, blocks or fails a node's disk writes.
     Write {
-        /// Target nodes.
+        /// The nodes whose disk writes are affected.
         node: NodeSelector,
         /// The kind of disk fault.
         trouble: DiskFault,
     },
     /// Skews a node's clock.
     Clock {
-        /// Target nodes.
+        /// The nodes whose clocks are skewed.
         node: NodeSelector,
-        /// A jump, in microseconds, forwards or backwards.
+        /// How far the clock jumps, in microseconds. Negative values move it backwards.
         step_us: i64,
         /// Drift in parts per million. Positive runs fast, and negative runs slow.
         drift_ppm: i32,
     },
     /// Slows a node down: it processes events one at a time, each taking `time`.
     Service {
-        /// Target nodes.
+        /// The nodes to slow down.
         node: NodeSelector,
         /// Processing time per event.
         time: Span,
@@ -241,7 +244,7 @@ pub enum FaultPrimitive {
     /// health checks are unaffected. Within one fault, a later drop replaces an earlier drop, and a
     /// later delay an earlier delay.
     Gray {
-        /// Target nodes.
+        /// The nodes that drop or delay client requests.
         node: NodeSelector,
         /// Fraction of requests affected.
         rate: Rate,
@@ -250,17 +253,18 @@ pub enum FaultPrimitive {
     },
     /// Makes a service reject a fraction of its requests at once, without processing them.
     Reject {
-        /// Target nodes.
+        /// The service instances that reject requests.
         node: NodeSelector,
         /// Fraction of requests rejected.
         rate: Rate,
-        /// The response. Connections are refused only while the node is down.
+        /// Whether requests get an error response or a refused connection. Connections are refused
+        /// only while the node is down.
         how: Rejection,
     },
     /// Makes a node return stale or wrong values for some keys. Its stored data, peer messages and
     /// health checks remain correct.
     Content {
-        /// Target nodes.
+        /// The nodes that return stale or wrong values.
         node: NodeSelector,
         /// Fraction of keys affected.
         keys: Rate,
@@ -269,49 +273,51 @@ pub enum FaultPrimitive {
     },
     /// Misconfigures a node.
     Setting {
-        /// Target nodes.
+        /// The nodes to misconfigure.
         node: NodeSelector,
         /// The faulty setting.
         setting: Setting,
     },
     /// Overrides an on/off setting of the protocol (a switch) on the target nodes only.
     Turn {
-        /// Target nodes.
+        /// The nodes whose setting is overridden.
         node: NodeSelector,
-        /// Name of the switch. Defaults to the protocol's first switch.
+        /// Name of the on/off setting to override. Defaults to the first one that the protocol
+        /// declares.
         switch: Option<String>,
-        /// The new value. Defaults to the opposite of the value on the other nodes.
+        /// The value of the setting on the target nodes. Defaults to the opposite of its value on
+        /// the other nodes.
         on: Option<bool>,
     },
     /// Increases the clients' request rate.
     Surge {
-        /// Target clients.
+        /// The clients whose request rate increases.
         client: NodeSelector,
         /// Multiplier for the request rate.
         factor: u32,
     },
     /// Makes clients send a burst of requests in addition to their normal load.
     Burst {
-        /// Target clients.
+        /// The clients that send the burst.
         client: NodeSelector,
         /// Total number of requests across all target clients.
         calls: u32,
     },
     /// Makes a node send messages before its preceding writes are durable (reply before fsync).
     Early {
-        /// Target nodes.
+        /// The nodes that reply without waiting for fsync.
         node: NodeSelector,
     },
     /// Makes a node Byzantine.
     Lie {
-        /// Target nodes, which collude.
+        /// The nodes that become Byzantine. They collude with each other.
         node: NodeSelector,
         /// The Byzantine behavior.
         lie: Lie,
     },
     /// Flips bits silently.
     Corrupt {
-        /// Target nodes.
+        /// The nodes whose data is corrupted.
         node: NodeSelector,
         /// Where the bits are flipped.
         spot: CorruptionSite,
@@ -371,14 +377,14 @@ impl FaultPrimitive {
 /// When a fault primitive is applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum StartCondition {
-    /// This long after the fault was injected.
+    /// The primitive is applied this long after the fault is injected.
     After(Span),
-    /// When a node next becomes leader after the fault was injected.
+    /// The primitive is applied when a node next becomes leader after the fault is injected.
     OnLeader,
 }
 
 impl StartCondition {
-    /// Immediately on injection.
+    /// Applies the primitive as soon as the fault is injected.
     pub const NOW: StartCondition = StartCondition::After(Span::ZERO);
 }
 
@@ -389,8 +395,9 @@ pub struct Plan {
     pub after: Option<Trigger>,
     /// The primitives, each with its start condition.
     pub steps: Vec<(StartCondition, FaultPrimitive)>,
-    /// Follow-up primitives, each with a delay from the first applied primitive. They reuse its
-    /// targets, so a fault that worsens stays on the same nodes even if the leader changes.
+    /// Follow-up primitives, each with its delay after the plan's first primitive is applied. They
+    /// reuse that primitive's targets, so a fault that worsens stays on the same nodes even if the
+    /// leader changes.
     pub then: Vec<(Span, FaultPrimitive)>,
     /// If the fault is a staged rollout, how long the changed nodes are observed after each change.
     /// If one is unhealthy by then, all changes are rolled back.
@@ -411,9 +418,9 @@ pub enum Input {
     Heal(FaultId),
     /// Turns an on/off setting of the protocol or of the clients (a switch) on or off.
     Set {
-        /// Name of the switch.
+        /// Name of the on/off setting to change.
         switch: &'static str,
-        /// The new value.
+        /// The new value of the setting.
         on: bool,
     },
 }

@@ -36,7 +36,7 @@ pub enum TriggerEvent {
 }
 
 impl TriggerEvent {
-    /// Returns a description of the event, to which a count can be appended.
+    /// Returns a display phrase for the event, such as `a node votes`.
     pub const fn words(self) -> &'static str {
         match self {
             TriggerEvent::Votes => "a node votes",
@@ -56,11 +56,12 @@ impl TriggerEvent {
 pub struct Trigger {
     /// The event to wait for.
     pub occasion: TriggerEvent,
-    /// Number of occurrences required, counted from the injection.
+    /// How many times the event must occur after the fault is injected.
     pub times: u32,
 }
 
-/// A group of nodes that is resolved at run time.
+/// A group of fault targets described by role, such as two followers, and resolved to nodes when
+/// the fault is applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Choice {
     /// The leader and this many other nodes.
@@ -109,7 +110,8 @@ impl ProtocolEvent {
 }
 
 impl Kernel {
-    /// Matches a protocol event from node `me` against the pending triggers.
+    /// Counts a protocol event from node `me` (such as a vote or a commit) towards the faults that
+    /// are waiting for such an event.
     pub(crate) fn check_node_triggers(&mut self, me: Address, note: &ProtocolEvent) {
         if self.awaited.is_empty() {
             return;
@@ -134,7 +136,8 @@ impl Kernel {
         self.count_trigger(occasion);
     }
 
-    /// Matches a client report against the pending triggers.
+    /// Counts a client's retry or acknowledged write towards the faults that are waiting for such
+    /// an event.
     pub(crate) fn check_client_triggers(&mut self, note: &ClientReport) {
         match note {
             ClientReport::Retried { .. } => self.count_trigger(TriggerEvent::Retries),

@@ -1,4 +1,5 @@
-//! Applies the effects of a step: messages, disk writes, timers, responses and protocol events.
+//! Applies the effects that a node or client produces while it handles an event: messages, disk
+//! writes, timers, responses and protocol events.
 
 use std::ops::RangeInclusive;
 
@@ -14,7 +15,7 @@ use crate::sim::time::Span;
 use crate::sim::trace::{CausalParent, Causes, EventId, EventKind, TraceSink};
 
 impl Kernel {
-    /// Applies the effects of a node's step, in order.
+    /// Applies, in order, the effects that node `me` produced while it handled the last event.
     pub(super) fn carry_out(
         &mut self,
         me: Address,
@@ -136,7 +137,7 @@ impl Kernel {
         }
     }
 
-    /// Applies the effects of a client's step, in order.
+    /// Applies, in order, the effects that client `me` produced while it handled the last event.
     pub(super) fn apply_client_effects(
         &mut self,
         me: Address,

@@ -154,8 +154,7 @@ impl Kernel {
         let node = &self.nodes[me.index()];
         causes.push(armed.by);
         causes.extend(armed.delayed.map(CausalParent::Of));
-        // List as causes only the clock faults that drift. A mere clock jump does not change when a
-        // timer fires.
+        // List clock drift as a cause, but not clock jumps, which do not change when a timer fires.
         let bent = node.holds.drifts.iter().filter(|hold| hold.ppm != 0);
         causes.extend(bent.map(|hold| CausalParent::Of(hold.pulled)));
         causes.extend(self.slow_timers(me));
@@ -211,7 +210,8 @@ impl Kernel {
         causes
     }
 
-    /// Adds to `causes` the events that stopped `only`, or any peer if it is `None`.
+    /// Adds to `causes` the events that crashed, paused or slowed the peer `only`, or any peer if
+    /// `only` is `None`.
     fn blame_stopped(&self, me: Address, only: Option<Address>, causes: &mut Causes) {
         let peers = self.stopped.iter().filter(|k| {
             let peer = Address::Node(**k + 1);

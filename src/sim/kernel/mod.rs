@@ -1,5 +1,5 @@
-//! The simulation kernel: pops the next event, steps its recipient, applies the effects and records
-//! them.
+//! The simulation kernel: pops the next event, passes it to its recipient, and applies and records
+//! the resulting effects.
 //!
 //! The kernel does not poll, does not scan all nodes for an event that concerns one, and does not
 //! depend on any protocol or client type.
@@ -54,7 +54,7 @@ pub(super) struct Parts {
     pub seed: u64,
 }
 
-/// A fault primitive that is waiting for a leader.
+/// A fault primitive that targets the leader and is deferred until there is one.
 #[derive(Clone, Debug)]
 pub(super) struct Waiting {
     pub fault: FaultId,
@@ -82,7 +82,7 @@ pub(super) struct Injected {
 #[derive(Clone, Debug)]
 pub(super) struct Kernel {
     pub program: Box<dyn Program>,
-    /// Whether the nodes are services (`Protocol::SERVICES`).
+    /// Whether the nodes are instances in a service graph, rather than replicas of one protocol.
     pub services: bool,
     pub chance: KeyedRng,
     pub topology: Topology,
@@ -94,9 +94,10 @@ pub(super) struct Kernel {
     pub now: Instant,
     pub events: u64,
     pub records: u32,
-    /// A hash of the events and their times.
+    /// A running hash of all events and their times, used to check that runs are deterministic.
     pub digest: u64,
-    /// A hash of the requests to services that failed or were degraded. Zero if there were none.
+    /// A running hash of the outcomes of failed or degraded requests to services. Zero if there
+    /// were none.
     pub outcomes: u64,
     pub queue: Queue<Pending>,
     /// The nodes, followed by the second instances of equivocating nodes.
@@ -112,14 +113,15 @@ pub(super) struct Kernel {
     /// Faults that have been injected and not yet healed.
     pub faults: BTreeMap<FaultId, Injected>,
     pub waiting: Vec<Waiting>,
-    /// Faults that are waiting for a trigger.
+    /// Injected faults that start only when a trigger event, such as an election, occurs.
     pub awaited: Vec<Awaited>,
     /// Indexes of the nodes that are stopped or degraded, cached to avoid a scan when finding the
     /// causes of a timeout.
     pub stopped: Vec<u16>,
-    /// Reusable buffer for the effects of a step.
+    /// Reusable buffer for the effects that a node produces while it handles one event.
     pub wants: Vec<HostEffect>,
-    /// The clock fault or software bug that influenced the current step, if any.
+    /// The trace record of the clock fault or software bug that influenced the event being handled,
+    /// if any. It is listed as a cause of the resulting effects.
     pub misread: Option<EventId>,
     pub client_outbox: ClientOutbox,
 }
@@ -205,7 +207,8 @@ impl Kernel {
         self.apply_client_effects(me, id, identity, sink);
     }
 
-    /// Steps a node and applies its effects. `trigger` is the sender if the event is a message.
+    /// Passes an event to a node's protocol and applies the resulting effects. `trigger` is the
+    /// sender if the event is a message.
     pub(super) fn step_node(
         &mut self,
         me: Address,

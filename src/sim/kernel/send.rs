@@ -108,8 +108,8 @@ impl Kernel {
         self.route_and_transmit(envelope, because, freed, sink);
     }
 
-    /// Routes and transmits a message. `freed` is recorded as one of its causes: the disk sync that
-    /// it was waiting for, or the fault that let it leave before that sync.
+    /// Routes and transmits a message. `released_by` is recorded as one of its causes: the disk
+    /// sync that it was waiting for, or the fault that let it leave before that sync.
     #[inline]
     fn route_and_transmit(
         &mut self,
@@ -199,7 +199,7 @@ impl Kernel {
         };
         match travel {
             DeliveryOutcome::Lost(why, primitive) => {
-                // The clone is an optimization: borrowing `letter` itself would force it onto the
+                // The clone is an optimization: borrowing `envelope` itself would force it onto the
                 // stack even in the common case, in which the message is delivered.
                 self.withhold(&envelope.clone(), why, primitive, sink);
             }

@@ -43,7 +43,8 @@ enum Degradation {
 }
 
 impl Degradation {
-    /// Returns the degradation that an event reports, and whether it begins (`true`) or ends.
+    /// Returns the degradation that a protocol event reports, and whether it begins (`true`) or
+    /// ends.
     const fn of(note: &ProtocolEvent) -> Option<(Degradation, bool)> {
         Some(match note {
             ProtocolEvent::Overloaded { .. } | ProtocolEvent::Taken { .. } => {
@@ -63,12 +64,13 @@ impl Degradation {
     }
 }
 
-/// A service's current degradations, oldest first, each with its start time and event.
+/// A service's current degradations (such as a full queue), oldest first, each with the time and
+/// the trace event at which it began.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Degradations(Vec<(Degradation, Instant, EventId)>);
 
 impl Degradations {
-    /// Returns the start time and event of the oldest degradation.
+    /// Returns the time and the trace event at which the service's oldest degradation began.
     pub fn oldest(&self) -> Option<(Instant, EventId)> {
         self.0.first().map(|(_, at, id)| (*at, *id))
     }
@@ -80,7 +82,7 @@ impl Degradations {
         found.map(|(_, _, id)| *id)
     }
 
-    /// Iterates over the start events of the degradations.
+    /// Iterates over the trace events at which the service's current degradations began.
     pub fn records(&self) -> impl Iterator<Item = EventId> {
         self.0.iter().map(|(_, _, id)| *id)
     }
@@ -104,9 +106,9 @@ impl Kernel {
         }
     }
 
-    /// Returns the causes of a new degradation: the service's own stop or slowdown, and its
-    /// stopped, slow or degraded dependencies. Empty for other events, or if the trace omits
-    /// messages.
+    /// If `note` reports that a service became degraded, returns the possible causes: its own crash
+    /// or slowdown, and its stopped, slow or degraded dependencies. Empty for other events, or if
+    /// the trace omits messages.
     pub(super) fn degradation_causes(
         &self,
         me: Address,
@@ -134,8 +136,8 @@ impl Kernel {
         self.emit(sink, Some(me), because, EventKind::Call(event));
     }
 
-    /// Hashes the outcome of a request unless it is a complete response. An error takes as long to
-    /// send as a response, so the times of the events do not tell the two apart.
+    /// Mixes the outcome of a failed or degraded request into the run's hash. Event times alone
+    /// would not reveal it, because an error takes as long to send as a successful response.
     pub(super) fn hash_outcome(&mut self, report: &ClientReport, identity: Identity) {
         let outcome = match *report {
             ClientReport::GaveUp { .. } => 1,
@@ -170,8 +172,8 @@ impl Kernel {
         (self.describe(envelope.load).kind.nature != MessageClass::Control).then_some(since)
     }
 
-    /// Handles a repair by the operators: schedules all active faults to heal after the current
-    /// step, except software bugs, which a repair does not fix.
+    /// Handles a repair by the operators: schedules all active faults to heal right after the
+    /// current event, except software bugs, which a repair does not fix.
     pub(super) fn queue_repairs(&mut self) {
         let nodes = (1..=self.size as u16).map(Address::Node);
         let bugs: Vec<_> = nodes.filter_map(|node| self.bug(node)).map(|bug| bug.fault).collect();

@@ -103,7 +103,7 @@ impl Kernel {
         node.inbox.push_back(pending);
     }
 
-    /// Drops a message at its receiver. This counts as a simulation event.
+    /// Drops a message on arrival at its receiver, and counts the drop as a processed event.
     pub(crate) fn refuse(
         &mut self,
         envelope: &Envelope,
@@ -217,7 +217,8 @@ impl Kernel {
             && self.is_request(call)
     }
 
-    /// Applies gray faults to a request. Returns it unless it was dropped or delayed.
+    /// Applies the receiver's gray faults to a request. Returns the request, or `None` if a fault
+    /// dropped or delayed it.
     fn apply_gray_faults(&mut self, mut call: Envelope, sink: &mut TraceSink) -> Option<Envelope> {
         let (from, to, identity) = (call.from, call.to, call.identity);
         let node = &self.nodes[to.index()];

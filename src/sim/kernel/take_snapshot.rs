@@ -75,7 +75,7 @@ fn describe_health_message(health_message: HealthMessage) -> MessageSummary {
 }
 
 impl Kernel {
-    /// Returns a summary of a payload.
+    /// Summarizes a message payload for the trace and the display.
     pub(crate) fn describe(&self, load: Load) -> MessageSummary {
         match load {
             Load::Peer(handle) => self.program.describe(handle),

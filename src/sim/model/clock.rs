@@ -65,13 +65,13 @@ impl Clock {
         Span((u128::from(local.0) * 1_000_000).div_ceil(speed) as u64)
     }
 
-    /// Makes the clock jump.
+    /// Makes the clock jump by `step_us` microseconds, which may be negative.
     pub fn step(&mut self, step_us: i64) {
         self.offset_us = self.offset_us.saturating_add(step_us);
         self.stepped_us = self.stepped_us.saturating_add(step_us);
     }
 
-    /// Sets the drift from `now` on.
+    /// Makes the clock drift by `drift_ppm` parts per million from `now` on.
     pub fn drift(&mut self, now: Instant, drift_ppm: i32) {
         self.offset_us = self.offset_us(now);
         self.since = now;

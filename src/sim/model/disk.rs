@@ -183,12 +183,13 @@ impl<P: Protocol> Disk<P> {
 
 /// The object-safe interface through which the kernel uses a disk.
 pub(crate) trait Drive {
-    /// Acknowledges all writes up to `up_to`. They become durable immediately, or at `cached` if it
-    /// is set. Returns the latest acknowledged sequence number, or `None` if there was no new
-    /// write.
+    /// Acknowledges all writes up to `up_to`. They become durable immediately, or at the time
+    /// `cached` if it is set. Returns the latest acknowledged sequence number, or `None` if there
+    /// was no new write.
     fn confirm(&mut self, now: Instant, up_to: WriteId, cached: Option<Instant>)
     -> Option<WriteId>;
-    /// Simulates a crash in durability mode `durability`. Returns the number of writes lost.
+    /// Simulates a crash, in which `durability` decides which writes survive. Returns the number of
+    /// writes lost.
     fn crash_in(&mut self, durability: CrashDurability, now: Instant) -> u64;
     /// Flips one bit of the state that is durable at `now`. Returns `false` if there was nothing to
     /// flip.

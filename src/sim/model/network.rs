@@ -131,9 +131,9 @@ impl Network {
 pub struct Overlay {
     /// The fault that impairs the link.
     pub fault: FaultId,
-    /// The event that applied the fault primitive.
+    /// The trace event that recorded when this link impairment was applied.
     pub pulled: EventId,
-    /// The impairment.
+    /// The loss, duplication, reordering and delay that the fault adds to the link.
     pub fate: Fate,
 }
 

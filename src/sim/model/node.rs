@@ -24,12 +24,12 @@ use crate::sim::trace::{CausalParent, EventId};
 /// The state of a node's process.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ProcessState {
-    /// Running.
+    /// The process is running.
     #[default]
     Up,
-    /// Paused with its memory intact. Events accumulate in its inbox.
+    /// The process is paused with its memory intact. Events accumulate in its inbox.
     Paused,
-    /// Crashed. Its volatile state is lost.
+    /// The process has crashed and lost its volatile state.
     Down,
 }
 
@@ -49,12 +49,12 @@ impl ProcessState {
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 pub enum CrashDurability {
-    /// All writes, synced or not, as when the process crashes but the machine stays up.
+    /// All writes survive, synced or not, as when the process crashes but the machine stays up.
     #[default]
     Durable,
-    /// Only synced writes, as in a power failure.
+    /// Only synced writes survive, as in a power failure.
     UnsyncedLost,
-    /// None: the node restarts with an empty disk.
+    /// No writes survive: the node restarts with an empty disk.
     Wiped,
 }
 
@@ -77,18 +77,18 @@ pub(crate) const LOSSES_MAX: usize = 256;
 /// An armed timer.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Armed {
-    /// Expiry, in true time.
+    /// When the timer expires, in simulator time rather than on the node's local clock.
     pub due: Instant,
     /// The hash that identifies this timer. Random values for the timer are derived from it.
     pub identity: Identity,
-    /// When it was armed.
+    /// When the timer was armed.
     pub since: Instant,
-    /// The event that armed it.
+    /// The trace event that armed the timer.
     pub by: CausalParent,
-    /// The sender of the message that armed it, if any. For a client's timer, the node that was
-    /// contacted.
+    /// The sender of the message that armed the timer, if any. For a client's timer, the node that
+    /// the client contacted.
     pub trigger: Option<Address>,
-    /// The event that made it fire late, if any.
+    /// The trace event, such as a pause or a slowdown, that made the timer fire late, if any.
     pub delayed: Option<EventId>,
     /// The time for which the timer is scheduled in the simulator's event queue. It can be earlier
     /// than the expiry: a postponed timer keeps its old queue entry, and is scheduled again when
@@ -113,11 +113,10 @@ impl Armed {
 /// An outgoing message that is waiting for a disk write.
 #[derive(Clone, Debug)]
 pub(crate) struct Held {
-    /// The write that must be durable first.
+    /// The disk write that must be durable before the message is sent.
     pub after: WriteId,
     /// The event that caused the send, and the fault event that altered or delayed it, if any.
     pub because: (EventId, Option<EventId>),
-    /// The message.
     pub letter: Envelope,
 }
 
@@ -141,7 +140,7 @@ pub(crate) struct Node {
     /// Increases with each crash and restart, so that events for an earlier incarnation can be
     /// ignored.
     pub incarnation: u32,
-    /// The disk's current durability mode.
+    /// Which disk writes would survive a crash now, given the active faults.
     pub mood: CrashDurability,
     /// Sequence number of the latest write. `synced` is the latest acknowledged one.
     pub written: WriteId,
@@ -153,21 +152,21 @@ pub(crate) struct Node {
     pub stuck: Vec<Pending>,
     /// Events that arrived while the node was paused, in order.
     pub inbox: VecDeque<Pending>,
-    /// Work queues, used when processing takes time: the shared queue and the bulkhead's request
-    /// queue.
+    /// The node's two work queues, used when processing takes time: one for all events, and one for
+    /// client requests alone if the bulkhead is enabled.
     pub lines: [Line; 2],
-    /// Whether the trace already records, for the current overload, that the bulkhead let a peer
-    /// message through. Prevents repeated reports.
+    /// Whether the trace already records that the bulkhead protected peer traffic during the
+    /// current overload. Prevents repeated reports.
     pub spared: bool,
     pub lacks: VecDeque<MissedMessage>,
     /// The faults active on this node.
     pub holds: ActiveFaults,
-    /// Counters that the rollout guard uses to judge whether a change has harmed this node.
+    /// Traffic counters from which a staged rollout judges whether a change has harmed this node.
     pub tally: Tally,
     /// When the node stopped or became slow, and the event responsible. The trace cites that event
     /// as a cause when a peer times out waiting for this node.
     pub stopped: Option<(Instant, EventId)>,
-    /// Degradations that the node has reported, if it is a service.
+    /// Ongoing degradations, such as a full queue, that the node has reported if it is a service.
     pub degradations: Degradations,
     /// The trace event that recorded the loss of disk writes in the last crash. Cleared on restart.
     pub forgot: Option<EventId>,

@@ -22,11 +22,11 @@ pub struct Place {
 /// A kind of failure domain: something that nodes share and that can fail as a unit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Domain {
-    /// A rack in its zone.
+    /// The failure domain is a rack, identified within its zone.
     Rack,
-    /// A zone in its region.
+    /// The failure domain is a zone, identified within its region.
     Zone,
-    /// A region.
+    /// The failure domain is a whole region.
     Region,
     /// A software version, regardless of location.
     Version,
@@ -45,7 +45,8 @@ impl Domain {
 }
 
 impl Place {
-    /// Returns the qualified name of the enclosing domain, such as `eu.a.1` for a rack.
+    /// Returns the qualified name of this location's failure domain of the given kind, such as
+    /// `eu.a.1` for a rack.
     pub fn name(&self, domain: Domain) -> String {
         let parts: &[&String] = match domain {
             Domain::Rack => &[&self.region, &self.zone, &self.rack],
@@ -76,7 +77,8 @@ pub enum Distance {
     CrossRegion,
 }
 
-/// The locations of all nodes. Clients count as near every node.
+/// The locations of all nodes. Clients have no location, and are treated as being in the same zone
+/// as every node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Topology {
     places: Arc<[Place]>,

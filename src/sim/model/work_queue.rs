@@ -29,11 +29,12 @@ pub struct Service {
     pub room: usize,
     /// Whether a request is rejected immediately when the queue is full.
     pub shedding: bool,
-    /// Whether requests have their own queue.
+    /// Whether client requests have their own queue and worker (a bulkhead), so that they cannot
+    /// delay peer messages.
     pub bulkhead: bool,
     /// Whether a request that has outlived its client's timeout is dropped when it is dequeued.
     pub deadlines: bool,
-    /// The clients' timeout per attempt.
+    /// The clients' timeout per attempt, after which a queued request counts as expired.
     pub patience: Span,
 }
 
@@ -52,18 +53,18 @@ impl Default for Service {
     }
 }
 
-/// Name of the switch that enables load shedding.
+/// Name of the on/off setting that enables load shedding.
 pub const SHEDDING: &str = "load_shedding";
-/// Name of the switch that enables the bulkhead.
+/// Name of the on/off setting that gives client requests their own queue (a bulkhead).
 pub const BULKHEAD: &str = "bulkhead";
-/// Name of the switch that makes a paused or slow node handle queued messages before expired
-/// timers.
+/// Name of the on/off setting that makes a paused or slow node handle queued messages before
+/// expired timers.
 pub const INBOX_FIRST: &str = "inbox_first";
-/// Name of the switch that enables deadline propagation.
+/// Name of the on/off setting that enables deadline propagation.
 pub const DEADLINES: &str = "deadlines";
 
-/// The switch that gives nodes a finite capacity in a scenario without `service`, where requests
-/// otherwise take no time and no load can overload anything.
+/// Name of the on/off setting that gives nodes a finite capacity in a scenario that specifies no
+/// service times. Without it, requests take no time and nodes cannot be overloaded.
 pub(crate) const CAPACITY_LIMIT: &str = "capacity_limit";
 /// The service time per request under [`CAPACITY_LIMIT`]: 100 requests per second.
 pub(crate) const LIMITED_SERVICE_TIME: Span = Span::millis(10);
@@ -76,8 +77,8 @@ impl Service {
         self.call > Span::ZERO || self.message > Span::ZERO
     }
 
-    /// Sets a switch by name, and returns whether it exists. Except for `capacity_limit`, the
-    /// switches exist only if a service time is nonzero.
+    /// Changes the on/off setting named `switch`, and returns whether it exists. Except for
+    /// `capacity_limit`, the settings exist only if a service time is nonzero.
     pub fn set(&mut self, switch: &str, on: bool) -> bool {
         if switch == CAPACITY_LIMIT {
             (self.call, self.room) =
@@ -95,7 +96,8 @@ impl Service {
         call > Span::ZERO || message > Span::ZERO
     }
 
-    /// Returns the name and value of each switch.
+    /// Returns the name and value of the load shedding, bulkhead and deadline settings. Empty if
+    /// all service times are zero.
     pub fn switches(&self) -> Vec<(&'static str, bool)> {
         if !self.takes_time() {
             return Vec::new();
@@ -106,7 +108,7 @@ impl Service {
 
 /// Index of the queue for peer messages and timers, and for requests if there is no bulkhead.
 const COMMON: usize = 0;
-/// Index of the bulkhead's request queue.
+/// Index of the separate queue that client requests use if the bulkhead is enabled.
 const CALLS: usize = 1;
 
 /// One worker of a node and its queue.
@@ -305,7 +307,8 @@ impl Kernel {
         self.emit(sink, Some(me), Causes::new, EventKind::Noted(ProtocolEvent::Relieved));
     }
 
-    /// Returns whether deadlines are on and a request has outlived its client's timeout.
+    /// Returns whether deadline propagation is enabled and a request has outlived its client's
+    /// timeout.
     fn is_expired(&self, envelope: &Envelope) -> bool {
         matches!(envelope.load, Load::Call(..))
             && self.service.deadlines
@@ -350,7 +353,7 @@ impl Kernel {
         };
         let shed = self.refuse(envelope, DropReason::Shed, works_on, sink);
         self.contained(me, "load shedding", from, shed, sink);
-        // A rejection is cheap: it bypasses the queue and the disk.
+        // Send the rejection at once: it does not wait in the queue or for the disk.
         let answer = Load::Answer(call, Outcome::Busy);
         let because = || Causes::from_slice(&[CausalParent::Of(shed)]);
         self.transmit(Envelope::new(me, from, answer, identity.child(9)), &because, sink);
@@ -410,7 +413,7 @@ impl Kernel {
         self.nodes[me.index()].lines.iter().rev().find_map(Line::works_on)
     }
 
-    /// Processes an event that no longer has to wait.
+    /// Dispatches an event to its handler immediately, bypassing the node's work queue.
     pub(crate) fn process_now(&mut self, pending: Pending, sink: &mut TraceSink) {
         match pending {
             Pending::Deliver(envelope) => self.deliver(envelope, sink),

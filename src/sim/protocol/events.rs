@@ -32,9 +32,9 @@ pub enum Role {
     Proposer,
     /// Paxos: responds to Prepare and Accept requests.
     Acceptor,
-    /// Orders the requests in its view, and is the only replica that accepts writes.
+    /// The replica that orders the requests in its view, and the only one that accepts writes.
     Primary,
-    /// Follows a primary.
+    /// A replica that follows the primary.
     Backup,
     /// Coordinates a transaction, or is the commander of the Byzantine generals.
     Coordinator,
@@ -79,9 +79,9 @@ impl Role {
 /// A replicated log entry, reduced to what oracles need.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Slot {
-    /// The epoch (term, ballot, view) in which it was proposed.
+    /// The epoch (term, ballot or view) in which the entry was proposed.
     pub epoch: u64,
-    /// The `CallId::key` of the request in this entry, or 0 for a no-op.
+    /// The ID of the client request in this log entry, encoded by `CallId::key`, or 0 for a no-op.
     pub value: u64,
     /// A hash of the agreed content: the operation, or the whole block that contains it. 0 for a
     /// no-op.
@@ -122,7 +122,7 @@ impl Slot {
 pub struct Held {
     /// The key that is stored.
     pub key: u64,
-    /// A timestamp and the address that assigned it. The highest version wins.
+    /// The value's version: a timestamp and the address that assigned it. The highest version wins.
     pub version: (u64, Address),
     /// The stored value.
     pub value: u64,
@@ -151,34 +151,34 @@ pub enum ProtocolEvent {
     },
     /// The node appended an entry to its log.
     Appended {
-        /// The entry's slot, starting at 1.
+        /// The entry's log index, starting at 1.
         slot: u64,
         /// The appended entry.
         entry: Slot,
     },
     /// The node removed a suffix of its log.
     Truncated {
-        /// The first removed slot.
+        /// The log index of the first removed entry.
         from: u64,
     },
-    /// The node restored this log from disk, starting at slot 1.
+    /// The node restored this log from disk. It starts at log index 1.
     Restored(Arc<[Slot]>),
-    /// The node knows that a quorum accepted this entry for the slot, so no other entry can be
-    /// accepted in the same epoch (a prepared certificate, Castro and Liskov 1999, §4.2).
+    /// The node knows that a quorum accepted this entry at its log index, so no other entry can be
+    /// accepted there in the same epoch (a prepared certificate, Castro and Liskov 1999, §4.2).
     Prepared {
-        /// The slot, starting at 1.
+        /// The prepared entry's log index, starting at 1.
         slot: u64,
         /// The prepared entry.
         entry: Slot,
     },
     /// The node learned that an entry is decided (committed).
     Decided {
-        /// The slot, starting at 1.
+        /// The decided entry's log index, starting at 1.
         slot: u64,
         /// The decided entry.
         entry: Slot,
     },
-    /// The node stored a different version of a key.
+    /// The node replaced its stored value of a key with this version.
     Holds(Held),
     /// The node now holds these key-value pairs, which it either restored from disk or had when it
     /// took over in a failover.
@@ -196,8 +196,8 @@ pub enum ProtocolEvent {
         /// Number of participants that must vote.
         participants: u16,
     },
-    /// A participant voted, or restarted with a YES vote on disk. After YES, it is in doubt until
-    /// it learns the outcome.
+    /// A participant voted on a transaction, or restarted with a YES vote on disk. After YES, it is
+    /// in doubt until it learns the outcome.
     TransactionVoted {
         /// The transaction ID.
         transaction: CallId,
@@ -211,21 +211,22 @@ pub enum ProtocolEvent {
         /// `true` for commit, `false` for abort.
         commit: bool,
     },
-    /// The node's data is now the state produced by a primary, which may be the node itself.
+    /// The node replaced or updated its data with state produced by a primary, which may be the
+    /// node itself.
     Stored {
         /// The epoch of the primary that produced the state.
         epoch: u64,
     },
     /// A fault-tolerance mechanism, such as `term check`, contained an error.
     Contained {
-        /// The mechanism's name, as listed in `mechanisms`.
+        /// Name of the fault-tolerance mechanism that contained the error, such as `checksum`.
         by: &'static str,
-        /// The sender of the message that was contained.
+        /// The sender of the message that the mechanism rejected or otherwise neutralized.
         from: Address,
     },
     /// The node has signed messages which prove that another node is Byzantine.
     Accuses {
-        /// The signer of the messages.
+        /// The Byzantine node that signed the incriminating messages.
         culprit: Address,
         /// The block height or log slot that the incriminating messages refer to.
         slot: u64,
@@ -234,7 +235,7 @@ pub enum ProtocolEvent {
     },
     /// The node's queue is full.
     Overloaded {
-        /// Number of queued items.
+        /// Number of requests and messages waiting in the queue.
         waiting: u64,
     },
     /// The node's connection pool for a dependency is exhausted.
@@ -256,8 +257,8 @@ pub enum ProtocolEvent {
         /// The kind of degradation that ended.
         by: &'static str,
     },
-    /// Operators complete a repair, which heals all active faults except software bugs. Services
-    /// only.
+    /// Operators completed a repair, which heals all active faults except software bugs. Occurs
+    /// only in service graphs.
     Repairs,
     /// A service instance was added, removed or restarted.
     Instance(InstanceEvent),

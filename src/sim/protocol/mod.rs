@@ -37,8 +37,8 @@ pub use crate::compat::types::sim_protocol::*;
 pub trait Data: Clone + Debug + Eq + Ord + Hash + Send + Sync + 'static {}
 impl<T: Clone + Debug + Eq + Ord + Hash + Send + Sync + 'static> Data for T {}
 
-/// A distributed algorithm as a step function. `self` is the configuration, which steps never
-/// change.
+/// A distributed algorithm, written as a state machine that handles one event at a time. `self` is
+/// the configuration, which handling an event never changes.
 pub trait Protocol: Clone + Debug + Send + Sync + 'static {
     /// Messages between nodes.
     type Msg: Data;
@@ -78,7 +78,7 @@ pub trait Protocol: Clone + Debug + Send + Sync + 'static {
     /// frame.
     fn glance(&self, state: &Self::State) -> NodeStatus;
 
-    /// Returns a node's full report for the inspector, with at most `rows` of the latest log rows.
+    /// Returns a node's detailed state for display, with at most `rows` of its latest log entries.
     fn report(&self, state: &Self::State, rows: usize) -> Report;
 
     /// Returns a service's utilization, or `None` if the node is not a service.
@@ -98,13 +98,14 @@ pub trait Protocol: Clone + Debug + Send + Sync + 'static {
         Vec::new()
     }
 
-    /// Sets a switch by name. Returns whether the protocol has that switch.
+    /// Changes the on/off setting named `switch`. Returns whether the protocol has that setting.
     fn set(&mut self, switch: &str, on: bool) -> bool {
         let found = self.switches().into_iter().find(|(name, _)| *name == switch);
         found.map(|(_, place)| *place = on).is_some()
     }
 
-    /// Returns whether a service's timer represents processing time instead of waiting.
+    /// Returns whether a service's timer models the time spent processing a request, as opposed to
+    /// a timeout or a delay.
     fn works(_timer: &Self::Timer) -> bool {
         false
     }
@@ -160,9 +161,9 @@ pub trait Protocol: Clone + Debug + Send + Sync + 'static {
         None
     }
 
-    /// Flips one bit of a value in the target, chosen by the random number `bit`. Returns `false`
-    /// if there was nothing to flip. The result must stay well-formed, so that parsing would not
-    /// detect it.
+    /// Flips one bit of a value in the given state, disk contents or message. The random number
+    /// `bit` chooses which. Returns `false` if there was nothing to flip. The result must stay
+    /// well-formed, so that parsing would not detect it.
     fn flip(_what: Flip<'_, Self>, _bit: u64) -> bool {
         false
     }
@@ -191,22 +192,23 @@ impl Default for Calls {
 /// Which nodes a client sends a request to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Asks {
-    /// The node that responded last, or another if it does not respond.
+    /// The client sends to the node that responded last, and tries another if that one does not
+    /// respond.
     One,
-    /// One node at first, and all nodes on a retry (PBFT, section 4.1).
+    /// The client sends to one node at first, and to all nodes on a retry (PBFT, section 4.1).
     OneThenAll,
-    /// Every node at once.
+    /// The client sends to every node at once.
     All,
 }
 
 /// Where a bit is flipped.
 #[derive(Debug)]
 pub enum Flip<'a, P: Protocol> {
-    /// In memory.
+    /// The bit is flipped in the node's volatile state.
     State(&'a mut P::State),
-    /// On the disk.
+    /// The bit is flipped in the node's durable state on disk.
     Stable(&'a mut P::Stable),
-    /// In a message, either in transit or in the sender's CPU.
+    /// The bit is flipped in a message, either in transit or in the sender's CPU.
     Msg(&'a mut P::Msg),
 }
 
@@ -222,8 +224,8 @@ pub enum Event<P: Protocol> {
     },
     /// One of this node's timers expired.
     Timeout(P::Timer),
-    /// A client request arrived. The response may be sent in a later step, and the same request may
-    /// arrive more than once.
+    /// A client request arrived. The response may be sent while handling a later event, and the
+    /// same request may arrive more than once.
     Request {
         /// The request ID. Retries differ only in the attempt number.
         call: CallId,
@@ -241,18 +243,18 @@ pub struct WriteId(pub u64);
 /// An effect requested by a node.
 #[derive(Clone, Debug)]
 pub enum Effect<P: Protocol> {
-    /// Sends a message once all preceding saves are durable.
+    /// Sends a message once all preceding disk writes are durable.
     Send {
         /// The recipient.
         to: Address,
         /// The message.
         msg: P::Msg,
     },
-    /// Responds to a client request once all preceding saves are durable.
+    /// Responds to a client request once all preceding disk writes are durable.
     Answer {
         /// The request ID.
         call: CallId,
-        /// The result.
+        /// The result of the request.
         outcome: Outcome,
     },
     /// Writes to the disk.
@@ -261,7 +263,7 @@ pub enum Effect<P: Protocol> {
     Arm(P::Timer, RangeInclusive<Span>),
     /// Disarms a timer, if it is armed.
     Disarm(P::Timer),
-    /// Reports an event to oracles, lessons and the user.
+    /// Records a protocol event in the trace, where property checkers and the UI read it.
     Note(ProtocolEvent),
 }
 
@@ -281,11 +283,11 @@ pub enum MessageClass {
 /// Display metadata for a kind of message. Each kind has one `static`.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct MessageKind {
-    /// The name used in the paper, such as `RequestVote`.
+    /// The name of the message type in the protocol's paper, such as `RequestVote`.
     pub name: &'static str,
     /// The character that represents this kind of message on screen.
     pub glyph: char,
-    /// The message class.
+    /// The purpose of the message: request, reply, liveness probe or control.
     pub nature: MessageClass,
     /// The name of each field whose value a `MessageSummary` of this kind carries, in the same
     /// order.
@@ -335,11 +337,11 @@ pub struct NodeStatus {
     pub role: Role,
     /// The current term, ballot or view.
     pub epoch: u64,
-    /// The node that it considers the leader.
+    /// The node that this node considers the leader, if any.
     pub leader: Option<Address>,
     /// Number of log entries.
     pub length: u64,
-    /// The highest slot known to be decided.
+    /// The highest log index that the node knows to be decided (committed).
     pub decided: u64,
 }
 
@@ -349,19 +351,20 @@ pub struct NodeStatus {
 pub struct Terminology {
     /// Name of the epoch: `term`, `view` or `ballot`.
     pub epoch: &'static str,
-    /// Label for `length`, such as `log`.
+    /// The protocol's label for a node's number of log entries, such as `log`.
     pub length: &'static str,
-    /// Label for `decided`, such as `committed`.
+    /// The protocol's label for a node's highest decided log index, such as `committed`.
     pub decided: &'static str,
-    /// Name of the number that labels a log entry, such as `height`, if it is not the epoch.
+    /// The protocol's name for the number shown with each log entry, such as `height`. Empty if
+    /// entries are labeled with their epoch.
     pub entry: &'static str,
-    /// The phrase displayed when a node learns that a log slot is decided. `#` is replaced by the
-    /// slot number.
+    /// The phrase displayed when a node learns that a log entry is decided. `#` is replaced by the
+    /// entry's index.
     pub settles: &'static str,
-    /// The name of the rows in a node's `Report` that are also shown in the node's box in the
+    /// Selects, by name, the rows of `Report::rows` that are also shown in the node's box in the
     /// cluster diagram.
     pub card: &'static str,
-    /// Protocol-specific names that override `Role::word`.
+    /// Protocol-specific display names for roles, which override the defaults from `Role::word`.
     pub roles: &'static [(Role, &'static str)],
     /// The verb for voting, in the present and past tense: `votes for`, `voted for`.
     pub votes: [&'static str; 2],
@@ -405,7 +408,7 @@ impl Terminology {
 /// One row of a node's log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogRow {
-    /// The slot, starting at 1.
+    /// The entry's log index, starting at 1.
     pub slot: u64,
     /// The epoch in which the entry was proposed.
     pub epoch: u64,
@@ -415,10 +418,10 @@ pub struct LogRow {
     pub decided: bool,
 }
 
-/// A node's full report for the inspector.
+/// A node's detailed state for display: its status, recent log entries and stored data.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Report {
-    /// The status summary.
+    /// A summary of the node's state: role, epoch, leader and log progress.
     pub glance: NodeStatus,
     /// Protocol-specific name and value pairs, in display order.
     pub rows: Vec<(&'static str, String)>,

@@ -1,5 +1,5 @@
-//! The outbox, which collects a step's effects and provides the node's clock, randomness and
-//! signing key.
+//! The outbox, which collects the effects (messages, writes and timers) that a node produces while
+//! it handles an event, and provides the node's clock, randomness and signing key.
 //!
 //! Effects are stored in the form that the kernel reads: messages and timers stay in the outbox
 //! while they are pending, and are referenced by handle. `drain` converts them to `Effect`s for
@@ -20,7 +20,8 @@ use crate::sim::kernel::host::{HostEffect, MessageHandle, StepContext, TimerKey}
 use crate::sim::rng::{Identity, KeyedRng, Purpose};
 use crate::sim::time::{Instant, Span};
 
-/// Collects the effects of a protocol step.
+/// Collects the effects (messages, writes and timers) that a node produces while it handles one
+/// event.
 #[derive(Debug)]
 pub struct Outbox<P: Protocol> {
     me: Address,
@@ -37,15 +38,16 @@ pub struct Outbox<P: Protocol> {
     pub(crate) saves: VecDeque<P::Delta>,
     drained: Vec<Effect<P>>,
     traced: Vec<CallEvent>,
-    /// Whether the protocol has read the node's local clock during this step.
+    /// Whether the protocol has read the node's local clock while handling the current event.
     asked_time: AtomicBool,
-    /// `None` if the node has no software bug; otherwise whether this step activated it.
+    /// `None` if the node has no software bug; otherwise whether handling the current event
+    /// activated the bug.
     bug: Option<bool>,
 }
 
 impl<P: Protocol> Outbox<P> {
-    /// Creates an outbox for one step of a node. `now` is the node's local time, and `last_ticket`
-    /// is the sequence number of its last write.
+    /// Creates an outbox for a node to handle one event. `now` is the node's local time, and
+    /// `last_ticket` is the sequence number of its last disk write.
     pub fn new(
         me: Address,
         now: Instant,
@@ -74,7 +76,7 @@ impl<P: Protocol> Outbox<P> {
         }
     }
 
-    /// Resets the outbox for the next step, keeping its buffers to avoid allocation.
+    /// Resets the outbox for handling the next event, keeping its buffers to avoid allocation.
     #[inline]
     pub(crate) fn reuse(&mut self, at: &StepContext, last_ticket: WriteId) {
         (self.me, self.request) = (at.name, None);
@@ -85,14 +87,14 @@ impl<P: Protocol> Outbox<P> {
         self.next_ticket = WriteId(last_ticket.0 + 1);
     }
 
-    /// Records the request that this step handles, making it available from `signed_request`.
+    /// Records the client request being handled, so that `signed_request` can return it.
     pub fn receive_request(&mut self, call: CallId, op: Op) {
         self.request = Some((call, op));
     }
 
-    /// Returns this step's request with its client's signature, or `None` if the step is not
-    /// handling a request. The result is the same for every attempt. A node can forward it, but
-    /// cannot forge it.
+    /// Returns the client request being handled, with its client's signature, or `None` if the
+    /// current event is not a request. The result is the same for every attempt. A node can forward
+    /// it, but cannot forge it.
     pub fn signed_request(&self) -> Option<Signed<(CallId, Op)>> {
         let (call, op) = self.request?;
         let call = CallId { attempt: 1, ..call };
@@ -110,14 +112,14 @@ impl<P: Protocol> Outbox<P> {
         self.now
     }
 
-    /// Returns whether the protocol read the local clock during this step. If it did, a clock fault
-    /// counts as a cause of the step's effects.
+    /// Returns whether the protocol read the local clock while handling the current event. If it
+    /// did, a clock fault counts as a cause of the resulting effects.
     pub(crate) fn has_read_clock(&self) -> bool {
         self.asked_time.load(Ordering::Relaxed)
     }
 
-    /// Returns whether the node has a software bug. Call it only where the bug changes the result:
-    /// the call activates the fault, which becomes a cause of this step's effects.
+    /// Returns whether the node has a software bug. Call it only if the bug changes the result: the
+    /// call activates the fault, which becomes a cause of the current event's effects.
     pub(crate) fn hits_bug(&mut self) -> bool {
         self.bug = self.bug.map(|_| true);
         self.bug.is_some()
@@ -133,7 +135,7 @@ impl<P: Protocol> Outbox<P> {
         self.monotonic
     }
 
-    /// Returns a random number in `range` from the node's own stream.
+    /// Returns a deterministic random number in `range`, derived from the event being handled.
     pub fn draw(&mut self, range: &RangeInclusive<u64>) -> u64 {
         self.drawn += 1;
         self.chance.number(self.identity.child(u64::MAX - self.drawn), Purpose::Own, range)
@@ -178,14 +180,14 @@ impl<P: Protocol> Outbox<P> {
         self.wants.push(HostEffect::Note(note));
     }
 
-    /// Reports on a call. The report is not an effect, so it changes neither the run nor its
-    /// digest.
+    /// Records an RPC-level event, such as a failed attempt, in the trace. This is purely
+    /// informational: it changes neither the run nor the run's hash.
     pub(crate) fn trace(&mut self, event: CallEvent) {
         self.traced.push(event);
     }
 
-    /// Moves the collected effects to `wants`. An effect's position seeds its randomness, so the
-    /// reports on calls go last.
+    /// Moves the collected effects to `effects`. Trace-only events go last, because each effect's
+    /// position seeds its randomness and must not depend on them.
     #[inline]
     pub(crate) fn hand_over(&mut self, wants: &mut Vec<HostEffect>) {
         if P::SERVICES {
@@ -223,13 +225,14 @@ impl<P: Protocol> Outbox<P> {
         TimerKey(self.keys.insert(timer))
     }
 
-    /// Returns a copy in which all existing handles remain valid. Must be called between steps.
+    /// Clones the stored messages and timers, so that existing handles remain valid in the clone.
+    /// Must not be called while an event is being handled.
     pub(crate) fn fork(&self) -> Self {
         let empty = Outbox::new(self.me, self.now, self.chance, self.identity, WriteId(0));
         Outbox { messages: self.messages.clone(), keys: self.keys.clone(), ..empty }
     }
 
-    /// Replaces the random number generator for later steps.
+    /// Replaces the random number generator for later events.
     pub(crate) fn reseed(&mut self, rng: KeyedRng) {
         self.chance = rng;
     }

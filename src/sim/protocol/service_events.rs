@@ -1,4 +1,4 @@
-//! Trace events of service graphs: the fate of calls and queued messages, and the life cycle of
+//! Trace events of service graphs: the outcomes of calls and queued messages, and the life cycle of
 //! instances.
 //!
 //! A service is identified by the address of its first instance.
@@ -6,7 +6,7 @@
 use crate::sim::address::Address;
 use crate::sim::time::Span;
 
-/// Why an attempt at a call failed.
+/// Why an attempt to call a service failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
 pub enum CallFailure {
@@ -14,11 +14,11 @@ pub enum CallFailure {
     Timeout,
     /// The overall deadline passed.
     Deadline,
-    /// No connection of the caller's pool became free in time. Nothing was sent.
+    /// No connection in the caller's pool became free in time, so the request was never sent.
     PoolTimeout,
-    /// The circuit breaker was open. Nothing was sent.
+    /// The circuit breaker was open, so the request was never sent.
     BreakerOpen,
-    /// No instance was in rotation. Nothing was sent.
+    /// The load balancer had no healthy instance, so the request was never sent.
     NoInstance,
     /// The connection was refused or reset, because the process was not running.
     Refused,
@@ -31,26 +31,26 @@ pub enum CallFailure {
 }
 
 impl CallFailure {
-    /// Returns whether an attempt that fails in this way has always been sent to an instance.
+    /// Returns whether this failure implies that the request was actually sent to an instance.
     pub(crate) const fn is_sent(self) -> bool {
         use CallFailure::{BreakerOpen, Deadline, NoInstance, PoolTimeout};
         !matches!(self, BreakerOpen | Deadline | NoInstance | PoolTimeout)
     }
 }
 
-/// The purpose of a probe.
+/// The kind of health probe, as in Kubernetes: readiness or liveness.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ProbeKind {
-    /// Decides whether the instance receives requests.
+    /// A readiness probe, which decides whether the instance receives requests.
     Readiness,
-    /// Decides whether the instance is restarted.
+    /// A liveness probe, which decides whether the instance is restarted.
     Liveness,
 }
 
-/// Why a probe failed.
+/// Why a readiness or liveness probe failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ProbeFailure {
-    /// No worker became free in time.
+    /// No worker became free to handle the probe before it timed out.
     NoWorker,
     /// All workers were busy and the queue was full.
     QueueFull,
@@ -58,48 +58,48 @@ pub enum ProbeFailure {
     Starting,
     /// The process hung.
     Hung,
-    /// The probe's call to this service failed.
+    /// The probe checks a dependency, and its call to that service failed for the given reason.
     Call(Address, CallFailure),
 }
 
-/// Something that happened to one request, call or message. These events are as frequent as
-/// messages, so only a full trace keeps them.
+/// A trace event about a single request, service call or queued message. These events are as
+/// frequent as network messages, so only a full trace keeps them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
 pub enum CallEvent {
-    /// An attempt failed.
+    /// An attempt to call a dependency failed.
     Failed {
-        /// The dependency.
+        /// The service that was called.
         service: Address,
         /// The instance that the attempt was sent to, if it was sent.
         instance: Option<Address>,
-        /// The reason.
+        /// Why the attempt failed.
         why: CallFailure,
     },
-    /// A slow attempt was sent a second time.
+    /// A call was slow, so the caller sent a second, hedged attempt.
     Hedged {
-        /// The dependency.
+        /// The service that was called.
         service: Address,
     },
-    /// A call failed, so its fallback is called.
+    /// A call to a dependency failed, so the caller called its fallback service instead.
     FellBack {
         /// The dependency that failed.
         from: Address,
-        /// The fallback.
+        /// The service that was called as a fallback.
         to: Address,
     },
     /// A call to an optional dependency failed, so the response will be partial.
     Skipped {
-        /// The dependency.
+        /// The optional dependency that was skipped.
         service: Address,
     },
     /// A request was dropped because its deadline had passed.
     Expired,
-    /// A probe failed.
+    /// A readiness or liveness probe failed.
     ProbeFailed {
-        /// The probe.
+        /// Whether the failed probe checks readiness or liveness.
         probe: ProbeKind,
-        /// The reason.
+        /// Why the probe failed.
         why: ProbeFailure,
     },
     /// A message queue accepted a message.
@@ -117,7 +117,7 @@ pub enum CallEvent {
         /// Time since the message was enqueued.
         age: Span,
     },
-    /// A message was given up after its last allowed delivery.
+    /// A message queue dead-lettered a message after its last allowed delivery.
     DeadLettered,
 }
 
@@ -142,14 +142,14 @@ pub enum InstanceEvent {
     Promoted,
     /// The instance is no longer the primary.
     Demoted {
-        /// Number of its writes that the new primary lacks.
+        /// Number of the old primary's writes that the new primary lacks.
         stranded: u32,
     },
-    /// The instance has published its release.
+    /// The instance has published an update for the instances of other services to download.
     Published,
-    /// These operators carry out one of their actions.
+    /// The operators carried out one of their scripted recovery actions.
     Action {
-        /// The position of the action in their list.
+        /// The index of the action in the operators' list of recovery actions.
         index: u8,
     },
 }
@@ -157,7 +157,7 @@ pub enum InstanceEvent {
 /// How the simulator rejects a request on behalf of a faulty service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Rejection {
-    /// The process is gone, so its host refuses the connection.
+    /// The process is not running, so its host refuses the connection.
     Refused,
     /// The process responds with an error.
     Error,
@@ -166,8 +166,8 @@ pub enum Rejection {
 /// Why a service's process is killed while its host keeps running.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exit {
-    /// A fault killed it.
+    /// An injected fault killed the process.
     Killed,
-    /// It hung, and failed its liveness probe.
+    /// The process hung and failed its liveness probe.
     Hung,
 }

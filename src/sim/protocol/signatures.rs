@@ -49,7 +49,7 @@ pub enum LieKind {
 }
 
 impl LieKind {
-    /// Returns a description to display after the node's name.
+    /// Returns a verb phrase for this behavior, such as `send fabricated values`.
     pub const fn words(self) -> &'static str {
         match self {
             LieKind::Contrary => "send inverted replies",
@@ -68,7 +68,7 @@ pub struct ByzantineSigner {
 }
 
 impl ByzantineSigner {
-    /// Creates a signer for `me` and the colluding nodes in `with`.
+    /// Creates a signer for the Byzantine node `me` and the nodes in `colluders`.
     pub fn new(me: Address, tells: LieKind, with: Vec<Address>) -> ByzantineSigner {
         ByzantineSigner { me, tells, with }
     }

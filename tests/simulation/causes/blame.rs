@@ -24,7 +24,8 @@ fn node(number: u16) -> Target {
     Target::Node(Address::Node(number))
 }
 
-/// Creates a planned fault with times in milliseconds. `scenario` assigns its ID.
+/// Creates a fault that is injected at `at` and healed at `until`, in milliseconds. Its ID is left
+/// empty for `scenario` to assign.
 fn planned(at: u64, until: Option<u64>, fault: FaultSpec) -> PlannedFault {
     let until = until.map(Span::millis);
     PlannedFault { id: String::new(), at: Span::millis(at), until, fault }
@@ -122,7 +123,7 @@ fn schedule(seed: u64, nodes: u16) -> Vec<PlannedFault> {
     (0..count).map(one).collect()
 }
 
-/// Statistics about the causal chains of many runs.
+/// Counts, over many runs, how many faults the root-cause analysis proposes, names and confirms.
 #[derive(Debug, Default)]
 struct Tally {
     episodes: u32,

@@ -19,7 +19,8 @@ fn run_to_end(what: &str) -> Session {
     session
 }
 
-/// Runs a scenario and returns the mechanisms that its chains name.
+/// Runs a scenario and returns the fault-tolerance mechanisms that its cause analyses credit with
+/// containing an error.
 fn names(what: &str) -> BTreeSet<&'static str> {
     let session = run_to_end(what);
     let mut named = BTreeSet::new();

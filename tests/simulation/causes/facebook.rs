@@ -44,8 +44,8 @@ fn first(said: &[(u64, String, &str)], part: &str) -> Option<u64> {
 fn cascade_matches_the_documented_timeline() {
     let said = service_events(&scenario());
     let minute = |part| first(&said, part).unwrap_or_else(|| panic!("nothing of {part}: {said:?}"));
-    // In minutes after 15:30. The documented times are 15:38, 15:40 to 15:52, and 16:10 at the
-    // latest.
+    // Times are in minutes after 15:30. The documented times are 15:38 for the backbone, 15:40 to
+    // 15:52 for DNS, and 16:10 at the latest for the engineers' tools.
     assert_eq!(minute("backbone"), 8);
     let sites = said.iter().filter(|(_, who, _)| who == "dns").map(|(at, ..)| at / 1_000_000);
     let sites: Vec<u64> = sites.collect();

@@ -1,5 +1,5 @@
-//! Checks that explanations contain the step that connects fault and failure, and no step that
-//! belongs to another fault.
+//! Checks that the explanation of a failure names the intermediate error that connects it to its
+//! fault, and no error caused by an unrelated fault.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,8 @@ pub fn run(what: &str, seed: u64) -> Session {
     session
 }
 
-/// Returns the chain of the first episode that `property` represents.
+/// Returns the causal chain for the first group of related findings whose main finding violates
+/// `property`.
 pub fn explained(session: &Session, property: &str) -> Chain {
     let found = episodes(session).into_iter().find(|it| it.finding.property == property);
     let episode = found.unwrap_or_else(|| panic!("the run breaks `{property}`"));
@@ -81,14 +82,16 @@ fn the_key_step_is_named_and_steps_are_in_time_order() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
 }
 
-/// Writes a ten-second scenario. Each fault is its fields after the ID.
+/// Returns the RON text of a ten-second scenario. Each string in `faults` holds the fields of one
+/// fault, except its ID.
 pub fn scenario(settings: &str, faults: &[&str]) -> String {
     let faults = (1..).zip(faults).map(|(id, fault)| format!("(id: \"f{id}\", {fault})"));
     let faults = faults.collect::<Vec<_>>().join(", ");
     format!("Scenario(title: \"a test\", until: \"10s\", {settings}, faults: [{faults}])")
 }
 
-/// Asserts which faults are blamed for `property`, and returns the explanation.
+/// Runs the scenario in `text`, asserts that exactly `faults` are blamed for violating `property`,
+/// and returns the explanation.
 #[track_caller]
 pub fn told(text: &str, property: &str, faults: &[u32]) -> String {
     let session = run(text, 1);
@@ -143,7 +146,8 @@ fn a_slow_disk_matters_once_every_quorum_needs_it() {
     assert!(told.contains("has a slow disk, and every quorum (2 of 3)"), "{told}");
 }
 
-/// Writes a service graph in which `api` depends on `db` in the given way.
+/// Returns the RON text of a scenario with the services `users`, `api` and `db`, given the settings
+/// of `api` and one fault.
 pub fn services(api: &str, fault: &str) -> String {
     format!(
         r#"Scenario(title: "a test", until: "60s", faults: [(id: "f", {fault})], protocol: Mesh({{

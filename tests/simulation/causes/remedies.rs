@@ -1,4 +1,5 @@
-//! Tests of errors, remedies and failure probability over time, on scenarios with a known cause.
+//! Tests of cause analysis on scenarios with a known cause: the errors that it lists, the
+//! mitigations that it suggests, and its estimate of failure probability over time.
 
 use faultlab::causes::counterfactual::remedies;
 use faultlab::causes::{
@@ -23,7 +24,8 @@ fn run_until(mut session: Session, seconds: u64) -> Session {
     session
 }
 
-/// Returns the causal chain of the first episode that is more than a deviation.
+/// Returns the causal chain of the run's first failure or invariant violation, ignoring tolerated
+/// errors.
 fn chain(session: &Session) -> Chain {
     let failed = episodes(session).into_iter().find(|e| e.finding.grade != Severity::Deviation);
     let episode = failed.expect("something failed");

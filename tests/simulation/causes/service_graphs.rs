@@ -1,8 +1,10 @@
-//! Checks that the explanations of well-known outages in service graphs name their mechanism.
+//! Checks that the explanations of well-known outage patterns in service graphs, such as a pool
+//! deadlock, say how the failure arose.
 
 use super::key_steps::told;
 
-/// Explains the violation of `property` in a graph with one fault, or none if `fault` is empty.
+/// Runs a service graph with one fault (or none if `fault` is empty), and returns the explanation
+/// of why `property` was violated.
 fn explained(services: &str, fault: &str, property: &str) -> String {
     let (faults, blamed) = match fault {
         "" => (String::new(), &[][..]),
@@ -75,7 +77,7 @@ fn a_failure_without_a_fault_names_the_call_that_is_too_slow() {
     let many = r#""users": (rate: "10/s", depends_on: {"web": (timeout: "300ms")}),
         "web": (depends_on: {"db": (per_request: 12)}), "db": (service_time: "20ms")"#;
     names(&explained(many, "", "served"), &["12 calls to db, one after another"]);
-    // e^-2 is 13.5%.
+    // Service times are exponential with a mean of 500 ms, so e^-2 = 13.5% exceed the 1 s timeout.
     let one = r#""users": (rate: "30/s", depends_on: {"web": (timeout: "1s")}),
         "web": (service_time: "500ms")"#;
     names(&explained(one, "", "served"), &["exceeds that in 14% of calls"]);

@@ -1,4 +1,4 @@
-//! The wording of a finding never changes its explanation.
+//! Checks that cause analysis does not depend on the display text of findings.
 
 use faultlab::causes::{CauseAnalysis, Chain, episodes};
 use faultlab::lab::scenario::builtin;
@@ -6,7 +6,8 @@ use faultlab::lab::{Session, read_scenario};
 use faultlab::oracles::Finding;
 use faultlab::sim::Instant;
 
-/// Replaces a text by one that names no node or request, but still identifies the finding.
+/// Returns a copy of the finding whose text is a placeholder that names no node or request, but is
+/// still unique.
 fn reworded(finding: &Finding) -> Finding {
     Finding { text: format!("<{} {}>", finding.property, finding.event.0), ..finding.clone() }
 }

@@ -23,8 +23,8 @@ fn assert_within(share: f64, found: f64, expected: f64, what: &str) {
     assert!(off <= share, "{what}: {found} is {:.1}% off {expected}", off * 100.0);
 }
 
-/// Figure 16: medians and means are within 15%, the 99th percentile is within 40%, and no election
-/// takes less than half the shortest timeout.
+/// Compares with figure 16 of the Raft paper: medians and means are within 15%, the 99th percentile
+/// is within 40%, and no election takes less than half the shortest timeout.
 #[test]
 fn election_times_match_published_results() {
     let ranges = "timeout_ms=150..155;150..175;150..200;150..300;12..24";
@@ -59,8 +59,8 @@ fn the_narrower_the_timeouts_the_longer_the_election() {
     assert_eq!(equal.rows[0].number("median_ms"), None);
 }
 
-/// Nine servers behave like five (§9.3). If latency is as long as the timeouts, no leader is
-/// elected for a long time.
+/// Nine servers elect a leader about as fast as five (Raft paper, §9.3). If latency is as long as
+/// the timeouts, no leader is elected for a long time.
 #[test]
 fn elections_follow_their_parameters() {
     let median = |settings: &[&str]| {
@@ -80,8 +80,8 @@ fn elections_follow_their_parameters() {
     assert!(apart > usual + 10.0, "a crash soon after a heartbeat is noticed later: {apart}");
 }
 
-/// The dissertation's formula (§9.2) is exact for this setup, so results are within 3.5 standard
-/// errors at every cluster size.
+/// The split vote formula in Ongaro's dissertation (§9.2) is exact for this setup, so results are
+/// within 3.5 standard errors at every cluster size.
 #[test]
 #[ignore = "a long sweep"]
 fn split_vote_rate_matches_the_formula() {
@@ -119,8 +119,8 @@ fn split_vote_rate_matches_the_formula() {
     }
 }
 
-/// There is no formula for latencies from 0.1 to 0.2 of the timeout range. The dissertation gives
-/// about 16% and 40% for one and two failed servers of five.
+/// There is no formula for latencies that vary from 0.1 to 0.2 of the timeout range. Ongaro's
+/// dissertation gives split vote rates of about 16% and 40% for one and two failed servers of five.
 #[test]
 fn split_vote_rate_matches_published_results() {
     for (failed, expected) in [("failed=1", 0.16), ("failed=2", 0.40)] {
@@ -187,7 +187,8 @@ fn adversarial_scheduler_prevents_a_decision() {
     }
 }
 
-/// Runs with a random scheduler also decide in large clusters, where a round takes more steps.
+/// Paxos and Raft also decide under a random scheduler in large clusters, where a round takes more
+/// message deliveries.
 #[test]
 fn random_scheduler_decides_in_large_clusters() {
     for protocol in ["protocol=paxos", "protocol=raft"] {
@@ -248,15 +249,15 @@ fn atomic_commit_message_complexity() {
     }
 }
 
-/// A lock is held for at least a round trip. If the coordinator crashes during it, the lock is held
-/// until the coordinator restarts. With cooperative termination a transaction blocks only if all
-/// participants are in doubt, and with three-phase commit none blocks.
+/// A participant holds its lock for at least a round trip. If the coordinator crashes meanwhile,
+/// the lock is held until the coordinator restarts. With cooperative termination a transaction
+/// blocks only if all participants are in doubt, and with three-phase commit none blocks.
 #[test]
 fn locks_are_held_until_coordinator_recovery_or_termination() {
     let rows = run("commit-blocking", 60, 3, &["loss=0.1"]).rows;
     let [alone, cooperative, three] = &rows[..] else { panic!("{rows:?}") };
     for row in &rows {
-        // A round trip at the minimum latency of 5 ms.
+        // The lock is held for at least one round trip at the minimum latency of 5 ms.
         assert!(number(row, "hold_min_ms") >= 10.0, "{row:?}");
         assert!(number(row, "struck") > 50.0, "{row:?}");
     }
@@ -264,13 +265,14 @@ fn locks_are_held_until_coordinator_recovery_or_termination() {
     assert!(number(cooperative, "helpless") > 0.0, "{cooperative:?}");
     assert_eq!(number(cooperative, "blocked"), number(cooperative, "helpless"), "{cooperative:?}");
     assert_eq!(number(three, "blocked"), 0.0, "{three:?}");
-    // The first decision request answered after the restart releases the lock.
+    // Once the coordinator restarts, a blocked participant's next decision request releases its
+    // lock.
     assert!(number(alone, "freed_median_ms") <= 250.0, "{alone:?}");
 }
 
-/// A burst below the threshold always clears and one at the threshold never does, although the
-/// service could handle either in twenty seconds. With cancellation or backoff, bursts of any size
-/// clear.
+/// A burst of 350 requests always clears, but one of 400 causes a retry storm that never does,
+/// although the service could handle either in twenty seconds. With cancellation or backoff, bursts
+/// of any size clear.
 #[test]
 fn burst_at_the_threshold_causes_a_permanent_retry_storm() {
     let outcome = run("retry-storm", 4, 1, &["burst=350;400"]);
@@ -300,8 +302,8 @@ fn common_cause_failures_limit_the_benefit_of_replication() {
     assert_eq!(outcome.published.expect("the arithmetic was worked out").rows.len(), 4);
 }
 
-/// OM(m) takes (n−1) + (n−1)(n−2) + … messages per order (Lamport, Shostak and Pease 1982). The
-/// signed variant takes no more.
+/// The oral messages algorithm OM(m) takes (n−1) + (n−1)(n−2) + … messages per order (Lamport,
+/// Shostak and Pease 1982). The signed variant takes no more.
 #[test]
 fn generals_message_complexity() {
     for (nodes, messages) in [(4, 9.0), (7, 156.0), (10, 3_609.0)] {
@@ -340,8 +342,8 @@ fn phi_threshold_trades_false_suspicions_for_detection_time() {
     assert_eq!(forms.len(), 4, "the fixed timeout stands beside them: {forms:?}");
 }
 
-/// If both sides of a partition accept writes, divergence equals write rate times duration. If only
-/// one side does, there is none.
+/// If both sides of a partition accept writes, the number of divergent writes equals the write rate
+/// times the partition's duration. If only one side does, there are none.
 #[test]
 fn divergence_is_rate_times_duration_or_nothing() {
     let rows = run("divergence", 10, 5, &["cut_s=1;4"]).rows;
@@ -357,8 +359,8 @@ fn divergence_is_rate_times_duration_or_nothing() {
     }
 }
 
-/// One proposal to n − 1 nodes and two votes from each of n nodes to n − 1 others, in five message
-/// delays.
+/// Tendermint sends one proposal to n − 1 nodes and two votes from each of n nodes to n − 1 others,
+/// and decides in five message delays.
 #[test]
 fn tendermint_message_complexity() {
     for n in [4, 5, 6, 7, 10, 13] {
@@ -371,8 +373,9 @@ fn tendermint_message_complexity() {
     }
 }
 
-/// 8(n − 1) messages in nine message delays: prepare, pre-commit, commit and decide, a vote for
-/// each of the first three, and a new-view message from each replica to the next leader.
+/// `HotStuff` sends 8(n − 1) messages in nine message delays: prepare, pre-commit, commit and
+/// decide, a vote for each of the first three, and a new-view message from each replica to the next
+/// leader.
 #[test]
 fn hotstuff_message_complexity() {
     for n in [4, 5, 6, 7, 10, 13] {

@@ -59,7 +59,8 @@ fn applied_primitives(records: &[Record]) -> Vec<FaultPrimitive> {
     records.iter().filter_map(primitive).collect()
 }
 
-/// A crash that has to wait for a leader still lasts its full duration.
+/// A crash that targets the next leader is deferred until an election, but the node still stays
+/// down for the full duration.
 #[test]
 fn crash_duration_starts_when_it_takes_effect() {
     let down = Span::millis(700);
@@ -135,8 +136,8 @@ fn asymmetric_partition_drops_one_direction() {
     }
 }
 
-/// A forgetful disk has no effect until the node crashes. It then loses writes even if the crash
-/// alone would not.
+/// A disk that does not honour fsync has no effect until the node crashes. It then loses writes
+/// even if the crash alone would not.
 #[test]
 fn forgetful_disk_is_latent_until_a_crash() {
     let crash = crash(CrashDurability::Durable);
@@ -225,8 +226,7 @@ fn client_requests_are_independent_of_faults() {
     assert_eq!(quiet, hurt);
 }
 
-/// A leak stays on its original node even if the leader changes, and has no effect while it is
-/// latent.
+/// A memory leak has no effect at first, and stays on its original node even if the leader changes.
 #[test]
 fn a_leak_is_latent_then_gray_then_complete_at_the_node_where_it_began() {
     let spec = |latent, gray| FaultSpec::Leak {
@@ -259,7 +259,7 @@ fn a_leak_is_latent_then_gray_then_complete_at_the_node_where_it_began() {
     assert_eq!(state_changes(&records).last(), Some(&died), "then it dies");
 }
 
-/// Only messages between clients and nodes are lost.
+/// A gray link fault drops only messages between clients and nodes, not those between nodes.
 #[test]
 fn a_gray_link_spares_the_peers() {
     let all = Target::Nodes((1..=5).map(Address::Node).collect());

@@ -10,7 +10,7 @@ use faultlab::oracles::{Severity, State};
 use faultlab::sim::rng::mix;
 use faultlab::sim::{Address, Instant, Span, TraceLevel};
 
-/// Number of fault mixes per protocol configuration.
+/// Number of random fault schedules to run per protocol configuration.
 const MIXES: u64 = 40;
 /// Duration of each run.
 const UNTIL: Span = Span::secs(8);
@@ -38,7 +38,7 @@ const SAFE: [Setting; 9] = [
     setting("HotStuff()", (4, 10)),
     setting("TwoPhaseCommit()", (2, 7)),
     setting("PrimaryBackup(fencing: true)", (3, 6)),
-    // No retries: a retry at another coordinator would be a second write.
+    // Disable retries, because a retry at another coordinator would be a second write.
     Setting {
         protocol: "QuorumStore(ask_first: true, wait_for_repair: true)",
         nodes: (1, 7),
@@ -58,12 +58,14 @@ const CONDITIONAL: [Setting; 8] = [
     setting("PhiAccrual()", (2, 8)),
 ];
 
-/// Fault classes added to the default benign schedule.
+/// Fault classes, one of which is added to each schedule of crashes, omissions, timing faults and
+/// partitions.
 const EXTRA_CLASSES: [&str; 3] = ["gray", "overload", "correlated"];
-/// Fault classes that can violate safety, used only in tests that do not check it.
+/// Fault classes that can violate safety. They are used only in tests that do not check safety.
 const UNSAFE_CLASSES: [&str; 3] = ["byzantine", "silent corruption", "configuration"];
 
-/// Builds the scenario for a seed, with a random fault mix that includes one class from `besides`.
+/// Builds the scenario for a seed, with a random fault schedule that includes one fault from a
+/// class in `extra_classes`.
 fn mixed(setting: &Setting, seed: u64, besides: &[&str]) -> Scenario {
     let (fewest, most) = setting.nodes;
     let nodes = fewest + (mix(seed) % u64::from(most - fewest + 1)) as u16;
@@ -79,7 +81,8 @@ fn mixed(setting: &Setting, seed: u64, besides: &[&str]) -> Scenario {
     };
     scenario.until = UNTIL;
     let more = besides[(mix(seed ^ 2) % besides.len() as u64) as usize];
-    // The general schedule needs at least two nodes. A single node only crashes and restarts.
+    // Partitions and link faults need at least two nodes, so a single node only crashes and
+    // restarts.
     let only = (nodes == 1).then_some("crash-recovery");
     for (only, strikes, salt) in [(only, 3, 0), (only.or(Some(more)), 1, 7)] {
         let fault_mix = FaultMix {
@@ -154,8 +157,8 @@ fn every_mix_runs_deterministically_without_panicking() {
     }
 }
 
-/// Checks that the mixes are harsh enough: some of them break each deliberately unsafe
-/// configuration.
+/// Checks that the random fault schedules are harsh enough: each deliberately unsafe configuration
+/// violates safety under some of them.
 #[test]
 fn mixes_break_unsafe_configurations() {
     let broken_by = |protocol, nodes, mechanisms| {

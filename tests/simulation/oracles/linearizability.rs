@@ -1,4 +1,5 @@
-//! Differential tests of the linearizability checker, and tests of forking an oracle set.
+//! Differential tests of the linearizability checker, and tests that a cloned set of property
+//! checkers (oracles) behaves like the original.
 //!
 //! The checker is compared with two independent ones: `porcupine-rs`, and a brute-force search that
 //! is obviously correct but only feasible for a few operations.
@@ -39,7 +40,7 @@ struct Shape {
     clients: u16,
     keys: u64,
     calls: usize,
-    /// Percent chance that a client abandons its open request at each of its steps.
+    /// Percent chance that a client abandons its outstanding request each time it is scheduled.
     give_up_percent: u64,
 }
 
@@ -209,7 +210,8 @@ fn some_order_explains(history: &[Operation]) -> bool {
     from(&history.iter().collect::<Vec<_>>(), &BTreeMap::new())
 }
 
-/// Returns the history as it was known just after `event`.
+/// Truncates a history just after `event`: later operations are removed, and later responses are
+/// treated as not yet received.
 fn known_at(history: &[Operation], event: EventId) -> Vec<Operation> {
     let begun = history.iter().filter(|operation| operation.called <= event);
     begun
@@ -220,7 +222,8 @@ fn known_at(history: &[Operation], event: EventId) -> Vec<Operation> {
         .collect()
 }
 
-/// The checker agrees with porcupine on thousands of histories, with many of each verdict.
+/// Our linearizability checker agrees with `porcupine-rs` on thousands of histories, including many
+/// linearizable and many non-linearizable ones.
 #[test]
 #[ignore = "a long sweep"]
 fn the_checker_agrees_with_porcupine() {
@@ -410,7 +413,7 @@ fn random_protocol_event(
     }
 }
 
-/// Returns a message record, which oracles must ignore.
+/// Returns a copy of `record` turned into a message send, which the property checkers must ignore.
 fn noise(record: &Record) -> Record {
     static KIND: MessageKind =
         MessageKind { name: "noise", glyph: '~', nature: MessageClass::Probe, fields: &[] };
@@ -418,8 +421,8 @@ fn noise(record: &Record) -> Record {
     Record { who: Some(Address::Node(2)), what, ..record.clone() }
 }
 
-/// An oracle set forked at any point gives the same signals as an unforked one, regardless of what
-/// its parent observes later and of whether messages are traced.
+/// A set of property checkers that is cloned at any point reports the same findings as one that
+/// never was, regardless of what the original observes later and of whether messages are traced.
 #[test]
 fn forked_oracle_set_gives_the_same_signals() {
     let mut heard: BTreeSet<&'static str> = BTreeSet::new();

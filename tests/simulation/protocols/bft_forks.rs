@@ -8,13 +8,13 @@ use faultlab::lab::{Trial, read_scenario};
 use faultlab::oracles::{State, Verdict};
 use faultlab::sim::{Address, EventKind, Instant, ProtocolEvent, TraceLevel};
 
-/// Maximum number of records per run, which detects endless message loops.
+/// Maximum number of trace records per run. Exceeding it indicates an endless message loop.
 const RECORDS_MAX: usize = 400_000;
 
 /// The result of a run.
 struct Run {
     verdicts: Vec<Verdict>,
-    /// Nodes accused by an honest node.
+    /// Nodes that an honest node has accused of Byzantine behaviour.
     accused: BTreeSet<Address>,
 }
 

@@ -10,7 +10,7 @@ use faultlab::oracles::{State, Verdict};
 use faultlab::sim::rng::mix;
 use faultlab::sim::{Instant, TraceLevel};
 
-/// Number of seeds, and of random fault schedules, for each matrix cell.
+/// Number of seeds, and of random fault schedules, for each scenario in the fault tolerance matrix.
 const CELL_SEEDS: u64 = 12;
 
 /// Runs a scenario to its end and returns the verdicts.
@@ -76,8 +76,8 @@ fn random_scenario(protocol: &str, seed: u64) -> Scenario {
     ))
 }
 
-/// Describes the violations of the properties in `never` and the faults of the run, if there are
-/// any violations.
+/// If the run violates any of `properties`, returns a description of the violations and of the
+/// injected faults.
 fn wrong(scenario: &Scenario, seed: u64, never: &[&str]) -> Option<String> {
     let verdicts = play(scenario, seed);
     let bad: Vec<String> = verdicts
@@ -117,8 +117,9 @@ fn hotstuff_survives_faults_within_its_tolerance() {
     check_random_schedules("HotStuff", &never, 0..120);
 }
 
-/// Each cell has its expected outcome with every seed. Tolerated faults are also tolerated at other
-/// times and in random schedules of their class.
+/// Each Tendermint and `HotStuff` scenario in the fault tolerance matrix has its expected outcome
+/// with every seed. Tolerated faults are also tolerated at other times and in random schedules of
+/// their class.
 #[test]
 #[ignore = "a long sweep"]
 fn matrix_cells_are_as_expected_for_many_seeds() {

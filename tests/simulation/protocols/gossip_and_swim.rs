@@ -27,7 +27,8 @@ fn assert_within(share: f64, found: f64, expected: f64, what: &str) {
     assert!(off <= share, "{what}: {found} is {:.1}% off {expected}", off * 100.0);
 }
 
-/// Tables 1 and 2: traffic is within 3% plus rounding, and the last cycle within 6%. The residue is
+/// Compares with tables 1 and 2 of Demers et al. (1987): traffic is within 3% plus rounding, and
+/// the time of the last delivery within 6%. The residue (the fraction of nodes never reached) is
 /// within 10% if it is large enough to measure with this few trials.
 #[test]
 #[ignore = "a long sweep"]
@@ -38,8 +39,8 @@ fn rumour_residue_matches_published_results() {
         assert_eq!((found.len(), published.len()), (5, 5));
         for (row, line) in found.iter().zip(&published) {
             let k = number(row, "k");
-            // In table 2, a rumour with k = 1 dies out after about forty messages, so the result is
-            // noisy.
+            // In table 2 of Demers et al., a rumour with k = 1 dies out after about forty messages,
+            // so the result is noisy.
             let lucky = k < 1.5 && variant[0] == "counts=blind";
             let share = if k < 3.5 { 0.1 } else { 0.35 };
             let what = |column: &str| format!("{column}, {}, k = {k}", variant[0]);
@@ -49,15 +50,15 @@ fn rumour_residue_matches_published_results() {
                 let off = (traffic - number(line, "traffic")).abs();
                 assert!(off <= traffic * 0.03 + 0.05, "{}: {traffic}", what("traffic"));
                 assert_within(0.06, number(row, "t_last"), number(line, "t_last"), &what("t_last"));
-                // All push variants satisfy s = e^-m.
+                // In all push variants, the residue s and the traffic per node m satisfy s = e^-m.
                 assert_within(0.25, number(row, "exp_minus_traffic"), residue, &what("law"));
             }
         }
     }
 }
 
-/// The naive interpretation of the rules matches the paper's differential equation, but not its
-/// table.
+/// If nodes act on a rumour as soon as they receive it, the residue matches the differential
+/// equation in Demers et al. (1987), but not the paper's table.
 #[test]
 fn immediate_updates_match_the_differential_equation() {
     let (found, published) = rows("rumour", 60, &["knows=now", "k=1;2;3"]);
@@ -87,7 +88,8 @@ fn anti_entropy_converges_in_logarithmic_time() {
     }
 }
 
-/// The formula for the time to first detection is exact, and tends to e/(e-1).
+/// The mean time until SWIM first detects a crash matches the exact formula, which tends to e/(e-1)
+/// protocol periods.
 #[test]
 fn crash_detection_time_matches_the_formula() {
     let (found, published) = rows("swim", 1_200, &["periods=1"]);
@@ -163,8 +165,9 @@ fn is_violated(scenario: &Scenario, seed: u64, property: &str) -> bool {
     found.expect("it is judged").state == State::Violated
 }
 
-/// Suspicion cuts the false deaths of slow nodes to a fifth or less, but does not prevent them. A
-/// node that pauses for longer than the suspicion timeout is declared dead.
+/// SWIM's suspicion mechanism cuts the number of slow nodes falsely declared dead to a fifth or
+/// less, but not to zero. A node that pauses for longer than the suspicion timeout is still
+/// declared dead.
 #[test]
 fn suspicion_reduces_false_deaths_of_slow_nodes() {
     let pauses = |lasts: &str| {
@@ -188,8 +191,8 @@ fn suspicion_reduces_false_deaths_of_slow_nodes() {
     assert_eq!(buried("Swim()", "9s"), 20, "longer than a suspicion lasts");
 }
 
-/// A partition may drop all gossip about a suspect. The suspecting node probes it again in time, so
-/// a partition that heals before the suspicion timeout causes no false death.
+/// A partition may drop all gossip about a suspected node. The suspecting node probes it again in
+/// time, so a partition that heals before the suspicion timeout gets no node declared dead.
 #[test]
 fn partition_shorter_than_the_suspicion_timeout_causes_no_false_death() {
     let cut = "(id: \"cut\", at: \"3s\", until: \"4s\", fault: Partition(kind: Complete, isolate: \
@@ -200,8 +203,8 @@ fn partition_shorter_than_the_suspicion_timeout_causes_no_false_death() {
     }
 }
 
-/// A thousand nodes must be cheap enough for the interactive lab. The bound is on events rather
-/// than time, so that it does not depend on the machine.
+/// Simulating a thousand nodes must be cheap enough for interactive use. The test bounds the number
+/// of events rather than the time, so that it does not depend on the machine.
 #[test]
 fn events_per_node_are_independent_of_cluster_size() {
     for (protocol, most) in [("Gossip()", 12.0), ("Swim()", 22.0)] {

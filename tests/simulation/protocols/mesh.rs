@@ -12,7 +12,7 @@ use faultlab::sim::{
     Address, ClientReport, DropReason, EventKind, Instant, Record, Span, TraceLevel,
 };
 
-/// Seeds for which the expectations must hold.
+/// The seeds with which each scenario is run. Its expected outcome must hold for all of them.
 const SEEDS: std::ops::RangeInclusive<u64> = 1..=5;
 
 fn text(name: &str) -> &'static str {
@@ -82,7 +82,8 @@ fn erlang_c(load: f64, workers: u32) -> f64 {
     last / ((0..workers).map(term).sum::<f64>() + last)
 }
 
-/// M/M/4: 150 requests per second with a mean service time of 20 ms.
+/// Models an M/M/4 queue: four workers, and 150 requests per second with a mean service time of 20
+/// ms.
 #[test]
 fn latency_and_utilisation_match_queueing_theory() {
     let parts = "\"users\": (calls: \"150/s\", needs: {\"db\": ()}),
@@ -103,8 +104,8 @@ fn latency_and_utilisation_match_queueing_theory() {
     near(busy.sum::<u64>() as f64 / looks as f64, load);
 }
 
-/// Little's law for two request kinds. Per second, 75 ordinary requests take 4 ms each, and 25
-/// reports take 100 ms and call the archive twice.
+/// Checks the mean latency of a mix of two request types. Per second, 75 ordinary requests take 4
+/// ms each, and 25 reports take 100 ms and call the archive twice.
 #[test]
 fn request_kind_sets_the_service_time_in_every_service() {
     let parts = "\"users\": (calls: \"100/s\", asks: {\"report\": 0.25}, needs: {\"web\": ()}),
@@ -117,7 +118,8 @@ fn request_kind_sets_the_service_time_in_every_service() {
     near(took, 0.75 * 4.0 + 0.25 * (100.0 + 2.0 * 50.0));
 }
 
-/// M/M/2/6: 100 requests per second of 40 ms each are twice the capacity of two workers.
+/// Models an M/M/2/6 queue: 100 requests per second of 40 ms each are twice the capacity of two
+/// workers.
 #[test]
 fn bounded_queue_rejection_rate_matches_theory() {
     let parts = "\"users\": (calls: \"100/s\", needs: {\"search\": ()}),
@@ -178,7 +180,8 @@ fn retries_sustain_an_outage_only_above_database_capacity() {
     }
 }
 
-/// Returns the `what_if` entries of a file whose expectations are not met.
+/// Runs each variation in a scenario file's `what_if` list, and describes those that do not have
+/// their expected outcome.
 fn unmet_what_ifs(text: &str) -> Vec<String> {
     let described = read_described("test", text).unwrap_or_else(|report| panic!("{report}"));
     let unmet = described.what_if.iter().filter(|what_if| !what_if.is_met(1));
@@ -225,7 +228,8 @@ fn documented_examples_meet_their_expectations() {
     assert_eq!(state(&play(&start, 1, TraceLevel::Milestones, |_| {}), "served"), State::Held);
 }
 
-/// Each error has a location and, for a typo, a suggestion.
+/// Each validation error in a service graph points at its source location and, for a typo, suggests
+/// a correction.
 #[test]
 fn invalid_mesh_is_reported_with_its_location() {
     let found = |from: &str, to: &str| {

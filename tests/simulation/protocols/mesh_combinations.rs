@@ -1,5 +1,5 @@
-//! Runs random service graphs that combine all rules with random faults, and checks that no worker
-//! or connection is ever leaked.
+//! Runs random service graphs that combine all optional features (pools, hedging, autoscaling and
+//! so on) with random faults, and checks that no worker or connection is ever leaked.
 
 use std::fmt::Write;
 use std::ops::ControlFlow;
@@ -19,7 +19,8 @@ impl Random {
         mix(self.0) % bound
     }
 
-    /// Takes at most one setting from each group, and usually none.
+    /// Picks at most one RON setting at random from each group of alternatives, usually none, and
+    /// joins them.
     fn settings(&mut self, groups: &[&[&str]]) -> String {
         let mut pick = |group: &&[&str]| {
             let index = self.below(group.len() as u64 * 3) as usize;
@@ -133,7 +134,8 @@ fn every_request_ends_and_frees_its_workers_and_connections() {
             ControlFlow::Continue(())
         });
         assert_eq!(open, 0, "{text}");
-        // Retries around a cycle can leave a message queue more work than it finishes in the run.
+        // Skip graphs that are still busy: retries around a dependency cycle can give a message
+        // queue more work than it can finish before the run ends.
         if last_request > Instant(scenario.until.0 - 5_000_000) && text.contains("message_queue") {
             still_busy += 1;
             continue;

@@ -1,4 +1,5 @@
-//! Tests each optional rule of a service graph against a closed form or an independent calculation.
+//! Tests each optional feature of a service graph (retries, deadlines, hedging, autoscaling and so
+//! on) against a closed form or an independent calculation.
 
 use std::collections::BTreeMap;
 use std::ops::{ControlFlow, Range};
@@ -11,7 +12,8 @@ use faultlab::sim::{
     Outcome, ProbeFailure, ProtocolEvent, Sim, TraceLevel,
 };
 
-/// Writes a graph with negligible network latency. Each fault is its schedule and its `fault`.
+/// Returns the RON text of a service graph scenario with negligible network latency. Each string in
+/// `faults` holds the fields of one fault, except its ID.
 fn text(services: &str, faults: &[&str], until: u32) -> String {
     let faults = faults.iter().enumerate().map(|(id, fault)| format!("(id: \"f{id}\", {fault})"));
     let faults = faults.collect::<Vec<_>>().join(", ");
@@ -80,7 +82,7 @@ fn run(services: &str, faults: &[&str], until: u32) -> Run {
 const ALWAYS: Range<f64> = 0.0..f64::MAX;
 
 impl Run {
-    /// Returns the fraction of the requests that began in a period and failed.
+    /// Returns the fraction that failed among the requests that began in `period`, in seconds.
     fn failed(&self, period: Range<f64>) -> f64 {
         let within = self.requests.iter().filter(|it| period.contains(&it.began));
         mean(within.map(|it| f64::from(it.outcome.is_none())))
@@ -96,7 +98,7 @@ impl Run {
         all[(all.len() - 1) * percent / 100]
     }
 
-    /// Returns the calls that a node received for each request of the users.
+    /// Returns the average number of calls that a node received per user request.
     fn calls_per_request(&self, node: u16) -> f64 {
         self.received.get(&node).unwrap_or(&0.0) / self.requests.len() as f64
     }
@@ -130,7 +132,8 @@ fn is_zero(found: f64) {
     assert!(found.abs() < f64::EPSILON, "{found} is not 0");
 }
 
-/// Writes the graph `users → api → db`, with the settings of the second call and of `db`.
+/// Returns the RON text of the service graph `users → api → db`. `call` configures the call from
+/// `api` to `db`, and `db` configures the database.
 fn chain(rate: u32, call: &str, db: &str) -> String {
     format!(
         r#""users": (rate: "{rate}/s", depends_on: ["api"]),
@@ -207,14 +210,16 @@ fn a_deadline_bounds_all_attempts_and_the_calls_below_it() {
     near(unbounded.percentile_millis(100), 5_000.0);
     let bounded = run(&graph(r#"deadline: "2500ms""#), &hang, 200);
     near(bounded.percentile_millis(100), 2_500.0);
-    // Each request makes three attempts instead of five, and the third is cut short.
+    // With the deadline, each request makes three attempts instead of five, and only two of them
+    // run into their own timeout.
     near(
         bounded.failures(CallFailure::Timeout),
         unbounded.failures(CallFailure::Timeout) * 2.0 / 5.0,
     );
 }
 
-/// A 20 s pause leaves 1,600 requests in the queue, which drains at 100 − 80 a second.
+/// A 20 s pause leaves 1,600 requests in the queue, which then drains at only 20 per second (a
+/// capacity of 100 minus 80 arrivals) unless expired requests are dropped.
 #[test]
 fn expired_requests_are_dropped_so_a_backlog_ends_with_its_cause() {
     let graph = |call: &str| {
@@ -229,7 +234,7 @@ fn expired_requests_are_dropped_so_a_backlog_ends_with_its_cause() {
     assert!(run(&graph("deadline"), &pause, 70).failed(33.0..60.0) < 0.02);
 }
 
-/// The maximum of n exponential times has the mean of one, times the nth harmonic number.
+/// The expected maximum of n exponential service times is their mean times the nth harmonic number.
 #[test]
 fn parallel_calls_take_as_long_as_the_slowest() {
     let db = r#"workers: 10000, service_time: "30ms""#;
@@ -245,7 +250,8 @@ fn parallel_calls_take_as_long_as_the_slowest() {
     near(run(stages, &[], 5).mean_millis(), 10.0 + 70.0 + 20.0);
 }
 
-/// A fraction p = e^(−delay / mean) of calls is hedged, and these wait half as long from then on.
+/// A fraction e^(−delay / mean) of calls outlasts the hedging delay. The second attempt halves
+/// their expected remaining wait.
 #[test]
 fn hedging_cuts_the_tail_and_adds_load() {
     let db = r#"replicas: 2, workers: 10000, service_time: "100ms""#;
@@ -287,7 +293,7 @@ fn a_probe_that_does_not_wait_for_the_start_up_causes_a_crash_loop_with_backoff(
 }
 
 /// Simulates join-the-shortest-queue with four servers at 70% load as a Markov chain, and returns
-/// the mean response time in service times.
+/// the mean response time as a multiple of the mean service time.
 fn shortest_queue_response_time() -> f64 {
     let (arrival, steps) = (2.8, 2_000_000);
     let (mut queues, mut total, mut random) = ([0_u32; 4], 0.0, 1_u64);
@@ -363,8 +369,8 @@ fn no_accepted_message_is_lost_while_the_queue_or_its_consumer_is_down() {
     assert!((acknowledged - accepted).abs() <= 1.0, "{acknowledged} of {accepted}");
 }
 
-/// 100 requests a second of 0.1 s keep 10 workers busy, and a surge 30. Each instance is meant to
-/// have 4 of its 20 busy.
+/// 100 requests per second of 0.1 s each keep 10 workers busy, and a threefold surge keeps 30 busy.
+/// The autoscaler targets 4 busy workers per instance, so it scales from 3 instances to 8.
 #[test]
 fn the_autoscaler_follows_the_utilisation_after_its_delays() {
     let db = r#"replicas: 3, workers: 20, service_time: "100ms", startup: "4s",
@@ -480,7 +486,8 @@ fn a_failover_strands_the_writes_since_the_last_fetch() {
         fault: ChannelOmission(from: Node("standby"), to: Node("db"), rate: 1.0)"#;
     let run = run(services, &[cut], 15);
     near(run.times_of(|it| *it == InstanceEvent::Promoted)[0], 7.0);
-    // The old primary accepts writes until it hears of the promotion, 5 s after its last fetch.
+    // The old primary accepts writes until it learns of the standby's promotion, about 5 s after
+    // the standby last replicated from it.
     let stranded = run.instances.iter().find_map(|(_, event)| match event {
         InstanceEvent::Demoted { stranded } => Some(f64::from(*stranded)),
         _ => None,

@@ -41,7 +41,8 @@ fn scenarios_meet_their_expectations() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// Tolerated faults are also tolerated in random schedules of their class.
+/// If a built-in scenario expects Paxos to tolerate a class of fault, Paxos must also tolerate
+/// random schedules of faults of that class.
 #[test]
 fn random_faults_of_tolerated_classes_are_survived() {
     let trials = Trials { count: SEEDS, seed: 1, threads: 2 };

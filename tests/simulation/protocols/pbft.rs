@@ -29,12 +29,13 @@ fn all(scenario: &Scenario, seeds: impl Iterator<Item = u64>, wanted: State) {
     }
 }
 
-/// Returns the number of seeds: `few`, unless `PBFT_SEEDS` is set for a longer search.
+/// Returns the number of seeds to test: `default`, unless the environment variable `PBFT_SEEDS` is
+/// set for a longer search.
 fn seeds(few: u64) -> u64 {
     std::env::var("PBFT_SEEDS").ok().and_then(|text| text.parse().ok()).unwrap_or(few)
 }
 
-/// The fault-free case at sizes with f = 0 to 4.
+/// Runs PBFT without faults at cluster sizes that tolerate f = 0 to 4 Byzantine replicas.
 #[test]
 fn fault_free_runs_meet_all_expectations() {
     let steady = "expect: [Held(\"available\"), Held(\"on time\"), Held(\"false suspicion\")], \
@@ -44,7 +45,7 @@ fn fault_free_runs_meet_all_expectations() {
     }
 }
 
-/// Every PBFT cell of the matrix has its expected outcome, over many seeds.
+/// Every PBFT scenario in the fault tolerance matrix has its expected outcome, over many seeds.
 #[test]
 fn matrix_cells_have_their_expected_outcomes() {
     for cell in cells().expect("they can be read").iter().filter(|cell| cell.protocol == "pbft") {
@@ -57,7 +58,7 @@ fn matrix_cells_have_their_expected_outcomes() {
     }
 }
 
-/// A sequential RNG for one seed.
+/// A deterministic RNG for tests, which derives each value from the seed and a counter.
 struct TestRng(KeyedRng, u64);
 
 impl TestRng {

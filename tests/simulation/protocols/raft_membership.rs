@@ -67,7 +67,8 @@ fn random_faults_find_the_published_membership_change_bug() {
     assert!(row.number("breached") > Some(0.0), "{row:?}");
 }
 
-/// Returns the causal chain of the first episode that is more than a deviation.
+/// Returns the causal chain of the run's first failure or invariant violation, ignoring tolerated
+/// errors.
 fn explained(session: &Session) -> Chain {
     let failed = episodes(session).into_iter().find(|e| e.finding.grade != Severity::Deviation);
     let episode = failed.expect("something failed");

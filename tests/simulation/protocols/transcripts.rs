@@ -4,7 +4,7 @@
 //! `UPDATE_GOLDENFILES=1 cargo test --test simulation transcripts` regenerates the transcripts.
 //! Review the diff before committing it. The commands are listed in `transcripts/script.rs`.
 //!
-//! To add a protocol, implement `Staged` in `transcripts/protocol_adapters.rs`, add a line to
+//! To add a protocol, implement `Scriptable` in `transcripts/protocol_adapters.rs`, add a line to
 //! `folders!` below, and write scripts.
 
 mod paxos_sweep;
@@ -57,7 +57,8 @@ fn inside(folder: &Path) -> Vec<PathBuf> {
     paths
 }
 
-/// Defines one test per directory, and one that checks that every directory has a test.
+/// Defines one test per protocol's script directory, and one that checks that no directory lacks a
+/// test.
 macro_rules! folders {
     ($($name:ident: $protocol:ty,)*) => {
         $(

@@ -88,7 +88,7 @@ fn session_and_trial_give_the_same_run_and_findings() {
             ControlFlow::Continue(())
         });
         let mut session = Session::new(scenario, seed);
-        // The result must not depend on how the run is split into steps.
+        // Advance in 50 ms increments: the result must match the run that advanced all at once.
         for piece in 1..=100 {
             session.advance_to(Instant(piece * 50_000), u64::MAX);
         }
@@ -97,8 +97,8 @@ fn session_and_trial_give_the_same_run_and_findings() {
     }
 }
 
-/// Without tracing, the simulator takes fast paths for most messages and batches many steps. In
-/// tests, cloning a world also checks that it retains no dead messages or timers.
+/// Without tracing, the simulator takes fast paths for most messages, which must not change the
+/// run. In tests, cloning a world also checks that it leaks no messages or timers.
 #[test]
 fn tracing_and_cloning_do_not_change_a_run() {
     for cell in cells().expect("they can be read") {
@@ -202,7 +202,8 @@ fn command_in_the_past_creates_a_branch_and_keeps_the_original() {
     session.switch_branch(0);
     assert_eq!((session.frontier(), session.digest()), old);
     assert_eq!(session.branch(), "main");
-    // A branch is identical to a fresh run with the same inputs.
+    // A timeline that branched off in the past must be identical to a fresh run with the same
+    // inputs.
     session.switch_branch(0);
     let mut trial = Trial::with(&steady(), 9, session.journal().to_vec(), TraceLevel::Nothing);
     trial.run(Instant(2_000_000), |_, _| ControlFlow::Continue(()));

@@ -10,7 +10,8 @@ use faultlab::sim::{
     Setup, Sim, Span, StartCondition, TimerKind, Topology, TraceLevel, TraceSink, World,
 };
 
-/// Each node sends a heartbeat to all others every 10 ms, and stores what clients write.
+/// A test protocol in which each node sends a heartbeat to all others every 10 ms, and stores what
+/// clients write.
 #[derive(Clone, Debug)]
 struct Beacon {
     nodes: u16,
@@ -83,7 +84,7 @@ impl Protocol for Beacon {
     }
 }
 
-/// Writes once, at 1 ms, to n1.
+/// A test client that sends a single write to node n1, at 1 ms.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct OneWrite;
 
@@ -138,7 +139,8 @@ fn run(world: &mut Lab, sink: &mut TraceSink, until_ms: u64) {
     }
 }
 
-/// Injects F1 half a millisecond before `at_ms`.
+/// Runs the world until just before `at_ms`, then injects `primitives` as fault 1, half a
+/// millisecond before `at_ms`.
 fn inject(world: &mut Lab, sink: &mut TraceSink, at_ms: u64, levers: Vec<FaultPrimitive>) {
     run(world, sink, at_ms - 1);
     let steps = levers
@@ -149,7 +151,7 @@ fn inject(world: &mut Lab, sink: &mut TraceSink, at_ms: u64, levers: Vec<FaultPr
     world.apply(Instant(at_ms * 1_000 - 500), &Input::Inject(FaultId(1), plan), sink);
 }
 
-/// Heals F1 half a millisecond before `at_ms`.
+/// Runs the world until just before `at_ms`, then heals fault 1, half a millisecond before `at_ms`.
 fn heal(world: &mut Lab, sink: &mut TraceSink, at_ms: u64) {
     run(world, sink, at_ms - 1);
     world.apply(Instant(at_ms * 1_000 - 500), &Input::Heal(FaultId(1)), sink);
@@ -194,8 +196,8 @@ fn gray_node_drops_or_delays_requests_but_not_peer_messages() {
     for (who, from) in [(1, 2), (2, 1), (3, 1)] {
         assert_eq!(heard(&world, who, from), heard(&calm, who, from), "n{who} heard n{from}");
     }
-    // The usual 8 ms plus 20 ms. Of two primitives of the same kind in one fault, the later one
-    // applies.
+    // The response takes the usual 8 ms plus a 20 ms delay: if one fault sets two gray delays, the
+    // later one replaces the earlier.
     let (mut world, mut sink) = lab(TraceLevel::Everything, |_| {});
     inject(&mut world, &mut sink, 1, vec![gray(Rate::ALWAYS, 90), gray(Rate::ALWAYS, 20)]);
     run(&mut world, &mut sink, 50);
@@ -425,7 +427,8 @@ fn slow_node_processes_events_sequentially() {
     let slow = FaultPrimitive::Service { node: only(2), time: Span::millis(4) };
     inject(&mut world, &mut sink, 5, vec![slow]);
     run(&mut world, &mut sink, 23);
-    // Its timer fires at 10 ms and two heartbeats arrive at 11 ms. They finish at 14, 18 and 22 ms.
+    // n2 takes 4 ms per event. Its timer (due at 10 ms) and two heartbeats (arriving at 11 ms) are
+    // therefore handled at 14, 18 and 22 ms.
     let at: Vec<u64> = world.state(node(2)).heard.iter().map(|heard| heard.1.0).collect();
     assert_eq!(at, [18_000, 22_000]);
     let first = world.state(node(1)).heard.iter().find(|heard| heard.0 == node(2));
@@ -439,7 +442,8 @@ fn clock_drift_affects_timers_but_a_clock_step_does_not() {
     let step = FaultPrimitive::Clock { node: only(2), step_us: 3_600_000_000, drift_ppm: 0 };
     inject(&mut world, &mut sink, 12, vec![fast, step]);
     run(&mut world, &mut sink, 110);
-    // The timer armed at 10 ms is unaffected. After that, each interval takes 5 ms.
+    // n1's clock runs twice as fast, so after the timer that was already armed at 10 ms, each
+    // heartbeat interval takes 5 ms.
     assert_eq!(world.state(node(1)).beats, 2 + 18);
     assert_eq!(world.state(node(2)).beats, 11);
     let last = world.state(node(2)).heard.last().expect("it heard").1;

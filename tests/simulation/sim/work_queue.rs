@@ -11,7 +11,8 @@ use faultlab::sim::{
     StartCondition, TimerKind, Topology, TraceLevel, TraceSink, World,
 };
 
-/// Responds to each request immediately, and sends its peer a heartbeat every 10 ms.
+/// A test protocol in which each node responds to requests immediately, and sends its peer a
+/// heartbeat every 10 ms.
 #[derive(Clone, Debug)]
 struct Responder;
 
@@ -63,7 +64,8 @@ impl Protocol for Responder {
     }
 }
 
-/// Sends this many requests to n1 at once, and records the responses.
+/// A test client that sends the given number of requests to node n1 at once, and records the
+/// responses.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct BurstClient(u32);
 
@@ -210,7 +212,8 @@ fn expired_request_is_dropped_unserved() {
         (service.deadlines, service.patience) = (true, Span::millis(25));
     });
     run(&mut world, &mut sink, 100);
-    // The third request starts at 22 ms, within its deadline. The fourth, at 32 ms, is too late.
+    // The deadline is 25 ms after the send at 1 ms. The third request starts in time, at 22 ms, but
+    // the fourth would start at 32 ms.
     assert_eq!(answers(&sink.records).len(), 3);
     assert_eq!(withheld(&sink.records, DropReason::Expired), 2);
 }

@@ -99,7 +99,7 @@ pub(crate) struct ActiveProcessFault {
     pub life: ProcessState,
 }
 
-/// An active fault that overrides a protocol switch on one node.
+/// An active fault that overrides an on/off protocol setting on one node.
 #[derive(Clone, Debug)]
 pub(crate) struct SwitchOverride {
     pub fault: FaultId,
@@ -109,7 +109,8 @@ pub(crate) struct SwitchOverride {
 }
 
 impl SwitchOverride {
-    /// Applies the override to the named switch, or to the first switch if none is named.
+    /// Overrides the setting that this fault names among `switches`, or the first one if it names
+    /// none.
     pub fn apply(&self, switches: Vec<(&'static str, &mut bool)>) {
         let is_meant = |name| self.switch.as_ref().is_none_or(|switch| switch == name);
         if let Some((_, place)) = switches.into_iter().find(|(name, _)| is_meant(*name)) {
@@ -138,7 +139,7 @@ pub(crate) struct ActiveByzantineFault {
 }
 
 impl ActiveByzantineFault {
-    /// Returns whether this fault alters messages sent to `who`.
+    /// Returns whether this fault alters messages sent to `receiver`.
     pub fn tells(&self, who: Address) -> bool {
         match &self.lie {
             Lie::Tell { to: None, .. } => true,
@@ -273,12 +274,12 @@ impl ActiveFaults {
         self.drifts.iter().fold(0, |sum, hold| sum.saturating_add(hold.ppm))
     }
 
-    /// Returns the processing time `own` plus any delay added by faults.
+    /// Returns the base processing time `own` plus any delay added by faults.
     pub fn slow(&self, own: Span) -> Span {
         self.services.iter().fold(own, |sum, hold| sum + hold.time)
     }
 
-    /// Returns the write latency `own` plus any delay added by faults.
+    /// Returns the base write latency `own` plus any delay added by faults.
     pub fn write(&self, own: Span) -> Span {
         self.writes.iter().fold(own, |sum, hold| match hold.trouble {
             DiskFault::Slow(by) => sum + by,

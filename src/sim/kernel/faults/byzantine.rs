@@ -26,7 +26,8 @@ const REPLAY_HISTORY_MAX: usize = 64;
 /// clients write, so the forged result is a value that nobody wrote.
 const FORGED_OFFSET: u64 = 900_000_000_000;
 
-/// The second instance of an equivocating node, stored after the regular nodes.
+/// The second protocol instance of an equivocating node, which shows some peers a conflicting
+/// history. It is stored after the regular nodes.
 #[derive(Clone, Debug)]
 pub(crate) struct SecondInstance {
     pub fault: FaultId,
@@ -35,7 +36,7 @@ pub(crate) struct SecondInstance {
     of: Address,
     /// The instance's internal address, which locates it in `Kernel::nodes`.
     body: Address,
-    /// The nodes that talk to this instance.
+    /// The peers that communicate with this second instance instead of the first.
     seen_by: Vec<Address>,
 }
 
@@ -98,7 +99,8 @@ impl Kernel {
         }
     }
 
-    /// Creates a node's second instance as a copy of its current state.
+    /// Starts equivocation on a node by cloning its current state into a second protocol instance,
+    /// which the peers in `seen_by` communicate with.
     fn spawn_second_instance(
         &mut self,
         of: Address,
@@ -129,8 +131,8 @@ impl Kernel {
         self.second_instances.push(SecondInstance { fault, pulled, of, body, seen_by });
     }
 
-    /// Removes the Byzantine behavior of a healed fault. Equivocating nodes keep their first
-    /// instance.
+    /// Removes the Byzantine behavior of a healed fault. An equivocating node, which runs two
+    /// protocol instances, keeps only the first.
     pub(super) fn heal_byzantine_fault(&mut self, fault: FaultId) {
         for node in &mut self.nodes {
             node.holds.lies.retain(|hold| hold.fault != fault);
@@ -153,9 +155,9 @@ impl Kernel {
         }
     }
 
-    /// Chooses which instance of the receiver gets a message, since an equivocating node has two.
-    /// Returns `None` if the sender is equivocating and this receiver talks only to its other
-    /// instance.
+    /// Chooses which protocol instance of the receiver gets a message, since an equivocating node
+    /// runs two. Returns `None` if the sender is equivocating and the receiver communicates only
+    /// with the sender's other instance.
     #[inline]
     pub(crate) fn route(&self, from: Address, to: Address) -> Option<Route> {
         if self.second_instances.is_empty() {

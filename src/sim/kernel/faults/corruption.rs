@@ -21,12 +21,12 @@ use crate::sim::trace::{CausalParent, Causes, EventId, EventKind, TraceSink};
 
 /// Time that the scrubber takes to read a whole disk.
 pub const SCRUB_ROUND: Span = Span::secs(1);
-/// Name of the switch that enables checksums.
+/// Name of the on/off setting that enables checksums.
 pub const CHECKSUM: &str = "checksum";
-/// Name of the switch that enables the scrubber.
+/// Name of the on/off setting that enables the disk scrubber.
 pub const SCRUB: &str = "scrub";
 
-/// Switches for the fault-tolerance mechanisms built into the kernel.
+/// On/off settings for the fault-tolerance mechanisms built into the kernel.
 #[derive(Clone, Copy, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a switch of its own")]
 pub(crate) struct Guards {

@@ -17,9 +17,9 @@ use crate::sim::rng::{Identity, mix};
 use crate::sim::time::Span;
 use crate::sim::trace::{CausalParent, Causes, EventId, EventKind, TraceSink};
 
-/// Name of the switch that enables the disk watchdog.
+/// Name of the on/off setting that enables the disk watchdog.
 pub const WATCHDOG: &str = "disk_watchdog";
-/// The watchdog's timeout for a write.
+/// How long a disk write may take before the watchdog crashes the node.
 pub const PATIENCE: Span = Span::secs(1);
 /// Event text for a node blocked on a hung disk. The event carries the write's sequence number.
 pub const WAITS: &str = "waits for its disk";

@@ -23,8 +23,8 @@ const WRONG_VALUE_OFFSET: u64 = 900_000_000_000;
 /// and so receives the correct value.
 const OPEN_MAX: usize = 1 << 12;
 
-/// What a node remembers in order to return stale or wrong values for reads while such a fault is
-/// active.
+/// State that a node needs to serve stale or wrong reads under a gray fault: its outstanding reads,
+/// and the old value of each key.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Cache {
     /// The key of each outstanding read.

@@ -1,7 +1,7 @@
 //! Load faults: a sustained surge or a single burst of client requests.
 //!
-//! The extra requests do not change the serials, timing or random choices of the normal ones. A run
-//! without the surge therefore has the same normal load.
+//! The extra requests do not change the serial numbers, timing or random choices of the normal
+//! ones. A run without the surge therefore has the same normal load.
 
 use crate::sim::address::Address;
 use crate::sim::injection::fault_primitive::FaultId;

@@ -1,4 +1,5 @@
-//! Handles external inputs: injects faults, applies their primitives, heals them and sets switches.
+//! Handles external inputs: injects faults, applies their primitives, heals them and changes on/off
+//! settings.
 
 pub(crate) mod active;
 pub(crate) mod byzantine;
@@ -211,8 +212,8 @@ impl Kernel {
                 node.holds.power.retain(|hold| hold.fault != fault);
                 self.update_process_state(who, healed, sink);
             }
-            // Restore the disk's normal crash durability only now, so that a node restarted by the
-            // code above still sees its disk as the fault left it.
+            // Reset the disk's durability mode only after the restart above, so that the node boots
+            // from the disk as the fault left it.
             let node = &mut self.nodes[k];
             node.holds.durability_faults.retain(|hold| hold.fault != fault);
             node.mood = node.holds.worst_disk().map_or(base, |hold| hold.mood);
@@ -314,8 +315,8 @@ impl Kernel {
         }
     }
 
-    /// Requeues the events that arrived while a node was paused, in arrival order. With
-    /// `timers_first`, expired timers go first.
+    /// Requeues the events that arrived while a node was paused, in arrival order. If the
+    /// `timers_first` setting is on, expired timers go before messages.
     fn wake(&mut self, who: Address, stop: Option<EventId>) {
         let timers_first = self.guards.timers_first;
         let node = &mut self.nodes[who.index()];
@@ -353,8 +354,8 @@ impl Kernel {
         }
     }
 
-    /// Resolves a primitive's selectors to addresses. Returns `None` if it needs a leader and there
-    /// is none.
+    /// Replaces the node selectors of a fault primitive, such as "the leader", with addresses.
+    /// Returns `None` if a selector needs a leader and there is none.
     fn resolve(&self, primitive: &FaultPrimitive) -> Option<FaultPrimitive> {
         let mut primitive = primitive.clone();
         let (one, two) = primitive.groups_mut();
@@ -367,7 +368,7 @@ impl Kernel {
         Some(primitive)
     }
 
-    /// Resolves the selectors of a Byzantine behavior to addresses.
+    /// Replaces the selectors for the peers that a Byzantine node deceives with addresses.
     fn resolve_byzantine(&self, lie: &Lie, byzantine_nodes: &[Address]) -> Option<Lie> {
         let name = |target: &NodeSelector| match target {
             NodeSelector::OtherHalf => {

@@ -15,7 +15,8 @@ use crate::sim::rng::{Identity, Purpose, mix};
 use crate::sim::trace::{CausalParent, Causes, DropReason, EventId, TraceSink};
 
 impl Kernel {
-    /// Returns the fault that answers a request with an error, if one does.
+    /// If an active fault makes the receiver respond to this request with an error, returns the
+    /// trace event that applied that fault.
     pub(crate) fn error_fault(&self, envelope: &Envelope) -> Option<EventId> {
         let holds = &self.nodes[envelope.to.index()].holds;
         let hits = |hold: &&ActiveRejection| {
@@ -26,7 +27,7 @@ impl Kernel {
         holds.rejections.iter().find(hits).filter(|_| self.is_request(envelope)).map(|it| it.pulled)
     }
 
-    /// Returns whether a message is a request of a client, or of one service to another.
+    /// Returns whether a message is a request, either from a client or from one service to another.
     pub(crate) fn is_request(&self, envelope: &Envelope) -> bool {
         match envelope.load {
             Load::Call(..) => true,
@@ -46,7 +47,8 @@ impl Kernel {
             && holds.power.iter().filter(|it| it.life == ProcessState::Down).all(refuses)
     }
 
-    /// Drops a message for a node that is down, and refuses it if only the process is gone.
+    /// Drops a message addressed to a node that is down. If only the process was killed and its
+    /// host is still up, the sender gets a "connection refused" response.
     pub(crate) fn miss(
         &mut self,
         envelope: &Envelope,
@@ -61,7 +63,8 @@ impl Kernel {
         }
     }
 
-    /// Creates the payload that rejects a message, if the message is a request.
+    /// Creates the error or "connection refused" response to a message. Returns `None` if the
+    /// message is not a request.
     pub(crate) fn rejection(&mut self, envelope: &Envelope, how: Rejection) -> Option<Load> {
         match (envelope.load, how) {
             (Load::Call(call, _), Rejection::Error) => Some(Load::Answer(call, Outcome::Refused)),
@@ -86,8 +89,8 @@ impl Kernel {
         self.transmit(envelope, &because, sink);
     }
 
-    /// Does what a service's host does when the process is about to change state: resets the
-    /// connections of a killed process, and schedules the restart of a hung one.
+    /// Reacts to a change in a service's process state as its host would: resets the connections of
+    /// a killed process, and schedules the restart of a hung one.
     pub(super) fn supervise(
         &mut self,
         who: Address,
@@ -125,8 +128,8 @@ impl Kernel {
         }
     }
 
-    /// Restarts a service if it has hung ever since the event `since`. The new process does not
-    /// hang.
+    /// Restarts a service instance if it is still in the hang that began with the trace event
+    /// `since`. The restart ends the hang.
     pub(crate) fn kill_hung(&mut self, who: Address, since: EventId, sink: &mut TraceSink) {
         let node = &self.nodes[who.index()];
         let still_hangs =

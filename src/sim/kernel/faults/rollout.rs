@@ -1,8 +1,9 @@
-//! Misconfiguration faults, and the staged rollout guard that contains them.
+//! Misconfiguration faults, and the health checks with which a staged rollout contains them.
 //!
 //! A change rolled out node by node can be stopped at the first node that becomes unhealthy. The
-//! guard sees only what an operator's dashboard would show: crashes, the node's message loss, and
-//! the fraction of requests that it served. It misses any fault that does not affect those metrics.
+//! health check sees only what an operator's dashboard would show: crashes, the node's message
+//! loss, and the fraction of requests that it served. It misses any fault that does not affect
+//! those metrics.
 
 use super::active::{ActiveProcessFault, ActiveSetting};
 use crate::sim::address::Address;
@@ -29,7 +30,8 @@ pub enum Setting {
     },
     /// The process crashes on any input, restarts and crashes again (a crash loop).
     Poison,
-    /// The software has a bug. The protocol decides where it takes effect.
+    /// The node's software has a latent bug. The protocol implementation decides which code path it
+    /// affects.
     Bug,
 }
 
@@ -40,7 +42,7 @@ pub const RESTART: Span = Span::millis(500);
 /// healthy.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Tally {
-    /// Messages received.
+    /// Number of messages that the node has received.
     pub taken: u64,
     /// Messages to or from the node that were lost.
     pub lost: u64,
@@ -60,7 +62,8 @@ pub(crate) struct Changed {
     tally: Tally,
 }
 
-/// Name of the switch that enables health checks and automatic rollback during a staged rollout.
+/// Name of the on/off setting that enables health checks and automatic rollback during a staged
+/// rollout.
 pub const STAGED_ROLLOUT: &str = "staged_rollout";
 /// Minimum number of messages that a changed node must have received or lost before a staged
 /// rollout judges its loss rate.
@@ -92,7 +95,8 @@ impl Kernel {
         self.nodes[me.index()].holds.settings.iter().find(|hold| hold.setting == Setting::Bug)
     }
 
-    /// Crashes a node on input if `Setting::Poison` is active. Returns whether it did.
+    /// Crashes a node that has just received a message, if a fault makes it crash on any input.
+    /// Returns whether it crashed.
     pub(crate) fn crash_if_poisoned(&mut self, me: Address, sink: &mut TraceSink) -> bool {
         let mut settings = self.nodes[me.index()].holds.settings.iter();
         let Some(hold) = settings.find(|hold| hold.setting == Setting::Poison).copied() else {
@@ -139,8 +143,8 @@ impl Kernel {
         self.update_process_state(me, hold.pulled, sink);
     }
 
-    /// Turns the health checks of staged rollouts on or off if `switch` is their name. Returns
-    /// whether it was.
+    /// If `switch` is `staged_rollout`, turns the health checks of staged rollouts on or off and
+    /// returns `true`.
     pub(super) fn watch(&mut self, switch: &str, on: bool) -> bool {
         let known = switch == STAGED_ROLLOUT;
         if known {

@@ -25,16 +25,17 @@ use crate::sim::rng::{Identity, KeyedRng};
 use crate::sim::snapshot::{RunningTimer, Utilisation};
 use crate::sim::time::{Instant, Span};
 
-/// Handle to a protocol message, which the program stores until it is delivered or discarded.
+/// Handle to a protocol message, which the protocol host stores until it is delivered or discarded.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct MessageHandle(pub u32);
 
-/// Handle to a timer's key, which the program stores until the timer fires or the handle is
-/// released.
+/// Handle to a protocol-specific timer value, which the protocol host stores until the timer fires
+/// or the handle is released.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct TimerKey(pub u32);
 
-/// A type-erased `Event`. The step consumes its message handle or timer key.
+/// A protocol `Event` with its message or timer replaced by a handle. Handling the event releases
+/// that handle.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum HostEvent {
     Deliver { from: Address, handle: MessageHandle },
@@ -68,10 +69,11 @@ pub(crate) enum HostEffect {
     Trace(CallEvent),
 }
 
-/// The context of a step: which node runs it and what that node can observe.
+/// The context in which a node handles one event: its address, its clock readings and the key for
+/// its random values.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct StepContext {
-    /// Index of the node instance.
+    /// Index of the node in the kernel's node list. An equivocating node has two entries there.
     pub body: usize,
     /// The node's public address, which both instances of an equivocating node share.
     pub name: Address,
@@ -81,7 +83,7 @@ pub(crate) struct StepContext {
     pub has_bug: bool,
 }
 
-/// The results of a step other than its effects.
+/// What the kernel learns from a node's handling of one event, other than the effects.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct StepResult {
     /// A summary of the node's new state, mixed into the hash that identifies the run.
@@ -90,23 +92,27 @@ pub(crate) struct StepResult {
     pub hit_bug: bool,
 }
 
-/// A protocol running on all nodes. `body` is the index of a node instance.
+/// The type-erased interface through which the kernel runs a protocol on all nodes. `instance`
+/// parameters are indexes into the kernel's node list.
 pub(crate) trait Program: Any + Debug + Send + Sync {
-    /// Returns a copy in which all existing handles remain valid.
+    /// Clones the protocol state of all nodes. Existing message and timer handles remain valid in
+    /// the clone.
     fn fork(&self) -> Box<dyn Program>;
     /// Replaces the nodes' random number generator.
     fn reseed(&mut self, rng: KeyedRng);
 
     /// Starts a node from its disk.
     fn boot(&mut self, at: &StepContext, wants: &mut Vec<HostEffect>);
-    /// Runs one step of a node and stores its effects in `wants`, which must be empty.
+    /// Passes one event to a node and stores the resulting effects in `effects`, which must be
+    /// empty.
     fn step(
         &mut self,
         at: &StepContext,
         told: &HostEvent,
         wants: &mut Vec<HostEffect>,
     ) -> StepResult;
-    /// Appends a copy of node `like`, with all its writes synced.
+    /// Appends a clone of the node at index `like`, with all its writes synced, to serve as the
+    /// second instance of an equivocating node.
     fn grow(&mut self, like: usize);
     /// Flips a bit in a node's volatile state. Returns `false` if there was nothing to flip.
     fn flip_state(&mut self, body: usize, bit: u64) -> bool;
@@ -145,7 +151,7 @@ pub(crate) trait Program: Any + Debug + Send + Sync {
     fn flip(&mut self, handle: MessageHandle, bit: u64) -> bool;
 
     /// Arms or reschedules a timer. Returns `true` if the caller must add an entry for it to the
-    /// event queue. Otherwise the timer's existing entry still serves, and the `timer` handle is
+    /// event queue. Otherwise the existing queue entry is reused, and the `timer` handle is
     /// released.
     fn arm(&mut self, body: usize, timer: TimerKey, armed: &Armed) -> bool;
     /// Returns a timer's state if it is armed.
@@ -162,16 +168,17 @@ pub(crate) trait Program: Any + Debug + Send + Sync {
     fn forget(&mut self, timer: TimerKey);
     /// Returns the armed timers with their expiry times.
     fn timers(&self, body: usize) -> Vec<RunningTimer>;
-    /// Returns the number of stored messages and timer keys.
+    /// Returns the number of message and timer handles that are still allocated, for leak checks.
     fn kept(&self) -> usize;
 
     /// Returns whether the timer represents a service's processing time.
     fn works(&self, timer: TimerKey) -> bool;
     /// Returns the node whose response a service's timer is waiting for.
     fn awaited(&self, body: usize, timer: TimerKey) -> Option<Address>;
-    /// Returns whether service `who` may depend on `target` to serve a request.
+    /// Returns whether service instance `who` may call `target`, directly or indirectly, to serve a
+    /// request.
     fn needs(&self, who: Address, target: Address) -> bool;
-    /// Returns whether a message is a request of one service to another, and not a health check.
+    /// Returns whether a message is a request from one service to another, excluding health checks.
     fn is_request(&self, handle: MessageHandle) -> bool;
     /// Creates the response with which a service rejects a message, if it is a request.
     fn rejection(&mut self, handle: MessageHandle, how: Rejection) -> Option<MessageHandle>;
@@ -181,15 +188,15 @@ pub(crate) trait Program: Any + Debug + Send + Sync {
     /// Sets one of the protocol's on/off settings (a switch) on all nodes. Returns whether the
     /// switch exists.
     fn set(&mut self, switch: &str, on: bool) -> bool;
-    /// Gives one node its own protocol settings: those shared by the cluster, with the overrides in
-    /// `turns` applied.
+    /// Gives one node its own protocol settings: those shared by the cluster, with `overrides`
+    /// applied.
     fn turn(&mut self, body: usize, turns: &[SwitchOverride]);
-    /// Returns the name and value of each switch.
+    /// Returns the name and value of each of the protocol's on/off settings.
     fn switches(&self) -> Vec<(&'static str, bool)>;
 
     /// Returns a node's status summary.
     fn glance(&self, body: usize) -> NodeStatus;
-    /// Returns a node's full report for the inspector.
+    /// Returns a node's detailed state for display, with at most `rows` log entries.
     fn report(&self, body: usize, rows: usize) -> Report;
     /// Returns a service's utilization.
     fn pressure(&self, body: usize) -> Option<Utilisation>;

@@ -27,17 +27,19 @@ struct NodeInstance<P: Protocol> {
     state: P::State,
     disk: Disk<P>,
     timers: Timers<P::Timer>,
-    /// This node's own copy of the protocol, if a fault has overridden one of its switches.
+    /// This node's own copy of the protocol configuration, if a fault has overridden one of its
+    /// settings.
     own: Option<Arc<P>>,
 }
 
-/// A protocol, its node instances, and the values behind the kernel's handles.
+/// Stores everything that has a protocol-specific type: the configuration, each node's state, and
+/// the messages and timers that the kernel refers to by handle.
 #[derive(Debug)]
 pub(crate) struct ProtocolHost<P: Protocol> {
     protocol: P,
     instances: Vec<NodeInstance<P>>,
-    /// Collects the effects of each step, and is reused across steps. Also stores the messages and
-    /// timer keys that the kernel's handles refer to.
+    /// Collects the effects of each handled event, and is reused to avoid allocation. Also stores
+    /// the messages and timer keys that the kernel's handles refer to.
     outbox: Outbox<P>,
 }
 

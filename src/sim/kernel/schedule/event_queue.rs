@@ -33,7 +33,8 @@ pub(crate) struct Queue<T> {
     /// Timing wheel for events in the next 2 s, which covers most client timeouts.
     far: Wheel<2_048>,
     rest: BinaryHeap<Reverse<Entry>>,
-    /// The earliest entry in `far` or `rest`.
+    /// The earliest entry outside the `near` wheel, that is, in the `far` wheel or the overflow
+    /// heap.
     later: Entry,
     slab: Slots<T>,
     made: u64,
@@ -107,14 +108,14 @@ impl<T> Queue<T> {
 /// A timing wheel for the next `TICKS` ticks, with at most one entry per tick.
 #[derive(Clone, Debug)]
 struct Wheel<const TICK_US: u64> {
-    /// The current tick. No entry is due earlier.
+    /// The timing wheel's current tick. No entry is due earlier.
     tick: u64,
     entries: Box<[Entry; TICKS]>,
-    /// Bitmap of the occupied positions in `entries`. For fast scanning, the `words` field has one
+    /// Bitmap of the occupied positions in `entries`. For fast scanning, `nonzero_words` has one
     /// bit for each nonzero word of this bitmap.
     taken: [u64; u16::BITS as usize],
     words: u16,
-    /// The earliest entry.
+    /// The earliest entry in the timing wheel, or `NEVER` if it is empty.
     first: Entry,
 }
 

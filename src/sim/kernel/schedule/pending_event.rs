@@ -66,19 +66,21 @@ pub(crate) enum Pending {
     Synced { node: Address, ticket: WriteId, incarnation: u32, identity: Identity, saved: EventId },
     /// The watchdog checks whether write `ticket` has completed.
     Watch { node: Address, ticket: WriteId, incarnation: u32 },
-    /// A node finishes processing the current item of work queue `worker`.
+    /// A node's worker finishes processing its current event. `worker` is the index of its work
+    /// queue.
     Turn { node: Address, worker: usize, incarnation: u32 },
     /// A process that crashed itself restarts.
     Restart { node: Address, fault: FaultId, incarnation: u32 },
-    /// A liveness probe restarts a service, if it still hangs since that event.
+    /// A liveness probe restarts a service instance, if it is still in the hang that began with the
+    /// trace event `since`.
     KillHung { node: Address, since: EventId },
     /// A staged rollout runs its final health check on the nodes that it changed.
     Judge { fault: FaultId, injected: EventId },
-    /// A fault's trigger has fired, so its plan starts.
+    /// The event that a deferred fault was waiting for has occurred, so the fault starts.
     Begin { fault: FaultId, injected: EventId, plan: Box<Plan> },
     /// A fault primitive is applied.
     Pull { fault: FaultId, injected: EventId, lever: Arc<FaultPrimitive> },
-    /// A fault heals automatically.
+    /// A fault heals automatically, because its duration has elapsed or operators have repaired it.
     Heal { fault: FaultId },
 }
 

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use crate::sim::model::node::Armed;
 
-/// Number of timers kept in a plain list, which is fastest for so few. Further timers go into a
-/// `BTreeMap`.
+/// Number of timers stored in a `Vec`, where linear search is fastest. Further timers overflow into
+/// a `BTreeMap`.
 const FEW: usize = 8;
 
 /// A map from keys to armed timers. Iteration order is unspecified.

@@ -1,10 +1,10 @@
 //! Randomised tests of Paxos and Multi-Paxos. Safety must hold under all network and node faults
 //! within the failure model, and progress must resume when the faults end.
 //!
-//! The oracles see only the events that nodes report, so a witness also inspects the disks after
-//! each step. It detects that a value is chosen as soon as a quorum has accepted it in one ballot.
-//! From then on, every value accepted in a higher ballot must be the same (P2b, §2.2). No disk may
-//! ever retract a promise.
+//! The oracles see only the events that nodes report, so the tests also inspect the disks after
+//! each step. A value is chosen as soon as a quorum has accepted it in one ballot. From then on,
+//! every value accepted in a higher ballot must be the same (Paxos Made Simple, §2.2, P2b). No disk
+//! may ever retract a promise.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +24,7 @@ const KEY: u64 = 1;
 /// An accepted proposal: slot, ballot, and the key of the request.
 type Acceptance = (u64, Ballot, u64);
 
-/// A Paxos variant whose stable storage the witness can inspect.
+/// A Paxos variant whose promises and accepted proposals the test can read from disk.
 trait Witnessed: Staged {
     /// Returns the protocol and cluster size (one to five nodes) for a seed.
     fn for_seed(seed: u64) -> (Self, u16);
@@ -34,7 +34,8 @@ trait Witnessed: Staged {
     fn promised(stable: &Self::Stable) -> Ballot;
     /// Returns the accepted proposals on a disk.
     fn accepted(stable: &Self::Stable) -> Vec<Acceptance>;
-    /// Returns whether firing this timer can get a stuck node moving.
+    /// Returns whether firing this timer makes a stalled node retry, so that the test can use it to
+    /// restore progress.
     fn prods(timer: &Self::Timer) -> bool;
 }
 

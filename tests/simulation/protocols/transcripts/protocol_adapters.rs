@@ -1,5 +1,5 @@
-//! Adapters that let transcript scripts drive each protocol. To add one, implement `Staged` at the
-//! end of this file, add a line to `folders!` in `transcripts.rs`, and write scripts in its
+//! Adapters that let transcript scripts drive each protocol. To add one, implement `Scriptable` at
+//! the end of this file, add a line to `folders!` in `transcripts.rs`, and write scripts in its
 //! directory.
 
 use std::error::Error;
@@ -34,7 +34,8 @@ pub trait Staged: Protocol {
     const ENTRY: &'static Entry;
     /// The protocol's own term for an epoch, such as "term" or "view".
     const EPOCH: &'static str;
-    /// Whether `status` prints logs instead of the rows of the node report.
+    /// Whether the script command `status` prints each node's log, instead of its protocol-specific
+    /// status fields.
     const LOG: bool;
 
     /// Creates the protocol for `nodes` nodes.
@@ -46,15 +47,16 @@ pub trait Staged: Protocol {
     }
 }
 
-/// Properties that scripts do not check. The first two depend on time, which does not advance by
-/// itself here. A vote that a crash erased before it was sent is harmless, but the oracle for the
-/// third cannot see disks and would count it. The oracle for the last is not told about the faults
-/// that a script causes.
+/// Properties that transcript scripts do not check:
+/// - `available` and `on time` depend on time, which does not advance by itself here.
+/// - `one vote a term` would count a harmless vote that a crash erased before it was sent.
+/// - `AC4 no needless abort` needs to know about faults, and those that scripts cause are not
+///   reported.
 const UNCHECKED_PROPERTIES: &[&str] =
     &["available", "on time", "one vote a term", "AC4 no needless abort"];
 
-/// Returns the properties whose violations must appear in a transcript: those of the protocol that
-/// are neither deviations nor excluded above.
+/// Returns the properties whose violations must appear in a transcript: the protocol's invariants
+/// and client-visible guarantees, except `UNCHECKED_PROPERTIES`.
 pub fn safety_of(entry: &Entry) -> Vec<&'static str> {
     let grave = |property: &&str| {
         let grade = oracles::find(property).map(|kind| kind.grade);
@@ -74,8 +76,8 @@ impl Staged for Raft {
         Raft::new(nodes, spec)
     }
 
-    /// `disk NODE TERM… [term=TERM]`: a log of no-ops with these terms (`2x64` means 64 entries of
-    /// term 2), and the node's current term.
+    /// Parses the script command `disk NODE TERM… [term=TERM]`, which gives a log of no-ops with
+    /// these terms (`2x64` means 64 entries of term 2) and the node's current term.
     fn disk(args: &mut ArgumentConsumer<'_>) -> Fallible<Stable> {
         let term = args.lookup_parse("term")?.unwrap_or(0);
         let mut terms = Vec::new();

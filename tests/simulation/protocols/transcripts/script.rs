@@ -45,6 +45,7 @@ impl<P: Staged> goldenscript::Runner for Script<P> {
 }
 
 impl<P: Staged> Script<P> {
+    /// Runs the script command that sends a client request:
     /// `request NODE|all read|write k=KEY [v=VALUE] [client=1] [retry=SERIAL]`
     fn request(&mut self, args: &mut ArgumentConsumer<'_>) -> Fallible<()> {
         let desk = self.desk.as_mut().ok_or("no cluster yet")?;
@@ -74,6 +75,7 @@ impl<P: Staged> Script<P> {
     }
 }
 
+/// Runs the script command that creates the cluster:
 /// `cluster nodes=N [spec="(setting: …)"] [autosync=false] [SWITCH=BOOL]…`
 fn new_desk<P: Staged>(args: &mut ArgumentConsumer<'_>) -> Fallible<Desk<P>> {
     let nodes = args.lookup_parse("nodes")?.ok_or("how many nodes?")?;
@@ -121,7 +123,7 @@ fn run_on<P: Staged>(
             desk.flights.splice(0..0, twice.iter().cloned());
             desk.flights.extend(twice);
         }
-        // drop [from=NODE] [to=NODE] [kind=NAME] [count=N]
+        // drop [from=NODE] [to=NODE] [kind=NAME] [count=N]: discards the matching messages
         "drop" => drop(take(desk, args)?),
         // lie NODE contrary|value|denial [to=NODE] [kind=NAME] [with=NODE]: forges the node's
         // messages in flight; it may also sign for the colluding node given by `with`
@@ -129,7 +131,7 @@ fn run_on<P: Staged>(
         // stabilize: delivers messages until none is in flight
         "stabilize" => desk.stabilize(),
         "sync" => desk.sync(next_node(args)?, true),
-        // crash NODE [disk=kept|unsynced|wiped]
+        // crash NODE [disk=kept|unsynced|wiped]: crashes a node; `disk` picks the surviving writes
         "crash" => {
             let node = next_node(args)?;
             let mood = durability(args.lookup("disk").map_or("kept", |disk| disk.value.as_str()))?;

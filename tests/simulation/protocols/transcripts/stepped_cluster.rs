@@ -59,7 +59,7 @@ pub struct Desk<P: Staged> {
     pub panel: OracleSet,
     records: u32,
     steps: u64,
-    /// The operation of each open request. `heard` has each node's response to it so far.
+    /// The operation of each outstanding client request, by request key.
     asked: BTreeMap<u64, Op>,
     heard: BTreeMap<u64, BTreeMap<u16, Outcome>>,
     /// Responses to clients that the test has not consumed yet.
@@ -196,8 +196,8 @@ impl<P: Staged> Desk<P> {
         }
     }
 
-    /// Syncs a node's writes and releases the outputs that waited for them. If `said` is set, logs
-    /// the sync.
+    /// Syncs a node's writes and releases the messages and responses that waited for them. The flag
+    /// decides whether the sync is written to the transcript.
     pub fn sync(&mut self, node: u16, said: bool) {
         let disk = &mut self.member(node).disk;
         let write_id = disk.written();
@@ -272,7 +272,8 @@ impl<P: Staged> Desk<P> {
         self.flights.extend(now.into_iter().map(|(to, msg)| Flight { from: node, to, msg }));
     }
 
-    /// Logs a response. The client accepts it once enough nodes have sent the same one.
+    /// Writes a response to the transcript. The client accepts it once enough nodes have sent the
+    /// same one.
     fn log_response(&mut self, node: u16, call: CallId, outcome: Outcome) {
         let _ = writeln!(self.text, "  answers {call}: {outcome}");
         self.answers.push((call, outcome));
@@ -300,8 +301,8 @@ impl<P: Staged> Desk<P> {
         }
     }
 
-    /// Logs a node's protocol events and passes them to the oracles. Consecutive log entries share
-    /// a line.
+    /// Writes a node's protocol events to the transcript and passes them to the oracles.
+    /// Consecutive appends or commits share a line.
     fn log_events(&mut self, node: u16, notes: &[ProtocolEvent]) {
         let runs = notes.chunk_by(|a, b| {
             use ProtocolEvent::{Appended, Decided};
@@ -464,7 +465,8 @@ fn format_log(rows: &[LogRow]) -> String {
     rows.chunk_by(alike).map(log_rows).collect::<Vec<_>>().join(" ")
 }
 
-/// Formats a run of identical rows, such as `2@1:k1=10`, with `?` appended if it is uncommitted.
+/// Formats consecutive identical log entries as `index@epoch:content`, such as `2@1:k1=10`, with
+/// `?` appended if they are uncommitted.
 fn log_rows(run: &[LogRow]) -> String {
     let (first, last) = (&run[0], &run[run.len() - 1]);
     let text = first.text.replace(" := ", "=");

@@ -25,7 +25,7 @@ struct RandomRun {
     /// For each read, the highest log index of a write that was acknowledged before the read was
     /// sent.
     floors: BTreeMap<CallId, u64>,
-    /// The highest log index of an acknowledged write.
+    /// The highest log index of any write that has been acknowledged to the client.
     answered: u64,
     answers: u64,
 }
@@ -128,7 +128,8 @@ impl RandomRun {
         }
     }
 
-    /// Returns the values of the applied writes by log index. Only a request's first entry counts.
+    /// Returns the values of the committed writes by log index. If a retried request appears twice
+    /// in the log, only its first entry counts.
     fn writes(&self) -> BTreeMap<u64, u64> {
         let mut seen = BTreeSet::new();
         let log_tracker = self.desk.panel.truth().ledger();
