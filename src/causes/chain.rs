@@ -21,7 +21,7 @@ pub enum Confirmed {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Named {
     pub fault: FaultId,
-    /// The record of the fault's first effect on the path to the finding.
+    /// The trace record of the fault's first effect on the causal path to the finding.
     pub via: EventId,
     pub confirmed: Confirmed,
 }
@@ -31,29 +31,31 @@ pub struct Named {
 pub struct Containment {
     /// The mechanism's name in the catalogue.
     pub by: &'static str,
-    /// The record at which the error was stopped. For a quorum, the first lost message that it
-    /// masked.
+    /// The trace record at which the error was stopped. If the mechanism is a quorum, this is the
+    /// first lost message that the quorum masked.
     pub at: EventId,
-    /// A one-sentence description.
+    /// One sentence, shown to the user, that says how the error was stopped.
     pub text: String,
-    /// Whether more failed with the mechanism disabled. `None` if it cannot be disabled or has not
-    /// been tested yet.
+    /// Whether a rerun with the mechanism disabled had more failures. `None` if the mechanism
+    /// cannot be disabled or has not been tested yet.
     pub confirmed: Option<bool>,
 }
 
 /// The causal explanation of a finding.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Chain {
-    /// The finding being explained.
+    /// The oracle finding (a property violation) that this causal chain explains.
     pub finding: Finding,
     /// The root causes. Empty if the finding occurs without any fault.
     pub faults: Vec<Named>,
-    /// The intermediate errors in time order, including the finding if it is an error.
+    /// The errors between the faults and the failures, in time order. Includes the explained
+    /// finding if that is itself an error.
     pub errors: Vec<Finding>,
     /// The resulting failures. Empty if the error was contained or has not caused a failure yet.
     pub failures: Vec<Finding>,
     /// The mechanisms that contained the errors.
     pub containment: Vec<Containment>,
-    /// Up to six notable records that lead from the finding back to the first fault, newest first.
+    /// Up to six notable trace records on the causal path from the finding back to the first fault,
+    /// newest first.
     pub path: Vec<EventId>,
 }

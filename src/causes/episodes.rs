@@ -1,5 +1,5 @@
-//! Groups findings into episodes, so that there is one chain per episode and not one per failed
-//! request.
+//! Groups oracle findings into episodes (incidents), so that an outage gets one causal explanation
+//! instead of one per failed request.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,24 +13,26 @@ use crate::sim::{
     EventId, EventKind, FaultId, FaultPrimitive, Instant, ProtocolEvent, Record, Span,
 };
 
-/// Maximum number of episodes, and of internal errors, whose faults are looked up in the trace.
+/// Maximum number of backward slices (searches of the trace for candidate faults) to compute.
+/// Applies separately to failure episodes and to internal errors.
 const SLICES_MAX: usize = 96;
-/// Longest pause between two failures that always belong to the same episode.
+/// Failures of the same class that are at most this far apart always belong to the same episode.
 const EPISODE_GAP: Span = Span::secs(1);
 
-/// Maximum number of faults to check for containment, among those that no cause chain names.
+/// Maximum number of faults to check for containment by a fault-tolerance mechanism, among the
+/// faults that are not already blamed for a finding.
 const CONTAINED_MAX: usize = 16;
 
 /// A group of findings of one kind that belong to the same incident.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Episode {
-    /// The finding that represents the episode: the first failure, or else the first error. If
-    /// there is neither, it is the first containment event, with the mechanism's name as its
-    /// property.
+    /// The finding that represents the episode: its first failure, or else its first error. If it
+    /// has neither, a finding is built from the first event in which a mechanism contained an
+    /// error, with the mechanism's name as the property.
     pub finding: Finding,
     /// The episode's other findings, in the order in which they were raised.
     pub also: Vec<Finding>,
-    /// The faults that the trace suggests, not yet confirmed by reruns.
+    /// The candidate causes that the trace points to, not yet confirmed by reruns.
     pub faults: BTreeSet<FaultId>,
 }
 
@@ -41,22 +43,25 @@ impl Episode {
     }
 }
 
-/// Lists the episodes up to the session's position, oldest first. They cover failures, violations,
-/// and errors that were contained.
+/// Groups the findings up to the session's current position into episodes, oldest first. Covers
+/// failures, safety violations and contained errors.
 pub fn episodes(session: &Session) -> Vec<Episode> {
     let index = Index::read(session, session.next_record(), &session.scenario().network);
     let raised = || session.signals().filter_map(Signal::raised);
     let injections: Vec<Instant> = session.faults().iter().map(|(fault, _)| fault.at).collect();
-    // A stall that only the passage of time reveals has a verdict, but no signal.
+    // A stall that is detected only because time has passed raises no oracle signal, so take it
+    // from the oracle's verdict instead.
     let verdicts = session.verdicts().into_iter().filter(|verdict| verdict.count == 0);
     let silent = verdicts.filter_map(|verdict| verdict.first);
     let silent: Vec<Finding> =
         silent.filter(|it| class(it).is_some_and(|it| !it.is_counted())).collect();
     let mut groups: Vec<Vec<&Finding>> = Vec::new();
-    // For each class, the index of its latest group and the time until which that group lasts.
+    // For each class of harm, the index in `groups` of its latest episode and that episode's end
+    // time.
     let mut latest: BTreeMap<Option<Harm>, (usize, Instant)> = BTreeMap::new();
     for finding in raised().filter(|it| it.grade != Severity::Deviation).chain(&silent) {
-        // After a pause, a new fault starts a new episode. Without one, the old one goes on.
+        // A finding continues the latest episode unless it comes more than `EPISODE_GAP` later and
+        // a new fault was injected in between.
         let goes_on = |(_, last): &&(usize, Instant)| {
             finding.at.since(*last) <= EPISODE_GAP
                 || !injections.iter().any(|at| at > last && *at <= finding.at)
@@ -106,8 +111,8 @@ pub fn contained(session: &Session, named: &BTreeSet<FaultId>) -> Vec<Episode> {
     quiet.iter().filter_map(|fault| contained_episode(session, &index, *fault, &stopped)).collect()
 }
 
-/// Builds the episode for a contained fault. A containment event long after the fault's first
-/// effect counts only if the fault caused it directly.
+/// Builds the episode for a fault whose effects a mechanism contained. A containment event long
+/// after the fault's first effect counts only if the fault caused that event directly.
 fn contained_episode(
     session: &Session,
     index: &Index,
@@ -125,8 +130,8 @@ fn contained_episode(
         );
         is_rule.then_some((record, stopped.what.by))
     });
-    // Prefer containment of the fault's direct effects to that of indirect ones. A clock fault is a
-    // causal parent of everything that its node does, so it does not count as direct.
+    // Prefer containment of the fault's direct effects over that of indirect ones. A clock fault
+    // does not count as direct, because the trace cites it for everything that its node does.
     let is_clock = |id: EventId| {
         session
             .record(id)
@@ -153,12 +158,14 @@ fn contained_episode(
     Some(Episode { finding, also: Vec::new(), faults: BTreeSet::from([fault]) })
 }
 
-/// Returns whether two findings are of the same class.
+/// Returns whether two findings report the same class of harm. Slow requests, failed requests and
+/// other symptoms of an outage count as one class.
 pub fn are_alike(one: &Finding, other: &Finding) -> bool {
     class(one) == class(other)
 }
 
-/// Classifies a finding by its harm. All symptoms of an outage are one class.
+/// Returns the class of harm by which findings are grouped, or `None` for an internal error. All
+/// symptoms of an outage, such as slow and failed requests, map to `Harm::Failed`.
 fn class(finding: &Finding) -> Option<Harm> {
     Harm::of(finding).map(|harm| if harm.is_outage() { Harm::Failed } else { harm })
 }
@@ -171,7 +178,8 @@ fn blamed(slice: &Slice) -> BTreeSet<FaultId> {
     sure.map(|proposal| proposal.fault).collect()
 }
 
-/// Builds an episode whose faults are not known yet. The first of its worst findings represents it.
+/// Builds an episode from `found`, leaving its faults empty. The earliest of the most serious
+/// findings represents the episode.
 pub(super) fn of_failures(mut found: Vec<&Finding>) -> Option<Episode> {
     let worst =
         (0..found.len()).min_by_key(|index| (Harm::of(found[*index]), found[*index].event))?;

@@ -38,8 +38,8 @@ pub fn waiting(session: &Session) -> Option<Chain> {
     };
     let finding = asked(Subject::Call(client, serial));
     let index = Index::read(session, session.next_record(), &session.scenario().network);
-    // Trace the causes from the last node that the client contacted, since whatever blocks that
-    // node also blocks the request.
+    // Search for causes starting at the last node that the client contacted, since whatever blocks
+    // that node also blocks the request.
     let mut own = session.newest_records().filter(|record| record.who == Some(client));
     let node = own.find_map(|record| match record.what {
         EventKind::Sent { to, detail } if detail.kind == &CALL => {
@@ -74,8 +74,9 @@ pub fn waiting(session: &Session) -> Option<Chain> {
     })
 }
 
-/// Returns whether a chain explains a request that is still pending. Such a finding has one
-/// evidence record, whereas a request that completed late also has its response.
+/// Returns whether `chain` explains a request that is still pending. A pending request's finding
+/// cites one trace record as evidence, whereas a request that completed late also cites its
+/// response.
 pub fn is_of_one(chain: &Chain) -> bool {
     chain.finding.property == latency_slo::KIND.property && chain.finding.evidence.len() == 1
 }

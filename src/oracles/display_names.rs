@@ -50,36 +50,37 @@ impl Category {
     }
 }
 
-/// An oracle with the words for its property. The catalogue lists these, so an oracle cannot be
-/// added without them. The fields are described in [`Names`].
+/// An oracle together with the display names of its property. The catalogue lists these, so an
+/// oracle cannot be added without names. The fields are described in [`Names`].
 #[derive(Debug)]
 pub(crate) struct Property {
     pub(crate) kind: &'static Kind,
     pub(crate) guarantee: &'static str,
     pub(crate) violation: &'static str,
     pub(crate) class: Option<FailureClass>,
-    /// `None` if the screen computes the headline from the state of the run, or shows none.
+    /// The status headline that the UI shows for a violation. `None` if the UI derives the headline
+    /// from the state of the run, or shows none.
     pub(crate) headline: Option<Headline>,
 }
 
-/// When a headline is shown.
+/// The situation in which the UI shows a violation's status headline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum HeadlineGroup {
-    /// After a safety violation.
+    /// The headline is shown after a safety violation.
     Safety,
-    /// While a liveness violation or an error lasts.
+    /// The headline is shown while a liveness violation or an internal error lasts.
     Ongoing,
-    /// While a failure detector is wrong, in a protocol without a leader.
+    /// The headline is shown while a failure detector is wrong, in a protocol without a leader.
     Detector,
 }
 
-/// The screen's headline for a violation.
+/// The status headline that the UI shows when a property is violated.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Headline {
     pub(crate) group: HeadlineGroup,
-    /// Of several violations in a group, the one with the lowest rank is shown.
+    /// Priority among simultaneous violations in the same `group`. The lowest rank is shown.
     pub(crate) rank: u8,
-    /// At most twelve capital letters.
+    /// The headline's text, in capitals and at most twelve characters long.
     pub(crate) word: &'static str,
     /// What the violation means for users of the system.
     pub(crate) means: &'static str,
@@ -104,14 +105,15 @@ impl Headline {
     }
 }
 
-/// The names of one property.
+/// The ID and display names of a property that an oracle checks.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Names {
     /// The id used in files and JSON.
     pub(crate) id: &'static str,
-    /// The property when it holds: "linearizability", "no stale leader".
+    /// The display name of the property when it holds, such as "linearizability" or "no stale
+    /// leader".
     pub(crate) guarantee: &'static str,
-    /// The property when it is violated: "stale read", "stale leader".
+    /// The display name of a violation of the property, such as "stale read" or "stale leader".
     pub(crate) violation: &'static str,
     /// How clients see a violation; `None` if they do not see it directly.
     pub(crate) class: Option<FailureClass>,
@@ -148,8 +150,8 @@ pub(crate) fn all() -> impl Iterator<Item = Names> {
 /// chain of fault, error and failure.
 pub(crate) fn as_error(id: &'static str) -> &'static str {
     match id {
-        // The usual names of these two are failure classes, so use names that describe the error
-        // inside the node instead.
+        // "Gray failure" and "overloaded" usually name failures, so use names that describe the
+        // error inside the node instead.
         "gray failure" => "undetected errors",
         "overloaded" => "saturation",
         id => of(id).violation,

@@ -45,7 +45,7 @@ pub enum Subject {
     Epoch(u64),
     /// A log index, starting at 1.
     Slot(u64),
-    /// One node.
+    /// The finding concerns a single node.
     Node(Address),
     /// Two nodes. The lower address comes first, unless the property is directional.
     Pair(Address, Address),
@@ -122,7 +122,7 @@ impl Finding {
     }
 }
 
-/// A change in an oracle's findings, caused by one record.
+/// The start or end of a property violation, reported by an oracle in response to one trace record.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Signal {
     /// A violation has started.
@@ -131,7 +131,7 @@ pub enum Signal {
     Cleared {
         /// The id of the property, such as `"no leader"`.
         property: &'static str,
-        /// The subject of the finding that is cleared.
+        /// The node, request or other entity that the ended violation concerned.
         subject: Subject,
         /// Time at which the violation ended.
         at: Instant,
@@ -165,7 +165,7 @@ impl Signal {
         }
     }
 
-    /// Returns the subject of the finding.
+    /// Returns the node, request or other entity that the signal is about.
     pub const fn subject(&self) -> Subject {
         match self {
             Signal::Raised(finding) => finding.subject,
@@ -203,11 +203,11 @@ pub struct Verdict {
     pub property: &'static str,
     /// The severity of a violation.
     pub grade: Severity,
-    /// The overall verdict: every property held, one was violated, or the run stalled.
+    /// Whether this property has held, was violated, or is stalled.
     pub state: State,
     /// Time of the first violation.
     pub at: Option<Instant>,
-    /// The first finding. If none was raised, this is a violation that is still in progress and
+    /// The first violation found. If the oracle has raised none, this is an ongoing violation that
     /// explains the verdict, such as an overdue request.
     pub first: Option<Finding>,
     /// Total number of findings.
@@ -227,7 +227,7 @@ impl Verdict {
     }
 }
 
-/// Formats a measured span, rounded down to a few digits: `312 ms`, `2.1 s`.
+/// Formats a measured duration, rounded down to a few digits: `312 ms`, `2.1 s`.
 pub(crate) fn in_millis(span: Span) -> String {
     over(span, Span::ZERO)
 }
@@ -241,7 +241,8 @@ pub(crate) fn exact(span: Span) -> String {
     }
 }
 
-/// Formats a span that exceeds a bound, with enough digits to show that it does: `250.4 ms`.
+/// Formats a duration with enough digits to show that it exceeds `bound`, such as `250.4 ms` for a
+/// bound of 250 ms.
 pub(crate) fn over(value: Span, bound: Span) -> String {
     let steps: &[u64] = match value.0 {
         ..1_000_000 => &[1_000, 100, 10],
@@ -266,7 +267,8 @@ pub(crate) fn counted(count: impl fmt::Display + TryInto<u8> + Copy, noun: &str)
 /// Describes a log entry: `c1#7`, `a no-op` or `a membership change`.
 pub(super) fn in_words(slot: Slot) -> String {
     match call_of(slot.value) {
-        // No client reaches such a serial number; a Byzantine node makes them up.
+        // Real clients never reach serial numbers this high, so a Byzantine node forged the
+        // request.
         Some((_, serial)) if serial >= 1 << 31 => "a forged request".to_owned(),
         Some((client, serial)) => format!("{client}#{serial}"),
         None if slot.content != 0 => "a membership change".to_owned(),

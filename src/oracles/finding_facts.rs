@@ -41,8 +41,8 @@ impl<'a> Evidence<'a> {
         if self.finding.subject == Subject::World {
             return BTreeSet::new();
         }
-        // If a read violated linearizability, leave out the other requests with the value that it
-        // returned. The write of that value is not at fault.
+        // If a read violated linearizability, leave out the other requests that wrote or read the
+        // same value. The write of that value is not at fault.
         let read = self.bad_read();
         let is_disputed = |record: &&&Record| {
             read.is_none_or(|read| read.id == record.id || value(read) != value(record))
@@ -91,13 +91,14 @@ impl<'a> Evidence<'a> {
 
     /// Returns whether a client read a value that no client had written.
     pub(crate) fn is_invented_value(&self) -> bool {
-        // Such a read is its own proof. Every other anomaly cites at least two requests as
-        // evidence.
+        // A read of a value that was never written is the only evidence needed. Every other anomaly
+        // cites at least two requests.
         self.finding.evidence.len() == 1
     }
 }
 
-/// Returns the request that a record belongs to or stores.
+/// Returns the client request that a trace record concerns, such as the request in an appended log
+/// entry.
 pub(crate) fn request(record: &Record) -> Option<Request> {
     match &record.what {
         EventKind::Client(note) => note.call().map(|call| (call.client, call.serial)),

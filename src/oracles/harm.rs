@@ -1,7 +1,8 @@
-//! The harm that a run does to its clients, by kind and size.
+//! Measures the harm that clients suffer in a run, such as failed requests or safety violations, by
+//! kind and amount.
 //!
-//! Blame and remedies compare runs by this measure. It counts requests, not findings, because one
-//! finding can stand for a whole outage.
+//! Root-cause analysis and the search for remedies compare runs by this measure. It counts
+//! requests, not findings, because one finding can stand for a whole outage.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +13,7 @@ use super::progress::consensus_progress;
 use super::{Finding, Severity, Signal, Subject, Verdict};
 use crate::sim::{Address, ClientReport, EventKind, Instant, Outcome, ProtocolEvent, Record, Span};
 
-/// A kind of harm, most serious first.
+/// A kind of harm that clients can suffer, most serious first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Harm {
     /// A violation of this safety property.
@@ -41,14 +42,14 @@ impl Harm {
         })
     }
 
-    /// Returns whether the size of the harm is a number of requests. Any other harm either occurs
-    /// in a run or does not.
+    /// Returns whether this harm is measured as a number of requests. Other kinds (safety
+    /// violations and stalls) either occur in a run or do not.
     pub const fn is_counted(self) -> bool {
         matches!(self, Harm::Failed | Harm::Partial | Harm::Slow)
     }
 
-    /// Returns whether the harm is a symptom of an outage, and is explained together with the
-    /// others.
+    /// Returns whether this harm is a symptom of an outage: slow, partial or failed requests, or a
+    /// lack of consensus progress. These symptoms share one explanation.
     pub fn is_outage(self) -> bool {
         self.is_counted() || self == Harm::Stalled(consensus_progress::KIND.property)
     }
@@ -57,15 +58,16 @@ impl Harm {
         matches!(self, Harm::Unsafe(_))
     }
 
-    /// Returns whether `other` counts towards this harm. A request that fails is no better than
-    /// one that is slow.
+    /// Returns whether `other` counts towards the amount of this harm. Failed requests also count
+    /// as slow and as partial, so that failing them never looks like an improvement.
     fn includes(self, other: Harm) -> bool {
         self == other || self.is_counted() && other == Harm::Failed
     }
 }
 
-/// Returns the time in which the harm that a finding reports was done. A finding about a window of
-/// requests lasts until it is cleared, or else until `end`.
+/// Returns the period that a finding covers. A finding about a sliding window of requests lasts
+/// from the start of the window until it is cleared, or else until `end`. Any other finding covers
+/// one instant.
 pub(crate) fn extent<'a>(
     finding: &Finding,
     mut signals: impl Iterator<Item = &'a Signal>,
@@ -83,7 +85,7 @@ pub(crate) fn extent<'a>(
     (Instant(finding.at.0.saturating_sub(WINDOW.0)), cleared.unwrap_or(end))
 }
 
-/// One harmed request or violation.
+/// One slow, partial or failed request, or one safety or liveness violation.
 #[derive(Clone, Copy, Debug)]
 struct Entry {
     harm: Harm,
@@ -91,19 +93,22 @@ struct Entry {
     ended: Instant,
 }
 
-/// All harm of one run.
+/// A log of all slow, partial and failed requests and all violations in one run.
 #[derive(Clone, Debug)]
 pub(crate) struct HarmLog {
     slo: Span,
-    /// Set if slowness is judged against the run's own latency, as in a service graph.
+    /// The mean latency before the first fault. If set, as for service graphs, a response is slow
+    /// only if it exceeds both the SLO and ten times this mean.
     usual: Option<UsualLatency>,
     open: BTreeMap<Request, Instant>,
     entries: Vec<Entry>,
-    /// The number of requests to services that were slow and still open at the end.
+    /// In a service graph, the number of requests that were overdue and still pending when the run
+    /// ended.
     pub unfinished: u64,
     /// The number of aborted transactions that were also slow.
     late_aborts: u64,
-    /// Whether a refused write is an aborted transaction, as opposed to a valid answer.
+    /// Whether the run has transactions. If so, a refused write is an abort and counts as failed;
+    /// otherwise it is a valid response.
     has_transactions: bool,
 }
 
@@ -165,7 +170,8 @@ impl HarmLog {
         self.entries.push(Entry { harm, began, ended });
     }
 
-    /// Adds what no record reports: requests that are overdue at the end, and lasting stalls.
+    /// Finishes the log by adding the harm that no trace record reports: requests that are overdue
+    /// at the end of the run, and ongoing stalls.
     pub fn close(&mut self, ended: Instant, verdicts: &[Verdict]) {
         let open = std::mem::take(&mut self.open).into_values();
         let overdue = open.filter(|began| ended.since(*began) > self.slo);
@@ -186,14 +192,15 @@ impl HarmLog {
         entries.filter(move |entry| harm.includes(entry.harm))
     }
 
-    /// Returns the size of a harm in a period: a number of requests, or else 1 if it occurs.
+    /// Returns the amount of `harm` in `period`: the number of affected requests or, for a
+    /// violation, 1 if it occurs.
     pub fn size(&self, harm: Harm, period: (Instant, Instant)) -> u64 {
         let most = if harm.is_counted() { usize::MAX } else { 1 };
         self.within(harm, period).take(most).count() as u64
     }
 
-    /// Counts the requests of the whole run that suffered this harm, as the report does: a late
-    /// abort is both failed and slow.
+    /// Counts the requests in the whole run that suffered exactly this harm. As in the `faultlab
+    /// run` report, a late transaction abort counts as both failed and slow.
     pub fn count(&self, harm: Harm) -> u64 {
         let late_aborts = if harm == Harm::Slow { self.late_aborts } else { 0 };
         self.entries.iter().filter(|entry| entry.harm == harm).count() as u64 + late_aborts
@@ -205,7 +212,8 @@ impl HarmLog {
         spans.reduce(|all, next| (all.0.min(next.0), all.1.max(next.1)))
     }
 
-    /// Returns when the first and the last request in a period suffered exactly this harm.
+    /// Returns the completion times of the first and last requests in `period` that suffered
+    /// exactly this harm.
     pub fn ends(&self, harm: Harm, period: (Instant, Instant)) -> Option<(Instant, Instant)> {
         let mut ends = self.within(harm, period).filter(|it| it.harm == harm).map(|it| it.ended);
         let first = ends.next()?;

@@ -9,12 +9,13 @@ use crate::sim::{Address, ClientReport, EventKind, FaultId, Instant, ProtocolEve
 /// weight 1.
 pub const GIVEN_UP: u32 = 4;
 
-/// One weighted failure.
+/// One failure, with its weight in the run's impact score.
 #[derive(Clone, Copy, Debug)]
 struct Failure {
     property: &'static str,
     subject: Subject,
-    /// Whether it violates a guarantee, as opposed to being a late or failed request.
+    /// Whether the failure violates a safety guarantee, as opposed to being a late or failed
+    /// request or a stall.
     breaks: bool,
     /// Start time. For a request, this is when it was issued, because the detection time depends on
     /// how long it waits.
@@ -28,7 +29,7 @@ struct FaultExtent {
     nodes: BTreeSet<Address>,
     since: Instant,
     until: Instant,
-    /// Whether one of the nodes was a leader when the fault was applied.
+    /// Whether one of the affected nodes was a leader when the fault was applied.
     led: bool,
 }
 

@@ -8,8 +8,8 @@
 //! `causes`). Oracles receive no message records, so verdicts do not depend on whether messages are
 //! traced.
 //!
-//! To add an oracle, create a file with its `KIND` in `errors`, `failures` or `progress`, and list
-//! it in `ORACLES`.
+//! To add an oracle, create a file with its `KIND` and `PROPERTY` in `errors`, `failures` or
+//! `progress`, and list the `PROPERTY` in `CATALOGUE`.
 
 pub(crate) mod display_names;
 pub mod errors;
@@ -69,45 +69,45 @@ impl Default for Bounds {
     }
 }
 
-/// The set of record kinds that an oracle receives. Message, timer and disk records are never
-/// delivered.
+/// The set of trace record categories that an oracle receives. Oracles never receive message, timer
+/// or disk records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Subscriptions(u16);
 
 impl Subscriptions {
-    /// The empty set.
+    /// Subscribes to no trace records.
     pub const NOTHING: Subscriptions = Subscriptions(0);
-    /// Role changes.
+    /// Subscribes to changes of a node's role, such as becoming leader.
     pub const ROLES: Subscriptions = Subscriptions(1);
-    /// Votes and prepared certificates.
+    /// Subscribes to votes and prepared certificates.
     pub const VOTES: Subscriptions = Subscriptions(1 << 1);
-    /// Log changes.
+    /// Subscribes to changes of a node's replicated log.
     pub const LOGS: Subscriptions = Subscriptions(1 << 2);
-    /// Decisions (commits).
+    /// Subscribes to consensus decisions (commits).
     pub const DECISIONS: Subscriptions = Subscriptions(1 << 3);
-    /// Failure detector output: suspicions, retractions and declarations of death.
+    /// Subscribes to failure detector output: suspicions, retractions and declarations of death.
     pub const SUSPICIONS: Subscriptions = Subscriptions(1 << 4);
-    /// Client requests and their outcomes.
+    /// Subscribes to client requests and their outcomes.
     pub const CALLS: Subscriptions = Subscriptions(1 << 5);
-    /// Process state changes and boots. Regardless of subscriptions, every oracle receives the
-    /// record that reveals a restarted node's recovered state.
+    /// Subscribes to process state changes and boots. Regardless of subscriptions, every oracle
+    /// receives the record that reveals a restarted node's recovered state.
     pub const LIVES: Subscriptions = Subscriptions(1 << 6);
-    /// Faults, changes of settings, and all events in no other category.
+    /// Subscribes to faults, changes of settings, and all events in no other category.
     pub const REST: Subscriptions = Subscriptions(1 << 7);
-    /// The values stored by replicas, in stores without a log.
+    /// Subscribes to the values that replicas store, in protocols without a replicated log.
     pub const COPIES: Subscriptions = Subscriptions(1 << 8);
-    /// Accusations of Byzantine behaviour.
+    /// Subscribes to accusations of Byzantine behaviour.
     pub const EVIDENCE: Subscriptions = Subscriptions(1 << 9);
-    /// Transaction starts, votes and outcomes.
+    /// Subscribes to transaction starts, votes and outcomes.
     pub const TRANSACTIONS: Subscriptions = Subscriptions(1 << 10);
-    /// The start and end of overload.
+    /// Subscribes to the start and end of overload at a node.
     pub const LOAD: Subscriptions = Subscriptions(1 << 11);
-    /// Probe requests from monitors, which are kept separate from client requests.
+    /// Subscribes to probe requests from monitors, which are kept separate from client requests.
     pub const PROBES: Subscriptions = Subscriptions(1 << 14);
-    /// Node health, as observed by clients and reported by monitors.
+    /// Subscribes to node health, as observed by clients and reported by monitors.
     pub const VIEWS: Subscriptions = Subscriptions(1 << 15);
 
-    /// Maximum number of record kinds.
+    /// Maximum number of subscription categories: one per bit of the mask.
     const KINDS: usize = u16::BITS as usize;
 
     /// Returns the union of the two sets.
@@ -121,7 +121,8 @@ impl Subscriptions {
         self.0 & other.0 != 0
     }
 
-    /// Returns the kind of a record, or `NOTHING` for a message, timer or disk record.
+    /// Returns the subscription category of a trace record, or `NOTHING` for a message, timer or
+    /// disk record.
     const fn of(record: &Record) -> Subscriptions {
         match &record.what {
             EventKind::Sent { .. }
@@ -243,15 +244,15 @@ pub trait Oracle: Send + Sync + Debug {
         false
     }
 
-    /// Returns whether the run counts as stalled even though the cluster has not yet had time to
-    /// recover from its last fault. That is the case if it stalled earlier with no fault to explain
-    /// it, or if the oracle's time bound applies regardless of faults.
+    /// Returns whether the run counts as stalled even while the cluster is still allowed time to
+    /// recover from its last fault. That is the case if the run stalled earlier with no fault to
+    /// explain it, or if the oracle's time bound applies regardless of faults.
     fn unforgiven(&self, now: Instant) -> bool {
         self.stalled(now)
     }
 
-    /// Returns a violation that exists at `now` only because time has passed, and that has not been
-    /// reported because no record has arrived to trigger it.
+    /// Returns a violation that exists at `now` only because time has passed, such as an overdue
+    /// request, and that has not been reported because no trace record has triggered it.
     fn unended(&self, _now: Instant) -> Option<Finding> {
         None
     }
@@ -342,7 +343,8 @@ pub static ORACLES: &[&Kind] = &{
     kinds
 };
 
-/// The properties checked for any protocol if the scenario models service time.
+/// The properties that are checked, whatever the protocol, if the scenario models the time that
+/// nodes take to process requests.
 pub const OF_LOAD: &[&str] = &["overloaded", "metastable"];
 /// The properties checked for any protocol if the scenario has monitors.
 pub const OF_MONITORS: [&str; 2] =

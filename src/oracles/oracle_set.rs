@@ -10,8 +10,8 @@ use super::finding::{Finding, Severity, Signal, State, Subject, Verdict};
 use super::{Bounds, GroundTruth, Kind, ORACLES, Oracle, Subscriptions};
 use crate::sim::{Address, EventKind, FaultPrimitive, Instant, NodeSelector, Record};
 
-/// Maximum number of active findings kept per property; older ones are only counted. Request
-/// failures are never cleared, and no screen shows more than this.
+/// Maximum number of active findings kept per property; older ones are only counted. The limit is
+/// needed because failed requests are never cleared, and no screen shows more than this.
 pub const STANDING_MAX: usize = 256;
 
 /// One oracle and its findings.
@@ -123,7 +123,7 @@ impl OracleSet {
         OracleSet::of_kinds(bounds, nodes, &kinds.collect::<Vec<_>>())
     }
 
-    /// Creates a set of these oracles, which need not be in the catalogue.
+    /// Creates a set of the oracles in `kinds`, which need not be in the built-in catalogue.
     pub(crate) fn of_kinds(bounds: &Bounds, nodes: u16, kinds: &[&Kind]) -> OracleSet {
         let state = |kind: &&Kind| OracleState {
             oracle: (kind.make)(bounds, nodes),
@@ -196,7 +196,7 @@ impl OracleSet {
         self.clone()
     }
 
-    /// Returns the ground truth.
+    /// Returns the global view of the cluster that the oracles share.
     pub fn truth(&self) -> &GroundTruth {
         &self.truth
     }

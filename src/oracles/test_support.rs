@@ -1,7 +1,8 @@
 //! Test helpers that parse a textual trace and run the oracles on it.
 //!
-//! A trace (`story`) is a semicolon-separated list of `<ms> <address> <event>`, such as `0 n1 leads
-//! 1; 5 n1 down`. A slot value is `c1#7` or `noop`; `c1#7~4` also sets the content hash to 4.
+//! A trace (`script`) is a semicolon-separated list of `<ms> <address> <event>`. An example with
+//! two events is `0 n1 leads 1; 5 n1 down`. A log entry's value is `c1#7` or `noop`; `c1#7~4` also
+//! sets the content hash to 4.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +13,8 @@ use crate::sim::{
     Role, Sample, Slot, Span,
 };
 
-/// Returns the signals that a trace produces for one property: `+` for raised, `-` for cleared.
+/// Runs the oracles on a textual trace and returns one line per signal for `property`, marked `+`
+/// for a raised violation or `-` for a cleared one.
 pub(super) fn signals(property: &str, nodes: u16, script: &str) -> Vec<String> {
     let (_, said) = play(nodes, script);
     said.iter().filter(|signal| signal.property() == property).map(line).collect()

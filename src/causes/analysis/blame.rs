@@ -1,4 +1,5 @@
-//! Decides which faults caused a failure, from the size of the harm in reruns without them.
+//! Decides which faults caused a failure, by comparing the client-visible harm (such as the number
+//! of failed requests) in reruns that omit some of the faults.
 //!
 //! Runs are chaotic, so without a harmless fault other requests may fail at other times. A fault is
 //! therefore a cause only if the same kind of harm shrinks or disappears without it.
@@ -11,29 +12,35 @@ use crate::causes::counterfactual::rerun::Shows;
 use crate::causes::trace::backward_slice::Strength;
 use crate::sim::FaultId;
 
-/// A difference of this many failed requests between two runs is put down to chance.
+/// Two runs whose numbers of failed requests differ by at most this much are treated as equal.
 pub(crate) const NOISE: u64 = 2;
-/// The harm persists if at least this percentage of it remains.
+/// A failure counts as persisting in a rerun if at least this percentage of its harm (such as
+/// failed requests) remains.
 const PERSISTS_PERCENT: u64 = 70;
-/// The harm is gone if at most this percentage of it remains.
+/// A failure counts as gone in a rerun if at most this percentage of its harm (such as failed
+/// requests) remains.
 const GONE_PERCENT: u64 = 25;
 /// Maximum number of faults that are tested one by one.
 pub(super) const SUSPECTS_MAX: usize = 10;
-/// Number of reruns with other timing in which a cause must prove necessary.
+/// Number of reruns with different random seeds used to check that a fault is really a necessary
+/// cause.
 const VARIATIONS: u64 = 3;
 
-/// A rerun whose harm is needed before the decision can be made.
+/// A rerun that omits some faults, to measure how much of the failure remains without them.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Omission {
-    /// The same seed without these faults.
+    /// The rerun omits these faults and keeps the original seed.
     Faults(BTreeSet<FaultId>),
-    /// Without this fault, and with other faults choosing their targets afresh.
+    /// The rerun omits this fault, and lets the other faults resolve targets such as "the leader"
+    /// again instead of reusing their original nodes.
     Retargeted(FaultId),
-    /// Without this fault, and with another seed from the time at which it would have begun.
+    /// The rerun omits this fault, and switches to the given seed at the time when the fault would
+    /// have begun.
     Reseeded(FaultId, u64),
 }
 
-/// The size of the harm with all faults and with none.
+/// Reference values for judging a rerun: the amount of harm (such as failed requests) with all
+/// faults and with none.
 #[derive(Clone, Copy, Debug)]
 struct Scale {
     whole: u64,
@@ -51,10 +58,11 @@ impl Scale {
     }
 }
 
-/// Returns the causes, or `None` if the harm does not recur in an unchanged rerun.
+/// Returns the faults that caused a failure, or `None` if an unchanged rerun does not reproduce it.
 ///
-/// `proposed` holds the faults that the trace points to, most likely first, and `all` every fault
-/// that began in time. `size` returns the harm in a rerun, if that rerun has been made.
+/// `proposed` holds the faults that the trace points to, most likely first. `all` holds every fault
+/// that began early enough to be a cause. `size` returns the amount of harm in a rerun, or `None`
+/// if that rerun has not been made yet.
 ///
 /// # Errors
 /// Returns the rerun that is needed next.
@@ -74,7 +82,8 @@ pub(super) fn causes(
         return Ok(Some(Causes::new()));
     }
     let scale = Scale { whole, background };
-    // The trace usually names every cause, so one rerun can clear all the other faults.
+    // The trace usually points to every cause, so try to rule out all other faults at once instead
+    // of testing them one by one.
     let named: BTreeSet<FaultId> = proposed.iter().copied().collect();
     let others: BTreeSet<FaultId> = all.difference(&named).copied().collect();
     let suffice = !scale.persists(without(&named)?) && scale.persists(without(&others)?);
@@ -93,8 +102,8 @@ pub(super) fn causes(
         if confirmed != Confirmed::ButFor {
             continue;
         }
-        // A fault may seem necessary only because it shifted the timing or target of the real
-        // cause. Without it, the harm then returns as soon as something else does the same.
+        // A fault may seem necessary only because it shifted the real cause's timing or target.
+        // Drop it if the failure recurs without it under other seeds or newly resolved targets.
         let reseeded = (1..=VARIATIONS).map(|seed| Omission::Reseeded(fault, seed));
         let variations = std::iter::once(Omission::Retargeted(fault)).chain(reseeded);
         let mut is_replaceable = false;
@@ -114,8 +123,9 @@ pub(super) fn causes(
 mod tests {
     use super::*;
 
-    /// Blames F1 and F2 for the harm that `harm` returns, given which of them are present and
-    /// whether the timing is varied.
+    /// Runs `causes` on two faults, F1 and F2. `harm` models a rerun: it takes whether F1 is
+    /// present, whether F2 is present and whether the seed or targets vary, and returns the amount
+    /// of harm.
     fn blamed(harm: impl Fn(bool, bool, bool) -> u64) -> Vec<(u32, Confirmed)> {
         let both = [FaultId(1), FaultId(2)];
         let size = |omission: &Omission| {

@@ -1,5 +1,5 @@
-//! Collects what the original run shows about one finding: its harm, its conditions, the candidate
-//! faults and any containment.
+//! Collects the evidence about one finding from the original run: the harm to clients, abnormal
+//! cluster conditions, candidate faults, and mechanisms that contained errors.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +17,8 @@ use crate::sim::{
     Address, EventId, EventKind, FaultId, Instant, ProtocolEvent, Record, TimedInput,
 };
 
-/// What is measured in a run while it is read from start to end.
+/// Data collected in one pass over a run's trace: the harm to clients and, optionally, abnormal
+/// cluster conditions.
 #[derive(Debug)]
 pub(crate) struct Measurements {
     pub harm: HarmLog,
@@ -25,13 +26,14 @@ pub(crate) struct Measurements {
 }
 
 impl Measurements {
-    /// Measures harm, and also conditions if there is a `focus`.
+    /// Creates empty measurements. Harm to clients is always measured. Abnormal conditions are
+    /// logged only if `focus` gives the requests and nodes of the failure.
     pub fn new(scenario: &Scenario, is_custom: bool, focus: Option<Focus>) -> Measurements {
         let watcher = focus.map(|focus| Watcher::new(scenario, is_custom, focus));
         Measurements { harm: scenario.harm_log(), watcher }
     }
 
-    /// Reads the records that a session still has.
+    /// Measures a session's run from the trace records that it has not discarded.
     pub fn of_session(session: &Session, focus: Focus) -> Measurements {
         let is_custom = session.custom_protocol().is_some();
         let mut readings = Measurements::new(session.scenario(), is_custom, Some(focus));
@@ -55,19 +57,20 @@ impl Measurements {
     }
 }
 
-/// The evidence of the original run.
+/// Everything that the original run (as opposed to a rerun) shows about the finding under analysis.
 #[derive(Debug)]
 pub(super) struct Case {
     pub readings: Measurements,
-    /// The run's inputs, with each fault pinned to the nodes that it hit.
+    /// The run's inputs, with each fault's target (such as "the leader") replaced by the nodes that
+    /// it actually affected.
     pub journal: Vec<TimedInput>,
     pub slice: Slice,
     /// When each fault was first applied, and the record of its first effect.
     pub onsets: BTreeMap<FaultId, (Instant, EventId)>,
-    /// The nodes that each fault hit.
+    /// The nodes that each fault affected.
     pub targets: BTreeMap<FaultId, BTreeSet<Address>>,
     pub stopped: Vec<Stopped>,
-    /// Number of times each mechanism contained an error, up to the finding.
+    /// Number of times each mechanism contained an error, up to shortly after the finding.
     pub contained: BTreeMap<&'static str, u32>,
 }
 

@@ -1,4 +1,5 @@
-//! Assembles the chain from the results of an analysis so far.
+//! Assembles the fault → error → failure chain from the results that a root-cause analysis has so
+//! far.
 
 use std::collections::BTreeSet;
 
@@ -17,11 +18,12 @@ use crate::oracles::harm::Harm;
 use crate::oracles::{Finding, Severity};
 use crate::sim::{FaultId, Instant, Span};
 
-/// How far before a violation its conditions are sought if no fault dates their start.
+/// How far before a violation to look for abnormal conditions, if no causing fault provides a start
+/// time.
 const LOOK_BACK: Span = Span::secs(2);
 
 impl CauseAnalysis {
-    /// Returns the chain, based on the results so far.
+    /// Returns the fault → error → failure chain, based on the reruns completed so far.
     pub fn chain(&self) -> Chain {
         let (finding, failures) = (self.finding.clone(), self.failures.clone());
         let Some(case) = &self.case else {
@@ -46,14 +48,14 @@ impl CauseAnalysis {
         }
     }
 
-    /// Returns the time at which each of the chain's errors cleared, or `None` for one that lasted
-    /// to the end of the run.
+    /// Returns the time at which each error in the causal chain cleared, or `None` for an error
+    /// that lasted to the end of the run.
     pub fn ends(&self) -> Vec<Option<Instant>> {
         self.case.iter().flat_map(|case| self.errors(case)).map(|(_, until)| until).collect()
     }
 
-    /// Returns the episode's failures that also occur without this chain's causes, and so need a
-    /// chain of their own. Call this once the analysis is complete.
+    /// Returns the failures that also occur without the faults that this analysis found, and so
+    /// need a separate analysis. Call this once the analysis is complete.
     pub fn rest(&self) -> Option<Episode> {
         let (here, there) = (&self.case.as_ref()?.readings, &self.results.get(&Rerun::Baseline)?.1);
         let remains = |failure: &&Finding| {
@@ -61,7 +63,8 @@ impl CauseAnalysis {
                 return false;
             };
             let around = (Instant(failure.at.0.saturating_sub(GRACE.0)), failure.at + GRACE);
-            // The baseline ends with the worst failures, and says nothing about later ones.
+            // The rerun without the causes stops after the most serious failures, so it cannot show
+            // whether later failures of another kind would also have occurred.
             let is_later = failure.at > self.target.until && Some(harm) != Harm::of(&self.finding);
             let is_own = failure.same(&self.finding) || is_later && self.is_aftermath(failure);
             !is_own
@@ -71,13 +74,15 @@ impl CauseAnalysis {
         episodes::of_failures(self.failures.iter().filter(remains).collect())
     }
 
-    /// Returns whether no fault began between the explained failures and a later one.
+    /// Returns whether `failure` is presumably an after-effect of the failures already explained,
+    /// because no new fault began in between.
     fn is_aftermath(&self, failure: &Finding) -> bool {
         let mut onsets = self.case.iter().flat_map(|case| case.onsets.values());
         !onsets.any(|(at, _)| *at > self.target.cutoff && *at <= failure.at)
     }
 
-    /// Returns the faults to name in the chain.
+    /// Returns the faults to report as causes: those confirmed by reruns, or else the strongest
+    /// candidates from the trace.
     pub(super) fn named(&self, case: &Case) -> Vec<Named> {
         let surest = case.slice.proposals.iter().map(|proposal| proposal.strength).max();
         let named = case.onsets.iter().filter_map(|(fault, (_, effect))| {
@@ -99,7 +104,8 @@ impl CauseAnalysis {
         named
     }
 
-    /// Returns the conditions between the faults and the finding, each with its end.
+    /// Returns the intermediate errors between the faults and the finding, each with the time at
+    /// which it cleared, if it did.
     fn errors(&self, case: &Case) -> Vec<(Finding, Option<Instant>)> {
         let Some(watcher) = &case.readings.watcher else { return Vec::new() };
         let (finding, harm) = (&self.finding, self.target.harm);
@@ -137,7 +143,8 @@ impl CauseAnalysis {
         let group = |node| narrator.service(node);
         let steps = select::steps(&watcher.log, baseline.map(|it| &it.log), &failure, &group);
         let dated = |step: &select::Step<'_>| {
-            // A message may be sent before the fault that delays it. Show the cause first.
+            // Date each error no earlier than its fault, so that the cause is listed first. A
+            // delayed message may have been sent before the fault that delayed it.
             let onset = step.first().fact.fault.and_then(|fault| case.onsets.get(&fault));
             let error = narrator.error(step);
             (Finding { at: error.at.max(onset.map_or(past.0, |it| it.0)), ..error }, step.until())

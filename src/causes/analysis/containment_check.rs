@@ -1,5 +1,5 @@
-//! Selects the mechanisms that contained the effects of a chain's faults, and checks whether they
-//! prevented failures.
+//! Selects the fault-tolerance mechanisms that contained the effects of the causing faults, and
+//! checks with reruns whether they prevented failures.
 
 use super::blame::NOISE;
 use super::collect_evidence::Case;
@@ -13,8 +13,9 @@ fn is_built_in(mechanism: &str) -> bool {
     mechanisms::find(mechanism).is_some_and(|found| found.switch.is_none())
 }
 
-/// Returns whether a rerun does a kind of harm that the original does not, or clearly more of one.
-/// If requests were harmed anyway, only they count.
+/// Returns whether `rerun` has a new kind of harm (other than slow responses), or clearly more of
+/// an existing kind, compared with `original`. If `is_outage`, only slow, partial and failed
+/// requests are compared.
 fn is_worse(rerun: &HarmLog, original: &HarmLog, is_outage: bool) -> bool {
     rerun.kinds().into_iter().filter(|harm| !is_outage || harm.is_counted()).any(|harm| {
         let [there, here] = [rerun, original].map(|log| log.size(harm, HarmLog::WHOLE_RUN));
@@ -23,25 +24,25 @@ fn is_worse(rerun: &HarmLog, original: &HarmLog, is_outage: bool) -> bool {
 }
 
 impl CauseAnalysis {
-    /// Returns how often a mechanism contained an error without the chain's faults.
+    /// Returns how often `mechanism` contained an error in the rerun without the causing faults.
     fn routine_count(&self, mechanism: &str) -> u32 {
         let baseline = self.results.get(&Rerun::Baseline);
         baseline.and_then(|(answer, _)| answer.ruled.get(mechanism)).copied().unwrap_or(0)
     }
 
-    /// Returns whether the finding is about a built-in mechanism that fires more than half as often
-    /// without the faults, and so is part of normal operation.
+    /// Returns whether the finding only reflects normal operation: it is about an always-on
+    /// mechanism that fires more than half as often without the faults as with them.
     pub fn is_of_every_day(&self) -> bool {
         let by = self.finding.property;
         let here = self.case.as_ref().and_then(|case| case.contained.get(by)).copied().unwrap_or(0);
         is_built_in(by) && self.routine_count(by) * 2 > here
     }
 
-    /// Returns the mechanisms that contained effects of the chain's faults.
+    /// Returns the mechanisms that contained effects of the faults reported as causes.
     pub(super) fn containers(&self, case: &Case) -> Vec<Stopped> {
         let (named, harm) = (self.named(case), Harm::of(&self.finding));
-        // A safety violation was not contained. Nor was an outage by a rule of the protocol, which
-        // no rerun can test.
+        // Credit no mechanism if safety was violated. In an outage, credit only mechanisms that a
+        // rerun can disable and so test.
         let is_creditable = |stopped: &Stopped| match harm {
             None => {
                 let by = stopped.what.by;
@@ -58,7 +59,8 @@ impl CauseAnalysis {
                 && (stopped.faults.is_empty() || is_caused(stopped))
         };
         let mut all = containment::together(case.stopped.iter().filter(is_ours));
-        // If the finding is itself a containment event, report that event.
+        // If the finding is itself an instance of a mechanism containing an error, report that
+        // instance instead of the mechanism's earliest one.
         for stopped in &mut all {
             let own = (stopped.what.by, self.finding.event);
             if let Some(own) = case.stopped.iter().find(|it| (it.what.by, it.what.at) == own) {

@@ -1,6 +1,7 @@
-//! Root-cause analysis of one finding, in three stages: reruns without faults find the causes, a
-//! rerun without those selects the conditions in between, and reruns without mechanisms confirm any
-//! containment.
+//! Root-cause analysis of one finding, in three phases. First, reruns that omit faults determine
+//! which faults are causes. Second, comparison with a rerun without those causes identifies the
+//! intermediate errors. Third, reruns with a fault-tolerance mechanism disabled confirm that it
+//! contained an error.
 //!
 //! The work is incremental so that the UI stays responsive. The choice and order of reruns depend
 //! only on earlier results, so the resulting chain does not depend on how the work is divided.
@@ -48,30 +49,33 @@ impl Progress {
     }
 }
 
-/// The purpose of a rerun.
+/// The purpose of a rerun, which also identifies its cached result.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Rerun {
     Blame(Omission),
-    /// Logs the conditions that occur without the causes.
+    /// A rerun that omits the faults found to be causes, to learn which abnormal conditions occur
+    /// even without them.
     Baseline,
     Containment(Question),
 }
 
-/// What the reruns have shown about the causes.
+/// The conclusion so far about which faults caused the finding.
 #[derive(Debug)]
 enum Verdict {
     Open,
-    /// An unchanged rerun does not reproduce the finding.
+    /// Even a rerun with no fault omitted does not reproduce the finding, so causes cannot be
+    /// tested.
     Untestable,
     Causes(Causes),
 }
 
-/// The state of regenerating records that the session has discarded.
+/// A replay in progress that regenerates the trace records that the session has discarded.
 #[derive(Debug)]
 struct Recall {
     run: SlicedRun,
     records: Recalled,
-    /// The measurements, which need the focus and thus the records of a first pass.
+    /// The measurements of the second replay pass. `None` during the first pass, whose records
+    /// determine which requests and nodes to measure.
     readings: Option<Measurements>,
 }
 
@@ -88,9 +92,12 @@ pub struct CauseAnalysis {
     target: Target,
     focus: Focus,
     sought: Sought,
-    /// If any of these faults is a cause, the chain is restricted to them.
+    /// If any of these faults turns out to be a cause, the explanation names only causes from this
+    /// set.
     about: BTreeSet<FaultId>,
-    /// Whether worse harm in the same period has its own explanation, and so must not count.
+    /// Whether this analysis covers failures that an earlier one left unexplained. If so, failed
+    /// requests are not counted when measuring slow or partial responses, since they are already
+    /// explained.
     is_rest: bool,
     recall: Option<Box<Recall>>,
     case: Option<Case>,
@@ -106,21 +113,22 @@ impl CauseAnalysis {
         CauseAnalysis::of_episode(session, finding, &[])
     }
 
-    /// Starts an analysis of a contained fault. Other faults active at the time are left out of the
-    /// chain.
+    /// Starts an analysis of a fault whose effects a mechanism contained. Other faults that were
+    /// active at the time are left out of the explanation.
     pub fn of_contained(session: &Session, held: &Episode) -> CauseAnalysis {
         CauseAnalysis { about: held.faults.clone(), ..CauseAnalysis::new(session, &held.finding) }
     }
 
-    /// Starts an analysis of the failures that another chain does not explain.
+    /// Starts an analysis of the failures that an earlier analysis left unexplained, as returned by
+    /// `CauseAnalysis::rest`.
     pub fn of_rest(session: &Session, rest: &Episode) -> CauseAnalysis {
         let mut analysis = CauseAnalysis::of_episode(session, &rest.finding, &rest.also);
         analysis.is_rest = true;
         analysis
     }
 
-    /// Starts an analysis of a finding that represents an episode. `also` holds the episode's other
-    /// findings.
+    /// Starts an analysis of an episode (a group of related findings). `finding` represents the
+    /// episode, and `also` holds its other findings.
     pub fn of_episode(session: &Session, finding: &Finding, also: &[Finding]) -> CauseAnalysis {
         let all = || std::iter::once(finding).chain(also);
         let is_failure = |f: &&Finding| matches!(f.grade, Severity::Failure | Severity::Stall);
@@ -189,7 +197,7 @@ impl CauseAnalysis {
         self.progress()
     }
 
-    /// Runs the analysis to completion and returns the chain.
+    /// Runs the analysis to completion and returns the fault → error → failure chain.
     pub fn finish(&mut self) -> Chain {
         while !self.work(u64::MAX).is_complete() {}
         self.chain()
@@ -197,8 +205,8 @@ impl CauseAnalysis {
 
     pub fn progress(&self) -> Progress {
         let done = self.results.len() as u32 + u32::from(self.case.is_some());
-        // The original trace, reruns with all faults and with none, one without each candidate, and
-        // the baseline.
+        // Estimate one run per candidate fault, plus four: the original, one with all faults, one
+        // with none, and one without the confirmed causes.
         let planned = self.case.as_ref().map_or(5, |case| 4 + case.slice.proposals.len() as u32);
         Progress { done, of: if self.complete { done } else { planned.max(done + 1) } }
     }
@@ -210,7 +218,9 @@ impl CauseAnalysis {
         self.results.get(&unchanged).map(|(answer, _)| answer.shows)
     }
 
-    /// Replays the original run twice: for the records around the finding, and to measure it.
+    /// Advances the replay that regenerates discarded trace records, and returns the number of
+    /// events simulated. A first pass collects the records around the finding, and a second
+    /// measures the run.
     fn recall(&mut self, mut recall: Box<Recall>, events_max: u64) -> u64 {
         let Recall { run, records, readings } = &mut *recall;
         let (spent, is_done) = run.work(events_max, self.end, |record, signals| match readings {
@@ -261,7 +271,8 @@ impl CauseAnalysis {
 
     fn start(&self, rerun: &Rerun) -> Option<Retrial> {
         let case = self.case.as_ref()?;
-        // A fault that began after the failure cannot be its cause, but could cause one like it.
+        // Omit faults that began after the failure: they cannot have caused it, but could cause a
+        // similar failure in the rerun.
         let in_time = case.faults_until(self.target.cutoff);
         let timely = |journal| pin_targets::without(journal, |fault| !in_time.contains(&fault));
         let (journal, question) = match rerun {
@@ -322,7 +333,8 @@ impl CauseAnalysis {
             };
             return blame::causes(&proposals.map(|it| it.fault).collect::<Vec<_>>(), &all, &size);
         }
-        // An error that did no harm has no size, so look for the error itself.
+        // An internal error has no client-visible harm to measure, so check instead whether each
+        // rerun reproduces the error.
         let proposed: Vec<Suspect> = proposals.rev().map(|it| (it.fault, it.strength)).collect();
         let shows = |gone: &BTreeSet<FaultId>| {
             let answer = result(&Omission::Faults(gone.clone()));
@@ -332,7 +344,8 @@ impl CauseAnalysis {
             necessary_faults::decide(suspects, shows).map_err(|it| Omission::Faults(it.0))
         };
         match decide(&proposed)? {
-            // One fault can hide another from the trace, such as a second cut of the same link.
+            // No candidate is a cause, so test the most recent faults instead. One fault can hide
+            // another from the trace, as when two partitions cut the same link.
             Some(causes) if causes.is_empty() && all.len() > proposed.len() => {
                 let recent = all.iter().rev().take(blame::SUSPECTS_MAX);
                 decide(&recent.map(|fault| (*fault, Strength::Strong)).collect::<Vec<_>>())

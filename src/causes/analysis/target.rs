@@ -1,4 +1,4 @@
-//! The part of a run in which reruns look for a failure.
+//! Defines the kind of harm and the time window by which reruns are checked for a failure.
 
 use super::blame::NOISE;
 use crate::causes::counterfactual::rerun::GRACE;
@@ -9,18 +9,20 @@ use crate::sim::Instant;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Target {
-    /// The harm by which reruns are compared; `None` for an internal error.
+    /// The kind of client-visible harm, such as failed requests, by which reruns are compared.
+    /// `None` if the finding is an internal error.
     pub harm: Option<Harm>,
-    /// Harm that shows in this period counts as the same failure.
+    /// Harm within this time window of a rerun counts as a recurrence of the original failure.
     pub window: (Instant, Instant),
-    /// The latest time at which a cause can have begun.
+    /// Faults that began after this time cannot be causes of the failure.
     pub cutoff: Instant,
     /// The time at which a rerun can stop.
     pub until: Instant,
 }
 
 impl Target {
-    /// Locates the failure that `finding` represents, and to which `also` belong.
+    /// Determines the kind of harm and the time window of the failure that consists of `finding`
+    /// and the related findings in `also`.
     pub fn new(session: &Session, finding: &Finding, also: &[Finding], end: Instant) -> Target {
         let before = |at: Instant| Instant(at.0.saturating_sub(GRACE.0));
         let (harm, cutoff) = (Target::measure(finding, also), finding.at);
@@ -33,8 +35,8 @@ impl Target {
                 };
                 Target::around(counted, extents.fold((cutoff, cutoff), join), end)
             }
-            // Another victim at another time is still the same violation. Only earlier violations
-            // of the property, which have their own explanation, are left out.
+            // A violation of the same property matches whatever its subject or time, so search the
+            // whole run except for earlier violations, which are explained separately.
             Some(_) => {
                 let raised = session.signals().filter_map(Signal::raised);
                 let earlier = raised.filter(|it| Harm::of(it) == harm && it.at < before(cutoff));
@@ -52,8 +54,8 @@ impl Target {
         Target { harm: Some(harm), window: (since, until), cutoff: last, until }
     }
 
-    /// Chooses the harm to compare. Whether one or two among many slow requests fail is a matter of
-    /// chance, so then the slow ones count too.
+    /// Chooses the kind of harm by which to compare reruns. If only one or two requests failed
+    /// among many slow ones, that is chance, so slow requests are counted too.
     fn measure(finding: &Finding, also: &[Finding]) -> Option<Harm> {
         let count = |harm| also.iter().filter(|other| Harm::of(other) == Some(harm)).count() as u64;
         let is_few = finding.subject != Subject::World && count(Harm::Failed) < NOISE;
@@ -63,8 +65,8 @@ impl Target {
         }
     }
 
-    /// Narrows the window to the requests that were actually harmed. A finding about a window of
-    /// requests only bounds them.
+    /// Narrows the time window to the requests that were actually harmed in the `original` run. A
+    /// finding about a success rate over an interval gives only rough bounds.
     pub fn narrow(&mut self, original: &HarmLog, end: Instant) {
         let harm = self.harm.filter(|harm| harm.is_counted());
         if let Some((harm, ends)) = harm.and_then(|it| Some((it, original.ends(it, self.window)?)))

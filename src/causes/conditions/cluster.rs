@@ -1,5 +1,5 @@
-//! The state of the cluster that all rules share: the leader, the working links, and what is wrong
-//! with each node.
+//! The cluster state that all condition-detection rules share: the leader, the working links, and
+//! each node's impairments.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use crate::sim::{
     NodeSelector, ProcessState, ProtocolEvent, Rate, Record, Rejection, Role,
 };
 
-/// What is wrong with a node, most severe first.
+/// A way in which a fault impairs a node. Variants are ordered most severe first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Impairment {
     Down,
@@ -31,7 +31,7 @@ pub(crate) enum Impairment {
 }
 
 impl Impairment {
-    /// Returns whether the node cannot vote or acknowledge at all.
+    /// Returns whether a node with this impairment cannot vote or acknowledge at all.
     pub fn is_stopped(self) -> bool {
         self <= Impairment::DiskBlocked
     }
@@ -52,11 +52,12 @@ pub(crate) struct Cluster {
     /// The active fault primitives, by the record that applied each.
     primitives: BTreeMap<EventId, (FaultId, Arc<FaultPrimitive>)>,
     stopped: BTreeMap<Address, ProcessState>,
-    /// The most severe trouble of each node, and all troubles.
+    /// The most severe impairment of each impaired node.
     troubles: BTreeMap<Address, Impairment>,
     pub all_impairments: BTreeSet<(Impairment, Address)>,
     roles: BTreeMap<Address, (Role, u64)>,
-    /// The node that took a leading role in the highest epoch, even if it has since failed.
+    /// The node that became leader (or proposer, primary or coordinator) in the highest epoch, even
+    /// if it has since failed.
     pub leader: Option<(Address, Role, u64)>,
     pub overloaded: BTreeSet<Address>,
     triggers: BTreeMap<Address, Trigger>,
@@ -136,7 +137,7 @@ impl Cluster {
         }
     }
 
-    /// Recomputes the most severe trouble of each node.
+    /// Recomputes each node's impairments from the process states and the active faults.
     fn diagnose(&mut self) {
         let stopped = self.stopped.iter().map(|(who, state)| {
             (*who, if *state == ProcessState::Down { Impairment::Down } else { Impairment::Paused })
@@ -161,7 +162,8 @@ impl Cluster {
         self.has_changed = true;
     }
 
-    /// Returns how a node is cut off, if it cannot exchange messages with a majority.
+    /// Returns the kind of partition that isolates `node`, or `None` if it can exchange messages
+    /// with a majority.
     fn isolation(&self, node: Address) -> Option<Impairment> {
         let linked = self.nodes.iter().filter(|other| self.are_linked(node, **other)).count();
         let sends = self.nodes.iter().any(|other| *other != node && !self.is_cut(node, *other));
@@ -208,12 +210,13 @@ impl Cluster {
         self.triggers.get(&node).copied()
     }
 
-    /// Returns the active fault primitive that a record applied, if any.
+    /// Returns the fault primitive that trace record `record` applied, if it is still active.
     pub fn primitive(&self, record: EventId) -> Option<&FaultPrimitive> {
         self.primitives.get(&record).map(|(_, primitive)| &**primitive)
     }
 
-    /// Returns the fault behind a node's trouble, unless the node is stopped or cut off.
+    /// Returns the fault that causes the most severe impairment of `node`. Returns `None` if that
+    /// impairment is a crash, a pause or a partition.
     pub fn fault_at(&self, node: Address) -> Option<FaultId> {
         let impairment = self.trouble(node)?;
         let mut own =
@@ -221,7 +224,7 @@ impl Cluster {
         own.find(|(_, it)| it.held().is_some_and(|held| held.contains(&node))).map(|it| it.0)
     }
 
-    /// Returns the active fault that a record applied, if any.
+    /// Returns the fault that trace record `record` applied, if it is still active.
     pub fn fault(&self, record: EventId) -> Option<FaultId> {
         self.primitives.get(&record).map(|(fault, _)| *fault)
     }
@@ -250,15 +253,16 @@ impl Cluster {
         voters.iter().copied().filter(reached).collect()
     }
 
-    /// Returns whether `node` can exchange messages with a quorum, or needs none.
+    /// Returns whether `node` can exchange messages with a quorum. Always true if the protocol has
+    /// no quorums.
     pub fn has_quorum(&self, node: Address) -> bool {
         let quorum = self.quorum(node);
         quorum.is_none_or(|(voters, needed)| self.reachable(node, &voters).len() >= needed)
     }
 }
 
-/// Returns the trouble that a primitive causes at its targets, apart from stopping them or cutting
-/// them off.
+/// Returns the impairment that a fault primitive causes at its target nodes. Crashes, pauses and
+/// partitions are detected separately and yield `None`.
 fn impairment_of(primitive: &FaultPrimitive) -> Option<Impairment> {
     Some(match primitive {
         FaultPrimitive::Write { trouble: DiskFault::Hangs, .. } => Impairment::DiskBlocked,
@@ -269,7 +273,8 @@ fn impairment_of(primitive: &FaultPrimitive) -> Option<Impairment> {
         }
         FaultPrimitive::Lie { .. } => Impairment::Byzantine,
         FaultPrimitive::Omit { rate, .. } if *rate != Rate::ALWAYS => Impairment::LosesMessages,
-        // A fault between two nodes belongs to neither, and one on client links spares the peers.
+        // Blame no node if the link fault is between equal-sized groups (neither side is singled
+        // out), or if it affects only links to clients.
         FaultPrimitive::Link { from, to, .. }
             if from.members().len() == to.members().len()
                 || [from, to].iter().any(|end| end.members().iter().all(|it| !it.is_node())) =>

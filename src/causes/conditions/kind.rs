@@ -1,4 +1,5 @@
-//! The kinds of condition, and what each can explain.
+//! The kinds of abnormal cluster condition, such as a lost quorum, and the failures that each can
+//! explain.
 
 use std::collections::BTreeSet;
 
@@ -9,14 +10,16 @@ use crate::sim::{
     ProbeFailure, Role, Span,
 };
 
-/// A kind of condition, with the facts that describe it. "The node" and "the peer" are those of the
-/// condition's log entry.
+/// A kind of abnormal cluster condition, with its details. In the variants' docs, "the node" is the
+/// `node` of the `Fact` that holds this value; any other node mentioned is its `peer`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Kind {
-    /// An error that an oracle reported, and how much it explains.
+    /// An error that an oracle reported: the violated property, and the error's relevance to
+    /// explanations.
     Reported(&'static str, Profile),
 
-    /// No node can exchange messages with a quorum. `able` is the largest group that can.
+    /// No node can exchange messages with a quorum. `reachable` is the largest group of voters that
+    /// can still communicate.
     QuorumLost {
         able: Vec<Address>,
         of: usize,
@@ -29,7 +32,8 @@ pub(crate) enum Kind {
         of: usize,
         needed: usize,
     },
-    /// The node receives requests, but it reaches only `reached` voters.
+    /// The node leads or coordinates requests, but can reach only `reached` voters, which is less
+    /// than a quorum.
     Minority {
         role: Option<Role>,
         reached: usize,
@@ -42,7 +46,7 @@ pub(crate) enum Kind {
         of: usize,
         tolerated: usize,
     },
-    /// The node and the peer lead with configurations whose majorities need not overlap.
+    /// Two leaders have used membership configurations whose majorities need not overlap.
     DisjointConfigurations {
         own: Vec<Address>,
         other: Vec<Address>,
@@ -50,16 +54,18 @@ pub(crate) enum Kind {
     /// The node was removed from the cluster, but starts elections.
     RemovedCandidate,
 
-    /// The node has a role that others depend on, and is in trouble.
+    /// A node that others depend on, such as the leader or the lock service, is impaired.
     RoleImpaired {
         role: Role,
         trouble: Impairment,
     },
-    /// The node has crashed, and the protocol waits before it acts on that.
+    /// The node has crashed, and the protocol reacts only after a lease or failure-detection
+    /// timeout expires.
     AwaitingDetection,
     /// The node crashes as a later effect of a fault, such as a memory leak.
     LateCrash,
-    /// The node cannot do its work, but nobody suspects it.
+    /// The node is impaired, but its heartbeats still arrive, so it is neither suspected nor
+    /// replaced.
     HeartbeatsArrive,
     Elected {
         role: Role,
@@ -71,7 +77,7 @@ pub(crate) enum Kind {
         on: Trigger,
     },
     LeaseExpired,
-    /// The node answers requests although the peer has replaced it as leader.
+    /// The node still serves requests as leader, although another node has replaced it.
     DeposedLeader {
         role: Role,
         epoch: u64,
@@ -81,7 +87,7 @@ pub(crate) enum Kind {
         epoch: u64,
         candidates: Vec<Address>,
     },
-    /// The node's election or proposal is overtaken by the peer's before it succeeds.
+    /// The node's election or proposal is preempted by another node's with a higher epoch.
     Preempted,
     /// A view or round that the node leads ends without a decision.
     RoundFailed {
@@ -91,24 +97,25 @@ pub(crate) enum Kind {
         timeout: Span,
     },
 
-    /// Messages from the node to the peer are dropped.
+    /// Messages from the node to a peer are dropped for this reason.
     Dropped(DropReason),
-    /// Messages from the node to the peer take longer than `normal`.
+    /// Messages from the node to a peer take much longer than the `normal` latency.
     Delayed {
         normal: Span,
     },
-    /// A message from the node to the peer about a request in focus is dropped.
+    /// A message that belongs to one of the requests involved in the failure is dropped.
     RequestMessageLost {
         request: Request,
         why: DropReason,
     },
-    /// Probes that the node sends to the peer time out.
+    /// The node's failure-detector pings to a peer time out.
     ProbeTimeouts {
         timeout: Span,
     },
-    /// The node sends the peer an altered message.
+    /// The node sends a peer a message whose content a fault has altered.
     Falsified(Option<LieKind>),
-    /// The node sends two peers conflicting messages about the same position.
+    /// The node sends two peers conflicting messages about the same consensus instance, such as one
+    /// view and sequence number.
     Equivocation {
         role: Option<Role>,
         position: Vec<(&'static str, u64)>,
@@ -116,8 +123,8 @@ pub(crate) enum Kind {
     },
     BitFlip(CorruptionSite),
 
-    /// Attempts at the node by the peer, a client or a service, get no response in time.
-    /// `is_final` means that they are not retried.
+    /// Requests to the node from a client or another service time out. `is_final` means that they
+    /// are not retried.
     Timeouts {
         trouble: Option<Impairment>,
         is_cut: bool,
@@ -125,45 +132,49 @@ pub(crate) enum Kind {
         by_client: bool,
         is_final: bool,
     },
-    /// The node responds late to the peer.
+    /// The node responds to a caller much more slowly than it did before the first fault.
     SlowResponses {
         trouble: Option<Impairment>,
         normal: Span,
     },
-    /// A call to the node times out after `outer` while the node itself waits for the peer.
+    /// A call to the node times out after `outer`, while the node is still waiting for its own call
+    /// to a dependency, whose timeout is `inner`.
     StillWaiting {
         outer: Span,
         inner: Span,
     },
-    /// The node answers a request long after its caller has given up.
+    /// The node finishes a request long after its caller has timed out.
     WastedWork,
-    /// All workers of the node are waiting for calls, the oldest of them to the peer.
+    /// All of the node's workers are blocked on outgoing calls, most of them to one dependency.
     WorkersWait {
         workers: u32,
     },
-    /// Calls from the peer to the node fail, other than by a timeout. `is_origin` is unset if the
-    /// node only passes on the failure of another.
+    /// Calls to the node fail for a reason other than a timeout. `is_origin` is false if the node
+    /// only propagates a dependency's failure.
     CallsFail {
         why: CallFailure,
         is_origin: bool,
     },
-    /// The node has more requests than workers, although it waits for no dependency.
+    /// Requests queue at the node because its workers are busy with their own work, not blocked on
+    /// a dependency.
     Queueing,
-    /// The node fails at once, so the least-request balancer sends it more than its share.
+    /// The node fails requests immediately and so looks idle, and the least-request load balancer
+    /// sends it a disproportionate share of the traffic.
     AttractsTraffic,
-    /// The node does without the peer, which is optional or has a fallback.
+    /// The node skips an optional dependency, or uses a fallback in its place.
     Skipped,
-    /// The node is restarted, is added by the autoscaler, or takes time to start.
+    /// A service instance is restarted, is added by the autoscaler, or is still starting up.
     Instance(InstanceEvent),
-    /// The peer sends the node's service more requests a second than `normal`.
+    /// The request rate rises well above `normal`, the requests per second before the first fault.
     LoadRise {
         normal: u64,
     },
-    /// The node retries requests while it sends far more than usual.
+    /// The node retries requests while its request rate is already far above normal (a retry
+    /// storm).
     Retries,
-    /// The circuit breaker of the node, a client, opens.
+    /// A client's circuit breaker opens.
     BreakerOpens,
-    /// The node is in trouble, but still receives its share of the requests.
+    /// The node is impaired, but is still in the load balancer's rotation.
     InRotation(Impairment),
     /// The node is running, but fails its health check for this reason.
     OutOfRotation(ProbeFailure),
@@ -171,7 +182,7 @@ pub(crate) enum Kind {
     DiskLoss,
     /// The node crashes because its disk is full.
     DiskFull,
-    /// The node lost its disk state and then helped the peer win an election.
+    /// The node lost its disk state and then voted for another node in an election.
     VoteAfterDiskLoss {
         epoch: u64,
     },
@@ -186,7 +197,7 @@ pub(crate) enum Kind {
         value: Option<u64>,
         write: Option<Request>,
     },
-    /// The write `newer` began after `older` had completed, but has the lower timestamp.
+    /// The write `newer` began after `older` had completed, but received a lower timestamp.
     TimestampsReversed {
         newer: Request,
         older: Request,
@@ -196,18 +207,20 @@ pub(crate) enum Kind {
         write: Request,
         is_restamped: bool,
     },
-    /// The node accepts from the peer a value of a key that it has deleted.
+    /// The node has no tombstone for a key that it deleted, and so accepts an old value of that key
+    /// from a peer.
     TombstoneGone {
         key: u64,
         deleted: Instant,
         lifetime: Option<Span>,
     },
 
-    /// The coordinator, the peer, aborts transactions because the node's vote does not arrive.
+    /// The coordinator aborts transactions because this participant's vote does not arrive in time.
     VoteMissing,
-    /// The node votes NO.
+    /// A participant votes to abort a transaction.
     VotesNo,
-    /// The node is the first to commit, or to abort, a transaction in focus.
+    /// The node is the first to commit, or the first to abort, a transaction involved in the
+    /// failure.
     Outcome {
         transaction: Request,
         commit: bool,
@@ -217,11 +230,12 @@ pub(crate) enum Kind {
         transaction: Request,
         is_guess: bool,
     },
-    /// The node reports a protocol event that has no kind of its own.
+    /// The node reports a protocol-specific event that no other variant covers. Holds the event's
+    /// two numeric arguments.
     Remark([u64; 2]),
 }
 
-/// The failures that a condition can explain.
+/// The class of failure (safety, liveness or both) that an abnormal condition can explain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Explains {
     Safety,
@@ -233,17 +247,17 @@ pub(crate) enum Explains {
 /// The priority with which a contributing condition is listed in an explanation, highest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Importance {
-    /// It names the rule or assumption of the protocol that mattered.
+    /// The condition shows which rule or assumption of the protocol led to the failure.
     Key,
-    /// It shows how the effect spread.
+    /// The condition shows how the fault's effects propagated.
     Supporting,
-    /// It is shown only for want of better.
+    /// The condition is listed only if there is no more important one.
     Minor,
 }
 
 pub(crate) type Profile = (Explains, Importance);
 
-/// The profile of a key step towards slow or failed requests.
+/// The relevance of a condition that is a key cause of slow or failed requests.
 const OUTAGE: Profile = (Explains::Liveness, Importance::Key);
 
 const fn failure_id(why: CallFailure) -> &'static str {
@@ -266,7 +280,8 @@ const fn describe_instance(event: InstanceEvent) -> (&'static str, Profile) {
 }
 
 impl Kind {
-    /// Returns the id of the kind in JSON output, which must not be reworded, and its profile.
+    /// Returns the condition's ID in JSON output (which must stay stable), the failures that it can
+    /// explain, and its importance.
     #[rustfmt::skip]
     pub const fn describe(&self) -> (&'static str, Profile) {
         use Explains::{Both, Liveness, Safety};
@@ -342,7 +357,8 @@ impl Kind {
         self.describe().0
     }
 
-    /// Returns how often an event must occur to be more than a curiosity.
+    /// Returns the minimum number of occurrences for this kind of condition to appear in an
+    /// explanation.
     pub const fn count_min(&self) -> u64 {
         match self {
             Kind::Queueing
@@ -354,8 +370,8 @@ impl Kind {
         }
     }
 
-    /// Returns whether the condition is the direct effect of a fault that is not among `faults`,
-    /// whose targets are `targets`.
+    /// Returns whether the condition is the direct effect of a fault other than `faults`. `targets`
+    /// holds the nodes that `faults` affected.
     pub fn is_of_other_fault(
         &self,
         (node, peer): (Option<Address>, Option<Address>),
@@ -389,8 +405,8 @@ impl Kind {
         }
     }
 
-    /// Returns whether the condition is about a request in the failure's own evidence. It then
-    /// needs no comparison with a rerun, in which other requests take that place.
+    /// Returns whether the condition concerns one specific request involved in the failure. Such
+    /// conditions are not compared with a rerun, in which different requests would be involved.
     pub const fn is_evidence(&self) -> bool {
         matches!(
             self,

@@ -1,4 +1,5 @@
-//! The log of a run's conditions: what held, at which nodes, and for how long.
+//! A log of the abnormal conditions (such as a lost quorum) in a run, with their nodes and
+//! durations.
 
 use std::collections::BTreeMap;
 
@@ -6,20 +7,21 @@ use super::kind::Kind;
 use crate::oracles::Finding;
 use crate::sim::{Address, EventId, FaultId, Instant, Record, Span};
 
-/// Longest pause between two repetitions of an event that still count as one condition.
+/// Occurrences of the same event that are at most this far apart are merged into one log entry.
 const PAUSE_MAX: Span = Span::secs(2);
 /// Maximum number of conditions in a log, which bounds its memory. Later ones are ignored.
 const CONDITIONS_MAX: usize = 100_000;
 
-/// What a condition is and where it holds.
+/// The kind of an abnormal condition and the nodes that it concerns, without its timing.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Fact {
     pub kind: Kind,
     pub node: Option<Address>,
     pub peer: Option<Address>,
-    /// The name of the message or impairment concerned, if any.
+    /// The name of the message type, protocol event or impairment concerned. Empty if there is
+    /// none.
     pub label: &'static str,
-    /// The fault whose direct effect this is, if that is known.
+    /// The fault that directly caused the condition, if known.
     pub fault: Option<FaultId>,
 }
 
@@ -45,27 +47,28 @@ impl Fact {
     }
 }
 
-/// A state that held for a period, or an event that recurred during it.
+/// One entry of the log: an abnormal state that lasted for a period, or an event that recurred
+/// during a period.
 #[derive(Clone, Debug)]
 pub(crate) struct Condition {
     pub fact: Fact,
     pub since: Instant,
     /// When the state ended or the event last occurred. `None` if the state still holds.
     pub until: Option<Instant>,
-    /// The record at which it was first observed, and the time of that record.
+    /// The trace record at which the condition was first observed.
     pub event: EventId,
     pub observed: Instant,
-    /// How often the event occurred; 0 for a state.
+    /// Number of occurrences if the condition is a recurring event, or 0 if it is a lasting state.
     pub count: u64,
-    /// The largest measurement that came with the event, such as a delay in microseconds.
+    /// The largest value measured over the event's occurrences, such as a delay in microseconds.
     pub peak: u64,
-    /// The oracle's finding, for a reported error.
+    /// The oracle's finding, if the condition is an error that an oracle reported.
     pub finding: Option<Box<Finding>>,
 }
 
 impl Condition {
-    /// Returns how much of the condition lies in a period: microseconds for a state, and
-    /// thousandths of an occurrence for an event.
+    /// Returns how much of the condition falls between `begin` and `end`: in microseconds for a
+    /// lasting state, or in thousandths of an occurrence for a recurring event.
     pub fn weight(&self, (begin, end): (Instant, Instant)) -> u64 {
         let until = self.until.unwrap_or(end);
         if self.since > end || until < begin {
@@ -85,15 +88,17 @@ impl Condition {
 #[derive(Debug, Default)]
 pub(crate) struct ConditionLog {
     pub conditions: Vec<Condition>,
-    /// The index of the latest condition for each event.
+    /// For each recurring event, the index in `conditions` of its latest entry.
     latest: BTreeMap<Fact, usize>,
 }
 
-/// The states that one rule currently holds open, with their indexes in the log.
+/// The abnormal states that one detection rule has logged and not yet ended, each with its index in
+/// the log.
 pub(crate) type OpenStates = BTreeMap<Fact, usize>;
 
 impl ConditionLog {
-    /// Opens a state. Returns its index, or `None` if the log is full.
+    /// Logs a condition that begins at `record` and has no end yet. Returns its index, or `None` if
+    /// the log is full.
     pub fn open(&mut self, fact: Fact, record: &Record) -> Option<usize> {
         let (since, event) = (record.at, record.id);
         let index = Some(self.conditions.len()).filter(|length| *length < CONDITIONS_MAX)?;
@@ -115,7 +120,8 @@ impl ConditionLog {
         self.conditions[index].until = Some(at);
     }
 
-    /// Makes `facts` the states that a rule holds open, closing its other ones.
+    /// Updates a detection rule's ongoing states in `open` to be exactly `facts`: logs the start of
+    /// the new ones and the end of those no longer listed.
     pub fn hold(&mut self, open: &mut OpenStates, facts: Vec<Fact>, record: &Record) {
         for (_, index) in open.extract_if(.., |fact, _| !facts.contains(fact)) {
             self.close(index, record.at);
@@ -127,12 +133,13 @@ impl ConditionLog {
         }
     }
 
-    /// Notes one occurrence of an event.
+    /// Logs one occurrence of an event, merging it with recent occurrences of the same event.
     pub fn note(&mut self, fact: Fact, record: &Record) {
         self.measure(fact, record, record.at, 0);
     }
 
-    /// Notes one occurrence of an event that began at `since` and has a size.
+    /// Logs one occurrence of an event that began at `since`. `size` is a measurement, such as a
+    /// delay, of which the log keeps the maximum.
     pub fn measure(&mut self, fact: Fact, record: &Record, since: Instant, size: u64) {
         let is_recent = |index: &usize| {
             self.conditions[*index].until.is_some_and(|last| since.since(last) <= PAUSE_MAX)

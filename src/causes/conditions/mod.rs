@@ -22,14 +22,16 @@ use crate::oracles::finding_facts::{self, Evidence, Request};
 use crate::oracles::{Signal, Subject};
 use crate::sim::{Address, ClientReport, EventId, EventKind, Record};
 
-/// What a failure is about. Rules report on single requests only if they are in focus.
+/// The requests, nodes and trace records involved in the failure being explained. Conditions that
+/// concern a single request are logged only for these requests.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Focus {
     pub requests: BTreeSet<Request>,
-    /// The values that those requests wrote or read. The writes of them are in focus too.
+    /// The values that the failure's requests wrote or read. Any request that writes one of these
+    /// values is added to `requests`.
     values: BTreeSet<u64>,
     pub nodes: BTreeSet<Address>,
-    /// The records that prove the failure.
+    /// The trace records that the oracle cited as evidence of the failure.
     pub evidence: BTreeSet<EventId>,
 }
 
@@ -49,7 +51,7 @@ impl Focus {
     }
 }
 
-/// One trace record, with everything that a rule may consult.
+/// The input to a condition-detection rule: one trace record and its context.
 pub(crate) struct Observation<'a> {
     pub record: &'a Record,
     /// What the oracles reported for this record.
@@ -59,7 +61,8 @@ pub(crate) struct Observation<'a> {
     pub focus: &'a Focus,
 }
 
-/// Reads a full trace once and logs its conditions. It keeps no records.
+/// Runs the detection rules over a full trace and logs the abnormal conditions that they find. It
+/// keeps no trace records.
 #[derive(Debug)]
 pub(crate) struct Watcher {
     cluster: Cluster,
@@ -69,8 +72,9 @@ pub(crate) struct Watcher {
 }
 
 impl Watcher {
-    /// Creates a watcher for a run of `scenario`. If `is_custom`, another protocol runs in place of
-    /// the scenario's, so its quorum and other characteristics are unknown.
+    /// Creates a detector of abnormal conditions for a run of `scenario`. If `is_custom`, a
+    /// user-supplied protocol replaces the scenario's, so its quorum size and other characteristics
+    /// are unknown.
     pub fn new(scenario: &Scenario, is_custom: bool, focus: Focus) -> Watcher {
         Watcher {
             cluster: Cluster::new(scenario, is_custom),

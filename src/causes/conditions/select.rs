@@ -1,7 +1,8 @@
-//! Selects the conditions that explain a failure.
+//! Selects the abnormal conditions (such as a lost quorum) that explain a failure.
 //!
-//! One rule applies to every protocol and property. A condition is part of the explanation if it
-//! lies in the failure's past and is absent, or much smaller, in the rerun without the faults.
+//! The criterion is the same for every protocol and property: a condition is part of the
+//! explanation if it precedes the failure and is absent, or much smaller, in the rerun without the
+//! faults.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,7 +12,8 @@ use super::kind::{Explains, Importance, Kind};
 use super::log::{Condition, ConditionLog};
 use crate::sim::{Address, EventId, FaultId, Instant};
 
-/// Maximum number of steps of each importance, counting those of higher importance too.
+/// Returns the length limit of a failure's explanation: a step of this importance is added only
+/// while the explanation has fewer steps than this.
 const fn steps_max(importance: Importance) -> usize {
     match importance {
         Importance::Key => 6,
@@ -19,38 +21,45 @@ const fn steps_max(importance: Importance) -> usize {
         Importance::Minor => 1,
     }
 }
-/// Maximum number of steps of one kind, unless they are stages of a cascade.
+/// Maximum number of steps in a failure's explanation that describe the same kind of condition.
 const STEPS_PER_KIND_MAX: usize = 2;
-/// A condition is caused by the faults if it is this many times larger than without them.
+/// A condition is attributed to the faults only if its duration or count exceeds that in the rerun
+/// without them by more than this factor.
 const EXCESS_MIN: u64 = 2;
-/// A step is left out if another of its kind is this many times larger.
+/// A step is left out of a failure's explanation if the best step of the same kind exceeds it in
+/// duration or count by more than this factor.
 const DOMINANCE: u64 = 4;
 
 /// The failure to explain.
 pub(crate) struct Failure<'a> {
-    /// `Both` for an error, which any condition can explain.
+    /// Whether this is a safety or a liveness failure. `Both` for an internal error, which any
+    /// condition can explain.
     pub class: Explains,
     /// The time from the first fault to the end of the failure.
     pub past: (Instant, Instant),
-    /// The time during which requests failed. For any other failure, the same as `past`.
+    /// The period during which requests failed or were slow. For other kinds of failure, the same
+    /// as `lead_up`.
     pub period: (Instant, Instant),
     /// Whether the failure is one violation, as opposed to a number of failed requests.
     pub is_single: bool,
-    /// The faults that caused it and the nodes that they hit, if they are known.
+    /// The faults that caused the failure and the nodes that they affected, if known.
     pub causes: Option<(&'a BTreeSet<FaultId>, &'a BTreeSet<Address>)>,
     pub focus: &'a Focus,
     /// Whether a record is a causal ancestor of the failure.
     pub is_ancestor: &'a dyn Fn(EventId) -> bool,
-    /// Whether a condition is the failure itself.
+    /// Returns whether a logged condition is the failure itself, and so must not be listed as its
+    /// cause.
     pub is_itself: &'a dyn Fn(&Condition) -> bool,
 }
 
-/// One step of an explanation: conditions with the same facts, at one or more nodes.
+/// One step in the explanation of a failure: abnormal conditions of the same kind, at one or more
+/// nodes.
 #[derive(Debug)]
 pub(crate) struct Step<'a> {
-    /// The conditions, starting with the one that is closest to the failure. Never empty.
+    /// The conditions merged into this step of the explanation, most relevant first. Never empty.
     pub conditions: Vec<&'a Condition>,
-    /// Whether it involves the failure's own nodes or causal ancestors.
+    /// Whether this step of the explanation involves the same nodes as the failure, or is one of
+    /// the failure's causal ancestors.
     is_close: bool,
     weight: u64,
 }
@@ -60,7 +69,9 @@ impl<'a> Step<'a> {
         self.conditions[0]
     }
 
-    /// Iterates over all conditions of an event, or over the periods in which the main state held.
+    /// Iterates over the occurrences behind this step of the explanation. For a recurring event,
+    /// these are all of its conditions. For a lasting state, they are only those identical to the
+    /// most relevant one, including its nodes.
     pub fn occurrences(&self) -> impl Iterator<Item = &'a Condition> {
         let main = self.main();
         self.conditions.iter().copied().filter(move |it| main.count > 0 || it.fact == main.fact)
@@ -70,7 +81,7 @@ impl<'a> Step<'a> {
         self.occurrences().min_by_key(|it| (it.since, it.event)).unwrap_or(self.conditions[0])
     }
 
-    /// Returns when the step ended, or `None` if it has not.
+    /// Returns when the last occurrence of the condition ended, or `None` if one is ongoing.
     pub fn until(&self) -> Option<Instant> {
         self.occurrences().try_fold(Instant::ZERO, |last, it| Some(last.max(it.until?)))
     }
@@ -97,8 +108,9 @@ impl<'a> Step<'a> {
     }
 }
 
-/// Returns the steps between the faults and a failure, in time order. `baseline` is the log of the
-/// rerun without the faults, if there has been one. `group` maps a node to its service, if any.
+/// Returns the steps that explain how the faults led to a failure, in time order. `baseline` is the
+/// condition log of the rerun without the faults, if there has been one. `group` maps a node to its
+/// service, if any.
 pub(crate) fn steps<'a>(
     log: &'a ConditionLog,
     baseline: Option<&ConditionLog>,
@@ -126,7 +138,8 @@ pub(crate) fn steps<'a>(
     chosen
 }
 
-/// Takes the best steps, preferring different kinds to several steps of one kind.
+/// Chooses which of the `ranked` steps appear in the explanation, preferring different kinds of
+/// condition to several of one kind.
 fn choose(ranked: Vec<Step<'_>>, is_single: bool) -> Vec<Step<'_>> {
     let mut seen: BTreeMap<(&str, &str), (usize, u64)> = BTreeMap::new();
     let mut candidates = Vec::new();
@@ -138,7 +151,7 @@ fn choose(ranked: Vec<Step<'_>>, is_single: bool) -> Vec<Step<'_>> {
         let is_aside =
             is_single && !step.is_close && (*count > 0 || step.importance() > Importance::Key);
         if *count < STEPS_PER_KIND_MAX && !is_dwarfed && !is_aside {
-            // A second step of a kind ranks below all first steps that are not minor.
+            // Rank a repeated kind of condition one level lower, so that other kinds come first.
             let rank = match step.importance() {
                 Importance::Minor => 3,
                 Importance::Key => *count,
@@ -159,7 +172,8 @@ fn choose(ranked: Vec<Step<'_>>, is_single: bool) -> Vec<Step<'_>> {
     chosen
 }
 
-/// Identifies a condition across runs, in which its details differ.
+/// Returns the key by which a condition is matched between two runs. It omits details, such as
+/// epochs, that differ between runs.
 fn key(condition: &Condition) -> (&'static str, Option<Address>, &'static str) {
     let fact = &condition.fact;
     (fact.kind.id(), fact.node, fact.label)
@@ -177,16 +191,17 @@ fn totals(
 }
 
 impl Failure<'_> {
-    /// Returns whether a condition lies in the failure's past and can explain its class.
+    /// Returns whether a condition precedes the failure and can explain this class of failure
+    /// (safety or liveness).
     fn admits(&self, condition: &Condition) -> bool {
         let kind = &condition.fact.kind;
         let (_, (explains, _)) = kind.describe();
         let fits = explains == self.class || [explains, self.class].contains(&Explains::Both);
-        // One request does not stand for many, and a state that lasted no time had no effect.
+        // Skip a condition about one request if many requests failed, and a state of zero duration.
         let is_anecdote = kind.is_evidence() && !self.is_single;
         let is_empty = condition.count == 0 && condition.until == Some(condition.since);
         let place = (condition.fact.node, condition.fact.peer);
-        // What was already there before the first cause is not its effect.
+        // Skip conditions that predate the first causing fault or that stem from another fault.
         let is_unrelated = self.causes.is_some_and(|causes| {
             !causes.0.is_empty() && condition.observed < self.past.0
                 || condition.fact.fault.is_some_and(|fault| !causes.0.contains(&fault))
@@ -218,14 +233,14 @@ impl Failure<'_> {
         Step { is_close: self.is_close(conditions[0]), weight: weights.sum(), conditions }
     }
 
-    /// Orders steps, best first. One violation is best explained by what happened last, and an
-    /// outage by what happened first.
+    /// Returns a sort key that puts the most relevant explanation steps first. Ties go to the
+    /// latest step for a single violation, and to the earliest for an outage.
     fn rank(&self, step: &Step<'_>) -> impl Ord + use<> {
         let since = step.first().since.0;
         let time = if self.is_single { u64::MAX - since } else { since };
         let is_state = step.main().count == 0;
         let is_far = self.is_single && !step.is_close;
-        // In an outage, lost and late messages say little more than the fault itself.
+        // In an outage, rank dropped and delayed messages lower, since they only restate the fault.
         let is_echo = !self.is_single
             && matches!(step.main().fact.kind, Kind::Dropped(_) | Kind::Delayed { .. });
         (

@@ -24,33 +24,35 @@ use crate::sim::{
     MessageClass, ProcessState, ProtocolEvent, Record, Role, Slot, Span,
 };
 
-/// How far past the finding to search for containment.
+/// How long after a finding to keep searching the trace for mechanisms that contained errors.
 pub(super) const LOOK_AHEAD: Span = Span::secs(5);
-/// The mechanism credited when a decision is reached without some nodes, masking the messages that
-/// they missed.
+/// The name of the mechanism that is credited when a decision is reached without some nodes, which
+/// masks the messages that those nodes missed.
 pub(super) const QUORUM: &str = "quorum";
-/// How long before a decision a lost message still counts, if the trace does not show when the
-/// entry was proposed.
+/// How long before a commit a dropped message is assumed to belong to that commit, if the trace
+/// does not show when the entry was proposed.
 const ROUND: Span = Span::millis(100);
 /// Name of the client's per-attempt timeout.
 pub(super) const TIMES_OUT: &str = ClientTimer::Patience { serial: 0 }.name();
 /// Maximum number of faults tracked: one per bit of `FaultSet`.
 const FAULTS_MAX: usize = 64;
 
-/// A containment event, and the faults whose effects it stopped.
+/// An occasion on which a fault-tolerance mechanism contained an error, and the faults that caused
+/// the error.
 #[derive(Clone, Debug)]
 pub(super) struct Stopped {
     pub what: Containment,
-    /// The faults that caused the contained error. Empty if the event was matched only by the node
-    /// that the error is about.
+    /// The faults that caused the contained error. Empty if the trace links the event to no fault,
+    /// and it was included only because it involves a node that had an error at the time.
     pub faults: Vec<FaultId>,
-    /// Number of occurrences.
+    /// Number of times that the mechanism contained such an error.
     pub times: u32,
     /// The fault that switched the mechanism on, if it was enabled by a fault during the run.
     pub turned: Option<FaultId>,
 }
 
-/// Mechanisms that are reported only if a rerun without them has more failures.
+/// Mechanisms that leave no trace event, and so are credited only if a rerun without them has more
+/// failures.
 const PRESUMED: [&str; 4] = ["backoff", "jitter", "anti-affinity", "staggered versions"];
 
 impl Stopped {
@@ -73,13 +75,15 @@ impl Stopped {
         }
     }
 
-    /// Returns whether the mechanism is reported only if a rerun confirms it.
+    /// Returns whether the mechanism leaves no trace event, and so is credited only if a rerun
+    /// without it has more failures.
     pub fn is_presumed(&self) -> bool {
         PRESUMED.contains(&self.what.by)
     }
 }
 
-/// Merges the events of each mechanism into its earliest one, summing the counts.
+/// Merges the containment events of each mechanism into one, keeping the earliest and summing the
+/// counts.
 pub(super) fn together<'a>(stopped: impl Iterator<Item = &'a Stopped>) -> Vec<Stopped> {
     let mut all: Vec<Stopped> = Vec::new();
     for stopped in stopped {
@@ -106,13 +110,13 @@ struct Search<'a> {
     memory: &'a dyn Memory,
     index: &'a Index,
     suspects: &'a [FaultId],
-    /// For each node that has an error, the start and end of the period in which the error affects
-    /// it.
+    /// For each node involved in an error, the start and end of the period in which that error
+    /// lasts.
     wrong: BTreeMap<Address, (Instant, Instant)>,
     fault_set: BTreeMap<EventId, FaultSet>,
-    /// The first entry decided in each slot.
+    /// The first entry committed in each log slot.
     decided: BTreeMap<u64, Slot>,
-    /// Time at which each node appended the entry for each slot.
+    /// Time at which each node appended the entry in each log slot.
     appended: BTreeMap<(Address, u64), Instant>,
     /// Dropped requests by sender: the record, its time, the recipient and the faults responsible.
     dropped_requests: BTreeMap<Address, Vec<(EventId, Instant, Address, FaultSet)>>,
@@ -136,12 +140,13 @@ struct Search<'a> {
     reported: BTreeMap<(Address, u64), FaultSet>,
     /// Whether any node was overloaded. The timing of retries matters only then.
     overloaded: bool,
-    /// The results, keyed by mechanism and by the faults whose effects it stopped.
+    /// The containment events found so far, keyed by mechanism name and by the faults whose effects
+    /// were contained.
     found: BTreeMap<(&'static str, FaultSet), Stopped>,
 }
 
-/// Finds the mechanisms that contained the effects of `suspects`, from record `begin` up to time
-/// `end`.
+/// Finds the mechanisms that contained the effects of the candidate faults in `suspects`, searching
+/// the trace from record `begin` up to time `end`.
 pub(super) fn find(
     memory: &dyn Memory,
     index: &Index,
@@ -154,8 +159,8 @@ pub(super) fn find(
     let over = last.map_or(Instant::ZERO, |record| record.at);
     let mut wrong = BTreeMap::new();
     for Condition { fact, since: began, until, .. } in errors {
-        // Recovery continues shortly after the error and the fault have ended, so extend the period
-        // by `GRACE` to count it as containment.
+        // Extend the error's period by `GRACE`, so that recovery shortly after the error and the
+        // fault have ended still counts as containment.
         let ended = until.map_or(Instant(u64::MAX), |until| until.max(over) + GRACE);
         for who in fact.node.into_iter().chain(fact.peer) {
             let (since, until) = wrong.entry(who).or_insert((*began, ended));
@@ -252,8 +257,8 @@ impl Search<'_> {
         }
     }
 
-    /// Returns the faults that a record depends on, through events that happened or were prevented.
-    /// The event that set a timer does not count.
+    /// Returns the faults that `record` causally depends on, including through dropped messages.
+    /// The event that started a timer is not followed, except for retry timers.
     fn descend(&self, record: &Record) -> FaultSet {
         if let Some(fault) = self.index.levers.get(&record.id) {
             let place = self.suspects.iter().position(|suspect| suspect == fault);
@@ -272,8 +277,8 @@ impl Search<'_> {
         };
         let count = if late { record.because.len() } else { 1 };
         let causes = record.because.iter().take(count).skip(skipped).map(|cause| cause.id());
-        // A clock fault is a causal parent of everything that its node does, but only affects
-        // timers.
+        // Follow a clock fault only from timer events. The trace cites it for everything that its
+        // node does, but it affects only timers.
         let is_timer = matches!(record.what, EventKind::Fired { .. });
         let is_clock = |id: &EventId| {
             let primitive = self.memory.record(*id).and_then(lever_of);
@@ -319,8 +324,8 @@ impl Search<'_> {
         }
     }
 
-    /// Returns whether the mechanism only denied a vote to a candidate that won the election
-    /// regardless.
+    /// Returns whether `record` shows a vote being denied to a candidate that won the election
+    /// anyway, in which case nothing was contained.
     fn won_anyway(&self, record: &Record, candidate: Address) -> bool {
         let heard = record.because.first().and_then(|cause| self.memory.record(cause.id()));
         let Some(EventKind::Delivered { detail, .. }) = heard.map(|heard| &heard.what) else {
@@ -336,8 +341,8 @@ impl Search<'_> {
             })
     }
 
-    /// Returns whether the mechanism masked a crash of `from`, as opposed to rejecting a message
-    /// from it.
+    /// Returns whether the containment event `record` masked a crash of node `from`, as opposed to
+    /// rejecting a message from that node.
     fn is_silent(&self, record: &Record, from: Address) -> bool {
         let cause = record.because.first().and_then(|cause| self.memory.record(cause.id()));
         let spoke = |cause: &Record| match cause.what {
@@ -402,8 +407,8 @@ impl Search<'_> {
     /// proposal.
     fn decided(&mut self, record: &Record, who: Address, slot: u64) {
         let appended = self.appended.get(&(who, slot)).copied();
-        // Only a decision triggered by a message from another node can be the result of counting
-        // votes. One triggered by a timeout or a client request cannot.
+        // Treat this as a quorum decision only if a message from another node triggered it. A
+        // decision triggered by a timeout or a client request did not come from counting votes.
         let told = record.because.first().and_then(|cause| self.memory.record(cause.id()));
         let is_told = told.is_some_and(
             |told| matches!(told.what, EventKind::Delivered { from, .. } if from.is_node()),
@@ -411,8 +416,8 @@ impl Search<'_> {
         let lately = is_told.then(|| Instant(record.at.0.saturating_sub(ROUND.0)));
         let Some(since) = appended.or(lately) else { return };
         let Some(dropped_requests) = self.dropped_requests.get(&who) else { return };
-        // An old dropped message does not show that a peer was left out of the quorum if the peer
-        // has since received another message from this node.
+        // Ignore an old dropped message if the peer has since received another message from this
+        // node, because the peer may then have been part of the quorum.
         let round = Instant(record.at.0.saturating_sub(ROUND.0));
         let lacks = |(_, at, peer, _): &&(EventId, Instant, Address, FaultSet)| {
             *at >= round || self.heard.get(&(who, *peer)).is_none_or(|heard| heard < at)

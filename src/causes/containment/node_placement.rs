@@ -8,8 +8,8 @@ use crate::causes::render::list;
 use crate::causes::trace::index::{Index, Memory};
 use crate::sim::{ClientReport, Domain, EventKind, FaultId, Input, NodeSelector, TimedInput};
 
-/// Returns a containment event for each candidate fault that hit a failure domain with a minority
-/// of the nodes while the others kept serving.
+/// Returns a containment event for each candidate fault that was confined to one failure domain
+/// (such as a zone) holding a minority of the nodes, while the other nodes kept serving.
 pub(crate) fn spared(
     memory: &dyn Memory,
     index: &Index,

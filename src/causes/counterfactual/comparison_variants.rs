@@ -21,11 +21,11 @@ const FAULTS_MAX: usize = 6;
 /// How a comparison run differs from the original.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RunVariant {
-    /// A fault is omitted. The string describes it.
+    /// The comparison run omits this fault. The string describes the fault.
     Without(FaultId, String),
     /// The run is repeated with one setting changed from time zero.
     With(Change),
-    /// Like `With`, but with a display name.
+    /// Like `With` (one setting changed from time zero), but shown under the given name.
     Named(String, Change),
 }
 
@@ -48,8 +48,9 @@ impl fmt::Display for RunVariant {
 }
 
 impl RunVariant {
-    /// Lists the available variants: without each recent fault, with the changes suggested by an
-    /// incident or listed in `asked`, with each mechanism toggled, and with another algorithm.
+    /// Lists the comparison runs on offer: omitting each recent fault, applying each change that
+    /// the incident file suggests or that `asked` lists, toggling each mechanism, and using another
+    /// algorithm.
     pub fn all(session: &Session, asked: &[String]) -> Vec<RunVariant> {
         let faults = session.faults();
         let without = faults.iter().rev().take(FAULTS_MAX).map(|(fault, stage)| {
@@ -57,7 +58,8 @@ impl RunVariant {
         });
         let scenario = session.scenario();
         let mut changes = Change::all(scenario, &session.scene().switches);
-        // Removing a safety rule can avoid a violation by chance, and would then look like a fix.
+        // After a safety violation, do not offer to disable a safety rule. That could avoid the
+        // violation by chance, and would then look like a fix.
         if session.active_findings().iter().any(|finding| finding.violates_guarantee()) {
             changes.retain(|change| nature(change) != Nature::Reckless);
         }
@@ -77,7 +79,8 @@ impl RunVariant {
         all
     }
 
-    /// Starts the comparison run, or returns `None` if the variant no longer applies.
+    /// Starts the comparison run, or returns `None` if its fault or setting no longer exists in
+    /// `session`.
     pub fn begin(&self, session: &Session) -> Option<ComparisonRun> {
         match self {
             RunVariant::Without(fault, _) => {

@@ -15,32 +15,34 @@ use crate::lab::Session;
 use crate::lab::text::trace_record::{Tense, sentence};
 use crate::sim::{Instant, Span};
 
-/// Number of re-seeded continuations per sample time.
+/// Number of times that the run is continued from each sample time, each with a different random
+/// seed.
 pub const FUTURES: u32 = 12;
-/// Number of initial sample times.
+/// Number of evenly spaced times at which the failure probability is estimated before any
+/// refinement.
 const INITIAL_SAMPLES: u64 = 10;
-/// Maximum number of bisections of the interval with the largest rise.
+/// Maximum number of times to bisect the interval in which the failure probability rises most.
 const BISECTIONS_MAX: u32 = 4;
 /// Maximum time between the first sample and the finding.
 const LOOKBACK_MAX: Span = Span::secs(3);
 /// How long before the first fault the first sample is taken, unless that is more than
 /// `LOOKBACK_MAX` before the finding.
 const BEFORE: Span = Span::millis(100);
-/// Intervals this short are not bisected further.
+/// An interval between two sample times is not bisected if it is at most this long.
 const INTERVAL_MIN: Span = Span::millis(1);
 
 /// The failure probability at one sample time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Odds {
-    /// The sample time.
+    /// The simulated time from which the run was continued with other seeds.
     pub at: Instant,
-    /// Number of continuations run.
+    /// Number of reruns made from this sample time, each with a different seed.
     pub of: u32,
-    /// Number of continuations in which the failure occurred.
+    /// Number of reruns in which the failure occurred.
     pub failed: u32,
 }
 
-/// A snapshot of the run at one sample time, with the results of its continuations so far.
+/// A snapshot of the run at one sample time, and how many of the reruns from it have failed so far.
 #[derive(Debug)]
 struct Sample {
     run: Retrial,
@@ -56,7 +58,8 @@ pub struct FailureProbability {
 }
 
 impl FailureProbability {
-    /// Prepares sample times from just before the chain's first fault up to its finding.
+    /// Prepares to estimate the failure probability at times from just before the first fault in
+    /// `chain` up to the finding that it explains.
     pub fn new(session: &Session, chain: &Chain) -> FailureProbability {
         let found = chain.finding.at;
         let targets = session.faults().into_iter().filter(|(fault, _)| {
@@ -101,12 +104,12 @@ impl FailureProbability {
         self.progress()
     }
 
-    /// Runs all remaining continuations.
+    /// Runs all remaining reruns, which completes the estimate.
     pub fn finish(&mut self) {
         while !self.work(u64::MAX).is_complete() {}
     }
 
-    /// Returns the progress, counted in continuations.
+    /// Returns the progress, counted in reruns.
     pub fn progress(&self) -> Progress {
         let done = self.samples.iter().map(|moment| moment.odds.of).sum();
         let more = if self.is_done() { 0 } else { BISECTIONS_MAX - self.refinements };
@@ -118,8 +121,8 @@ impl FailureProbability {
         played && (self.refinements == BISECTIONS_MAX || self.rise().is_none())
     }
 
-    /// Returns the next continuation to run. Once all samples are complete, adds a sample that
-    /// bisects the largest rise.
+    /// Returns the next rerun to simulate, with the index of its sample. Once all samples are
+    /// complete, adds one in the middle of the interval where the failure probability rises most.
     fn next(&mut self) -> Option<(usize, Box<Retrial>)> {
         let open = |samples: &[Sample]| samples.iter().position(|m| m.odds.of < FUTURES);
         let place = open(&self.samples).or_else(|| {
@@ -137,8 +140,8 @@ impl FailureProbability {
         Some((place, Box::new(moment.run.other_future(salt))))
     }
 
-    /// Returns the index of the sample that ends the largest rise, if the rise is at least one
-    /// third and the interval can still be bisected.
+    /// Returns the index of the sample that ends the largest rise in failure probability, if the
+    /// rise is at least one third and the interval is long enough to bisect.
     fn rise(&self) -> Option<usize> {
         let (place, rise) = self.greatest()?;
         let apart = self.samples[place].odds.at.since(self.samples[place - 1].odds.at);
@@ -157,13 +160,13 @@ impl FailureProbability {
         rises.max_by_key(|(place, rise)| (*rise, std::cmp::Reverse(*place)))
     }
 
-    /// Returns the probability at each sample time, in time order.
+    /// Returns the failure probability at each sample time, in time order.
     pub fn odds(&self) -> Vec<Odds> {
         self.samples.iter().map(|moment| moment.odds).collect()
     }
 
-    /// Returns the turning point: the sample time that ends the largest rise. `None` if no rise
-    /// reaches one third.
+    /// Returns the turning point: the sample time that ends the largest rise in failure
+    /// probability. `None` if no rise reaches one third.
     pub fn moment(&self) -> Option<Instant> {
         let (place, rise) = self.greatest()?;
         (rise * 3 >= FUTURES).then(|| self.samples[place].odds.at)
@@ -176,7 +179,8 @@ impl FailureProbability {
         self.odds().into_iter().map(bar).collect()
     }
 
-    /// Describes the turning point, or how the failure depends on timing if there is none.
+    /// Describes when the failure became much more likely or, if there is no such point, how much
+    /// it depends on timing.
     pub fn tell(&self, session: &Session, chain: &Chain) -> String {
         let odds = self.odds();
         let Some(first) = odds.first() else { return String::new() };

@@ -1,4 +1,5 @@
-//! Describes faults that appear in no chain: whether they were activated, and what they affected.
+//! Describes the faults that are not blamed for any finding: whether they were activated, and what
+//! they affected.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -19,7 +20,8 @@ use crate::sim::{
 /// Maximum number of nodes listed by name. The rest are counted.
 const NAMED_MAX: usize = 4;
 
-/// Describes the effects of each fault that is not in `named`, the faults that appear in chains.
+/// Describes the effects of each fault that is not in `named`, the set of faults already blamed for
+/// a finding.
 pub fn harmless(session: &Session, named: &BTreeSet<FaultId>) -> Vec<(FaultId, String)> {
     let quiet = session.faults().into_iter().filter(|(fault, _)| !named.contains(&fault.id));
     let quiet: Vec<_> = quiet.map(|(fault, _)| fault).collect();
@@ -117,8 +119,8 @@ fn touched(session: &Session, index: &Index) -> BTreeMap<FaultId, Touched> {
     all
 }
 
-/// Returns the fault behind a causal parent, which is either a fault record or a node stop that a
-/// fault caused.
+/// Returns the fault responsible for trace record `cause`, if that record either applies a fault or
+/// is a crash or pause that a fault caused.
 fn fault_behind(session: &Session, index: &Index, cause: EventId) -> Option<FaultId> {
     let primitive = index.levers.get(&cause);
     primitive.copied().or_else(|| {
@@ -127,8 +129,8 @@ fn fault_behind(session: &Session, index: &Index, cause: EventId) -> Option<Faul
         let why = |record: &Record| {
             record.because.iter().find_map(|cause| index.levers.get(&cause.id())).copied()
         };
-        // A node may shut itself down in response to a fault. The fault is then one step further
-        // back: it is a cause of the event that led to the stop.
+        // A node may shut itself down in response to a fault, so also look for the fault among the
+        // causes of the event that triggered the shutdown.
         let said = || session.record(stop.because.first()?.id());
         why(stop).or_else(|| said().and_then(why))
     })

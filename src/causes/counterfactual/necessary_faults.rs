@@ -16,17 +16,18 @@ use crate::causes::chain::Confirmed;
 use crate::causes::trace::backward_slice::Strength;
 use crate::sim::FaultId;
 
-/// Signals that a rerun without these faults is needed first.
+/// Signals that the search cannot continue until a rerun without these faults has been made.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unknown(pub BTreeSet<FaultId>);
 
-/// The causes, and how each was confirmed.
+/// The faults that caused a finding, and how each was confirmed.
 pub type Causes = BTreeMap<FaultId, Confirmed>;
 
-/// Maximum number of minimal sufficient sets to search for.
+/// Maximum number of minimal sets of faults, each sufficient to cause the finding, to search for.
 const SETS_MAX: usize = 3;
 
-/// A candidate fault and the strength of its evidence. Lists are ordered least likely first.
+/// A candidate fault, and how strongly the trace links it to the finding. Lists of candidates are
+/// ordered least likely first.
 pub type Suspect = (FaultId, Strength);
 
 /// Returns the candidates that are causes, or `None` if a rerun with all of them does not reproduce
@@ -53,13 +54,14 @@ pub fn decide(
             causes.insert(*fault, Confirmed::ButFor);
         }
     }
-    // Collects the faults of the minimal sets found so far. Later searches run without them, in
-    // order to find a different set.
+    // The faults in the minimal sufficient sets found so far. Later searches omit them, in order to
+    // find a different set.
     let mut spent = BTreeSet::new();
     for _ in 0..SETS_MAX {
         let left = |fault: &&FaultId| !causes.contains_key(*fault);
         let rest: BTreeSet<FaultId> = everyone.iter().filter(left).copied().collect();
-        // Prefer faults that the trace points to over others that could have had the same effect.
+        // If only weak candidates remain, stop once the faults that the trace strongly implicates
+        // explain the finding.
         let is_strong = |fault: &FaultId| suspects.contains(&(*fault, Strength::Strong));
         if !rest.iter().any(is_strong) {
             let minimal = |(fault, how): (&FaultId, &Confirmed)| {
@@ -84,7 +86,8 @@ pub fn decide(
     Ok(Some(causes))
 }
 
-/// Returns the strong candidates whose removal alone weakens or removes the finding.
+/// Returns the strongly implicated candidate faults whose omission alone removes the finding or
+/// leaves only a similar one.
 ///
 /// # Errors
 /// Returns the rerun that is needed before the search can continue.
@@ -129,7 +132,7 @@ fn minimal_set(
 }
 
 /// Returns how closely a rerun without a fault must reproduce the finding to rule that fault out as
-/// a cause. With weak evidence against the fault, a similar finding is enough.
+/// a cause. If the trace links the fault only weakly, a similar finding is enough.
 fn enough(strength: Strength, level: Shows) -> Shows {
     match strength {
         Strength::Strong => level,

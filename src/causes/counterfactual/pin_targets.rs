@@ -33,7 +33,8 @@ pub fn pinned(session: &Session) -> Vec<TimedInput> {
     pin(session.journal(), &pulled.iter().collect::<Vec<_>>())
 }
 
-/// Pins each fault in `journal` to the primitives recorded in `pulled`.
+/// Rewrites each fault in `journal` to use the times and target nodes at which it was actually
+/// applied. `pulled` holds the trace records of the applied fault primitives.
 pub fn pin(journal: &[TimedInput], pulled: &[&Record]) -> Vec<TimedInput> {
     let pulls = pulls(pulled);
     let pin_one = |placed: &TimedInput| match &placed.input {
@@ -47,8 +48,9 @@ pub fn pin(journal: &[TimedInput], pulled: &[&Record]) -> Vec<TimedInput> {
     journal.iter().map(pin_one).collect()
 }
 
-/// Returns the inputs of an ongoing session with role targets replaced by the nodes that they
-/// resolved to. Unlike [`pinned`], this keeps the steps that have not been applied yet.
+/// Returns the inputs of an ongoing session, with targets such as "the leader" replaced by the
+/// nodes that they resolved to. Unlike [`pinned`], this keeps the steps of each fault that have not
+/// been applied yet.
 pub fn named(session: &Session) -> Vec<TimedInput> {
     let pulled = Memory::pulled(session);
     let pulls = pulls(&pulled);
@@ -56,8 +58,8 @@ pub fn named(session: &Session) -> Vec<TimedInput> {
     for placed in &mut journal {
         let Input::Inject(fault, plan) = &mut placed.input else { continue };
         let pulled = pulls.get(fault).map_or(&[][..], Vec::as_slice);
-        // Steps are applied in plan order and recorded with their actual targets, so pairing the
-        // two lists shows which nodes each role resolved to.
+        // A fault's primitives are applied in plan order and traced with their actual targets, so
+        // zipping the two lists shows which nodes a target such as "the leader" resolved to.
         let known: Vec<(NodeSelector, NodeSelector)> = plan
             .steps
             .iter()
@@ -83,7 +85,8 @@ fn groups(primitive: &FaultPrimitive) -> impl Iterator<Item = &NodeSelector> {
     std::iter::once(one).chain(two)
 }
 
-/// Returns `journal` without the faults that match `gone` and their heals.
+/// Returns the inputs in `journal`, minus the injection and healing of each fault for which `gone`
+/// is true.
 pub fn without(journal: &[TimedInput], gone: impl Fn(FaultId) -> bool) -> Vec<TimedInput> {
     let stays = |placed: &&TimedInput| match &placed.input {
         Input::Inject(fault, _) | Input::Heal(fault) => !gone(*fault),
@@ -92,8 +95,8 @@ pub fn without(journal: &[TimedInput], gone: impl Fn(FaultId) -> bool) -> Vec<Ti
     journal.iter().filter(stays).cloned().collect()
 }
 
-/// Returns a copy of a pinned journal in which `fault` affects a majority: its original targets
-/// plus as many other nodes as needed.
+/// Returns a copy of `journal` in which `fault` affects a majority: its original targets plus as
+/// many other nodes as needed. The faults' targets must already be resolved to nodes.
 pub fn widened(journal: &[TimedInput], fault: FaultId, nodes: u16) -> Vec<TimedInput> {
     let mut journal = journal.to_vec();
     for placed in &mut journal {
@@ -115,7 +118,8 @@ fn widen(plan: &mut Plan, nodes: u16) {
     for (_, primitive) in &mut plan.steps {
         let (one, two) = primitive.groups_mut();
         for target in std::iter::once(one).chain(two) {
-            // A partition has the targets on one side and all other nodes on the other.
+            // Replace the original targets with the majority. Any other group is the far side of a
+            // partition, and gets the remaining nodes.
             let group = if target.members() == targets { within } else { outside };
             *target = NodeSelector::Only(group.to_vec());
         }
@@ -147,15 +151,15 @@ fn pin_plan(plan: &Plan, at: Instant, pulled: &[(Instant, FaultPrimitive)]) -> P
     let planned = |after: Span| begins.contains(&after) || follow.contains(&after);
     let steps = pulled.iter().map(|(when, primitive)| {
         let after = when.since(at);
-        // A primitive that waited for a leader ran after the events of its instant, but a scheduled
-        // one runs before them. Delay it by a microsecond to preserve the order.
+        // Delay a primitive that waited for a leader by 1 µs to preserve the event order: it ran
+        // after the other events of its instant, but as a scheduled input it would run before them.
         let after = if planned(after) { after } else { after + Span(1) };
         (StartCondition::After(after), primitive.clone())
     });
     let mut steps: Vec<(StartCondition, FaultPrimitive)> = steps.collect();
     if plan.guard.is_some() {
-        // The plan has a guard, which may have blocked its remaining steps. Keep those steps, since
-        // a rerun in which the guard does not block them must apply them.
+        // This fault is a staged rollout, which may have been halted at an unhealthy node. Keep its
+        // remaining steps, because the rollout may continue in a rerun.
         let came = steps.len();
         steps.extend(plan.steps.iter().skip(came).cloned());
     }

@@ -1,8 +1,9 @@
-//! Finds remedies in two stages. Each candidate change is first tried with the run's own seed, and
-//! those that help are then confirmed with other seeds.
+//! Finds remedies (configuration changes that prevent a failure) in two phases. Each candidate
+//! change is first tried with the run's own seed, and those that help are then confirmed with other
+//! seeds.
 //!
-//! The reruns are shared by all chains of the run. Faults are not pinned: one aimed at the leader
-//! affects whichever node is the leader in the rerun.
+//! The reruns are shared by all failures of the run. Fault targets are resolved again, so a fault
+//! that targets the leader affects whichever node is the leader in the rerun.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,24 +22,27 @@ use crate::oracles::harm::{Harm, HarmLog};
 use crate::oracles::impact::GIVEN_UP;
 use crate::sim::{Address, FaultId, Instant, TraceLevel};
 
-/// Event limit of a rerun: a multiple of the original run's events, plus a margin for a run that
-/// stalled and so had few.
+/// A rerun is cut off after this multiple of the original run's event count, plus `EVENTS_MARGIN`
+/// in case the original stalled and so had few events.
 const EVENTS_TIMES: u64 = 4;
 const EVENTS_MARGIN: u64 = 300_000;
-/// The events that each stage may simulate, unless that leaves too few reruns to be useful.
+/// The budget of simulated events for each phase of the search (trying changes, then confirming
+/// them). It is exceeded if it would allow too few reruns.
 const STAGE_EVENTS: u64 = 3_000_000;
-/// Minimum number of changes that are tried, however long the run.
+/// Minimum number of candidate remedies to try, even if that exceeds the event budget.
 const CANDIDATES_MIN: u64 = 6;
-/// Maximum number of changes that are confirmed for each kind of harm.
+/// Maximum number of candidate remedies to confirm with more seeds, for each kind of harm (such as
+/// failed requests).
 const SHORTLIST_MAX: u64 = 6;
-/// Number of seeds for counting harmed requests, for a violation, and for a rare violation.
+/// Number of seeds used to confirm a remedy for, respectively, slow or failed requests, a safety
+/// violation, and a safety violation that few seeds reproduce.
 const SEEDS: [u64; 3] = [5, 10, 30];
-/// Maximum number of fixes for one chain.
+/// Maximum number of fixes reported for one failure.
 const FIXES_MAX: usize = 3;
 /// Maximum number of sentences in a summary of remedies.
 pub const SENTENCES_MAX: usize = 3;
 
-/// The effect of a change on a failure.
+/// The effect of a configuration change on a failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Outcome {
     /// The failure is eliminated, or nearly so.
@@ -63,15 +67,16 @@ impl Outcome {
     }
 }
 
-/// One change and its effect on a failure.
+/// A configuration change and its effect on a failure.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Remedy {
     pub change: Change,
     pub outcome: Outcome,
-    /// The number of failures of this kind with the change, and without it, with the run's seed.
+    /// The number of failures of the kind being explained, as (with the change, without it), using
+    /// the original seed.
     pub left: (u32, u32),
-    /// Total cost of the failures in the rerun with this change. An unanswered request counts as
-    /// four failures.
+    /// Weighted number of failures in the rerun with this change. A slow response counts as 1, and
+    /// any other failure as 4.
     pub price: u32,
     /// The safety properties that the change violates, if the original run violates none.
     pub breaks: Vec<&'static str>,
@@ -88,18 +93,20 @@ pub struct Remedies {
     end: Instant,
     /// The number of events in the original run.
     events: u64,
-    /// The nodes that each fault hit in the original run.
+    /// The nodes that each fault affected in the original run.
     targets: BTreeMap<FaultId, Vec<Address>>,
-    /// The changes, each with the harm of its reruns, seed by seed. The first changes nothing.
+    /// Each candidate change, with the client-visible harm in its reruns, one log per seed. The
+    /// first entry is the unchanged baseline.
     tried: Vec<(Option<Change>, Vec<HarmLog>)>,
-    /// The changes with a rerun that hit the event limit, so that their harm is not fully known.
+    /// Indexes in `tried` of the changes whose effect is not fully known, because a rerun hit the
+    /// event limit.
     unsettled: BTreeSet<usize>,
     running: Option<Box<(usize, SlicedRun, HarmLog)>>,
 }
 
 impl Remedies {
-    /// Prepares the reruns, which end at the session's current time. If it has paused at a
-    /// violation, they run a little longer, so that other seeds can reach theirs.
+    /// Prepares the reruns, which end at the session's current time. If the session has paused at a
+    /// safety violation, they run a little longer, since other seeds may reach the violation later.
     pub fn new(session: &Session) -> Remedies {
         let violation = session.active_findings().into_iter().find(|it| it.violates_guarantee());
         let settled = violation.map(|it| (it.at + GRACE).min(Instant(session.scenario().until.0)));
@@ -155,7 +162,8 @@ impl Remedies {
         Progress { done, of: done + missing.sum::<u32>() }
     }
 
-    /// Lists the changes that need more reruns, by index, each with the number of those.
+    /// Lists the candidate changes that need more reruns, as (index in `tried`, number of reruns
+    /// still needed).
     fn missing(&self) -> Vec<(usize, usize)> {
         let untried = (0..self.tried.len()).filter(|index| self.tried[*index].1.is_empty());
         let untried: Vec<_> = untried.map(|index| (index, 1)).collect();
@@ -169,7 +177,7 @@ impl Remedies {
         missing.filter(|(_, runs)| *runs > 0).collect()
     }
 
-    /// Returns the number of seeds with which changes are confirmed.
+    /// Returns the number of seeds with which each promising change is rerun to confirm it.
     fn seeds(&self) -> usize {
         let baseline = &self.tried[0].1;
         let unsafe_seeds = baseline.iter().take(SEEDS[1] as usize).filter(|it| it.is_unsafe());
@@ -181,7 +189,8 @@ impl Remedies {
         wanted.min((STAGE_EVENTS / self.events / 3).max(AGREEING_MIN)) as usize
     }
 
-    /// Lists the changes that did best with the first seed, and that other seeds have not refuted.
+    /// Returns the indexes of the candidate changes that helped most with the original seed, except
+    /// those that other seeds have refuted.
     fn shortlist(&self) -> BTreeSet<usize> {
         let original = &self.tried[0].1[0];
         let most = (STAGE_EVENTS / self.events / SEEDS[0]).clamp(2, SHORTLIST_MAX) as usize;
@@ -221,7 +230,8 @@ impl Remedies {
         change.start(&self.written, self.custom.as_ref(), self.seed)
     }
 
-    /// Returns the size of a chain's failure in a run with the original seed.
+    /// Returns the size of the failure that `chain` explains, such as its number of failed
+    /// requests, in `run`, a rerun with the original seed.
     fn size_of(chain: &Chain, harm: Harm, run: &HarmLog) -> u64 {
         let (first, last) = (chain.failures.first(), chain.failures.last());
         match first.zip(last) {
@@ -232,7 +242,8 @@ impl Remedies {
         }
     }
 
-    /// Returns the fix that a change is for a chain's failure, if it is one.
+    /// Returns the candidate change at `index` as a `Fix`, if reruns confirm that it helps with the
+    /// failure that `chain` explains.
     fn fix(&self, chain: &Chain, index: usize) -> Option<Fix> {
         let ((change, runs), harm) = (&self.tried[index], Harm::of(&chain.finding)?);
         let [before, after] = [self.tried[0].1.first()?, runs.first()?];
@@ -243,36 +254,40 @@ impl Remedies {
         let hit = hit.collect::<BTreeSet<_>>().len();
         let nature = match change {
             _ if self.unsettled.contains(&index) => return None,
-            // More nodes are no fix for faults that the cluster is already large enough for.
+            // Do not suggest more nodes if the cluster should already tolerate this many faulty
+            // ones.
             Change::Nodes(_) if hit <= usize::from(down) => return None,
-            // Beyond its Byzantine fault bound, a larger cluster guarantees nothing.
+            // If even the larger cluster has more Byzantine nodes than it tolerates, adding nodes
+            // only makes a violation less likely.
             Change::Nodes(_) if harm.is_unsafe() && hit > usize::from(liars) => Nature::Tuning,
             _ => nature(change),
         };
         self.comparison(index).fix(change, nature, harm)
     }
 
-    /// Returns the best confirmed fixes for a chain's failure, best first.
+    /// Returns the best confirmed fixes for the failure that `chain` explains, best first.
     pub(crate) fn fixes(&self, chain: &Chain) -> Vec<Fix> {
         let mut fixes: Vec<Fix> =
             (1..self.tried.len()).filter_map(|it| self.fix(chain, it)).collect();
-        // More nodes help against almost anything, so a specific fix comes first.
+        // On a tie, rank a specific fix above added redundancy, which helps against almost
+        // anything.
         fixes.sort_by_key(|fix| {
             let cost: u64 = fix.effects.iter().map(|effect| effect.after).sum();
             (fix.grade, fix.effects[0].after, fix.nature == Nature::Redundancy, cost)
         });
-        // Timing is no answer to a safety violation that a rule of the protocol prevents.
+        // If a complete fix exists, drop the changes that only make a safety violation less likely.
         if fixes.first().is_some_and(|best| best.grade == Grade::Complete) {
             fixes.retain(|fix| fix.grade != Grade::Unlikely);
         }
-        // Of several values of a setting, or the same setting of several services, keep the best.
+        // Keep only the best fix for each setting, across its values and across services.
         let mut seen = BTreeSet::new();
         fixes.retain(|fix| seen.insert(fix.change.subject().rsplit('.').next().map(str::to_owned)));
         fixes.truncate(FIXES_MAX);
         fixes
     }
 
-    /// Lists the safety rules that prevent a violation which too few other seeds reproduce.
+    /// Lists the changes that restore a safety rule and avoid the violation, but cannot be
+    /// confirmed because too few seeds reproduce the violation in the first place.
     pub(crate) fn unconfirmed(&self, chain: &Chain) -> Vec<&Change> {
         let violations = |runs: &[HarmLog]| runs.iter().filter(|it| it.is_unsafe()).count() as u64;
         let is_rare = Harm::of(&chain.finding).is_some_and(Harm::is_unsafe)
@@ -282,8 +297,8 @@ impl Remedies {
         changes.filter(|change| is_rare && nature(change) == Nature::Guarantee).collect()
     }
 
-    /// Returns the effect of each change on a chain's failure, best first. Empty if the baseline
-    /// rerun does not reproduce the failure.
+    /// Returns the effect of each candidate change on the failure that `chain` explains, best
+    /// first. Empty if an unchanged rerun does not reproduce the failure.
     pub fn of(&self, chain: &Chain) -> Vec<Remedy> {
         let (Some(original), Some(harm)) = (self.tried[0].1.first(), Harm::of(&chain.finding))
         else {
@@ -317,14 +332,15 @@ impl Remedies {
         remedies
     }
 
-    /// Describes the latent conditions of a chain: what the scenario lacks that would have
-    /// prevented the failure.
+    /// Describes the latent weaknesses behind the failure that `chain` explains: what the scenario
+    /// lacks that would have prevented it.
     pub fn dormant(&self, chain: &Chain, remedies: &[Remedy]) -> Vec<String> {
         let latent = Remedies::latent(chain, remedies).into_iter();
         latent.map(|change| change.lack(&self.written)).collect()
     }
 
-    /// Returns the best change that prevents a chain's failure. Its absence is a latent condition.
+    /// Returns the best change that prevents the failure that `chain` explains. The lack of this
+    /// change is reported as a latent weakness of the system.
     pub(crate) fn latent<'a>(chain: &Chain, remedies: &'a [Remedy]) -> Option<&'a Change> {
         let best = remedies.first().filter(|it| it.outcome == Outcome::Prevented && it.is_apt);
         best.map(|remedy| &remedy.change).filter(|_| !chain.faults.is_empty())

@@ -1,4 +1,5 @@
-//! The changes that are tried as remedies, and what each can promise.
+//! Lists the configuration changes to try as remedies, and classifies their effect on the
+//! protocol's guarantees.
 
 use crate::lab::scenario::build::hampers_disks;
 use crate::lab::scenario::tunables;
@@ -9,18 +10,18 @@ use crate::sim::TraceLevel;
 use crate::sim::kernel::faults::disk_stall::WATCHDOG;
 use crate::sim::model::work_queue::INBOX_FIRST;
 
-/// What a change does to the protocol's guarantees.
+/// The effect of a configuration change on the protocol's guarantees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Nature {
-    /// It restores a rule that safety depends on.
+    /// The change restores a protocol rule that safety depends on.
     Guarantee,
-    /// It raises the number of faults that the protocol tolerates.
+    /// The change raises the number of faults that the protocol tolerates.
     Redundancy,
-    /// It changes timing or load, which can make a violation rare but not impossible.
+    /// The change affects only timing or load, which can make a violation rare but not impossible.
     Tuning,
-    /// It gives up a guarantee, as described.
+    /// The change gives up a guarantee. The string describes the resulting risk.
     Risk(&'static str),
-    /// It removes a rule that safety depends on, and is never suggested.
+    /// The change disables a protocol rule that safety depends on, and so is never suggested.
     Reckless,
 }
 
@@ -39,10 +40,12 @@ pub(crate) fn nature(change: &Change) -> Nature {
     }
 }
 
-/// Lists the changes to try on `written`, the scenario of `session`, most promising first.
+/// Lists the configuration changes to try as remedies, most promising first. `written` is the
+/// scenario of `session`.
 pub(super) fn changes(session: &Session, written: &Scenario) -> Vec<Change> {
     let mut switches = session.trial(Vec::new(), TraceLevel::Nothing).world().scene().switches;
-    // The simulation lists these switches only after a fault that makes them matter.
+    // Add the feature toggles that are missing from `switches` because the simulator lists them
+    // only after a relevant fault has been injected.
     if hampers_disks(written) && !switches.iter().any(|(name, _)| *name == WATCHDOG) {
         switches.push((WATCHDOG, false));
     }
@@ -60,19 +63,21 @@ pub(super) fn changes(session: &Session, written: &Scenario) -> Vec<Change> {
             }
         }
     }
-    // Giving up a protection can be lucky in one scenario, but is good advice only for retries
-    // that overload the nodes.
+    // Do not suggest disabling a protective mechanism, which would help only by chance. The
+    // exception is retries, which can overload the nodes.
     changes.retain(|change| match change {
         Change::Switch { switch, on: false } if nature(change) == Nature::Tuning => {
             *switch == "retry" && written.service.is_some()
         }
         _ => true,
     });
-    // While one zone has a majority, more nodes only move the risk to another zone.
+    // If the nodes can be spread across zones, do not suggest adding nodes: while one zone holds a
+    // majority, that only moves the risk to another zone.
     if changes.contains(&Change::Spread) {
         changes.retain(|change| !matches!(change, Change::Nodes(_)));
     }
-    // With quorums of a fixed size, more nodes can mean that they no longer overlap.
+    // Drop changes after which quorums no longer overlap, as when nodes are added but the quorum
+    // size is fixed.
     let is_sound = |changed: Scenario| has_overlap(&changed) || !has_overlap(written);
     changes.retain(|it| it.affects(session) && it.apply(written).is_some_and(is_sound));
     changes

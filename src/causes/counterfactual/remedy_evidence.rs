@@ -1,4 +1,4 @@
-//! Judges a change from its reruns with several seeds.
+//! Decides whether a configuration change fixes a failure, from reruns with several seeds.
 //!
 //! Any change perturbs the timing, so one rerun can look better by chance. A change is a fix only
 //! if nearly all seeds agree, and if it does not cause a more serious kind of harm.
@@ -18,13 +18,15 @@ pub(super) const AGREEING_MIN: u64 = 3;
 pub(crate) enum Grade {
     Complete,
     Partial,
-    /// It avoided a safety violation through timing, which is no guarantee.
+    /// The fix avoided a safety violation only by changing the timing, so the violation remains
+    /// possible.
     Unlikely,
-    /// It helps at the cost of safety.
+    /// The fix reduces the failure, but weakens or violates a safety guarantee.
     Unsafe,
 }
 
-/// The harm over all seeds: a number of requests, or else of seeds with a violation.
+/// The amount of one kind of harm without (`before`) and with (`after`) a change, summed over all
+/// seeds. It counts affected requests or, for a violation, the seeds in which it occurs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Effect {
     pub harm: Harm,
@@ -39,24 +41,25 @@ pub(crate) struct Fix {
     pub grade: Grade,
     pub nature: Nature,
     pub seeds: u64,
-    /// The effect on the harm in question, then any other clear difference.
+    /// The change's effect on the failure being fixed, followed by any other clear effects.
     pub effects: Vec<Effect>,
     /// The guarantee that the change gives up.
     pub risk: Option<&'static str>,
 }
 
-/// Returns the size of a harm in a whole run. All safety violations count as one kind, because a
-/// change that trades one for another fixes nothing.
+/// Returns the amount of `harm` in a whole run: a number of requests, or 1 for a violation that
+/// occurs. All safety violations count as one kind, because trading one for another fixes nothing.
 pub(super) fn size(run: &HarmLog, harm: Harm) -> u64 {
     if harm.is_unsafe() { u64::from(run.is_unsafe()) } else { run.size(harm, HarmLog::WHOLE_RUN) }
 }
 
-/// Returns whether at least a third of the harm is gone.
+/// Returns whether `after` is at least a third lower than a nonzero `before`.
 pub(super) const fn is_reduced(before: u64, after: u64) -> bool {
     before > 0 && after * 3 <= before * 2
 }
 
-/// The runs without and with a change, seed by seed.
+/// The harm to clients in the reruns without (`before`) and with (`after`) a change, one log per
+/// seed.
 #[derive(Clone, Copy)]
 pub(super) struct Comparison<'a> {
     pub before: &'a [HarmLog],
@@ -68,7 +71,8 @@ impl Comparison<'_> {
         self.before.iter().zip(self.after).map(move |(a, b)| (size(a, harm), size(b, harm)))
     }
 
-    /// Counts the seeds with which the harm occurs but the change does not clearly reduce it.
+    /// Counts the seeds for which the change fails to clearly reduce `harm`: more than 80% of it
+    /// remains.
     pub fn dissenting(&self, harm: Harm) -> u64 {
         let dissents = |(before, after): &(u64, u64)| *after > 0 && after * 5 > before * 4;
         self.sizes(harm).filter(dissents).count() as u64
@@ -80,7 +84,8 @@ impl Comparison<'_> {
         Effect { harm, before, after }
     }
 
-    /// Returns the effect on a harm if the seeds agree that there is one.
+    /// Returns the change's effect on `harm`, if it is large and enough seeds agree on its
+    /// direction.
     fn clear_effect(&self, harm: Harm) -> Option<Effect> {
         let effect @ Effect { before, after, .. } = self.effect(harm);
         let of = |run: &HarmLog| if harm.is_counted() { run.count(harm) } else { size(run, harm) };
@@ -93,11 +98,12 @@ impl Comparison<'_> {
         is_clear.then_some(effect)
     }
 
-    /// Returns the fix if the change is one for this harm.
+    /// Returns `change` as a `Fix` if the reruns confirm that it reduces `harm` without causing
+    /// something worse.
     pub fn fix(&self, change: &Change, class: Nature, harm: Harm) -> Option<Fix> {
         let (before, after) = self.sizes(harm).fold((0, 0), |sum, it| (sum.0 + it.0, sum.1 + it.1));
         let agreeing = self.sizes(harm).filter(|(before, after)| after < before).count() as u64;
-        // A change that makes requests wait past the end of the run has not saved them.
+        // Count extra requests still pending at the end as harmed: the change only postponed them.
         let unfinished = |runs: &[HarmLog]| runs.iter().map(|run| run.unfinished).sum::<u64>();
         let postponed = unfinished(self.after).saturating_sub(unfinished(self.before));
         let after = after + if harm.is_counted() { postponed } else { 0 };
@@ -113,8 +119,8 @@ impl Comparison<'_> {
         let mut effects = vec![self.effect(harm)];
         let others = [Harm::Failed, Harm::Partial, Harm::Slow].into_iter().filter(|it| *it != harm);
         effects.extend(others.filter_map(|other| self.clear_effect(other)));
-        // Ending a stall is only part of the job while requests still fail, and fewer failed
-        // requests may only mean slower ones.
+        // Also report what the change leaves behind: requests that still fail after a stall is
+        // fixed, or slow requests in place of failed ones.
         let is_stall = matches!(harm, Harm::Stalled(_));
         let rest = self.effect(if is_stall { Harm::Failed } else { Harm::Slow });
         let remains =
@@ -123,7 +129,8 @@ impl Comparison<'_> {
             effects.push(Effect { before: rest.after, ..rest });
         }
         let still_fails = remains && is_stall;
-        // Only a real guarantee is worth failed requests.
+        // Reject a change that increases a more serious kind of harm. A change that only makes a
+        // safety violation less likely may not add failed requests either.
         let limit = if harm.is_unsafe() && class == Nature::Tuning { Harm::Partial } else { harm };
         let is_worse = |effect: &Effect| effect.harm < limit && effect.after > effect.before;
         let fails_more = is_stall && rest.after * 10 > rest.before * 11 + NOISE * 100;

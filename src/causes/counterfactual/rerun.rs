@@ -17,16 +17,18 @@ use crate::sim::{
     TimedInput, TraceLevel,
 };
 
-/// How much earlier or later a finding may occur in a rerun and still match.
+/// How much earlier or later than in the original run a finding may occur in a rerun and still
+/// count as the same finding.
 pub const GRACE: Span = Span::millis(500);
 
-/// The question that a rerun answers.
+/// The counterfactual question that a rerun answers, which determines how its inputs differ from
+/// the original run's.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Question {
     /// Does the finding occur without these faults?
     Without(BTreeSet<FaultId>),
-    /// Does a similar finding occur without this fault, if later faults are not pinned to their
-    /// original targets?
+    /// Does a similar finding occur without this fault, if the other faults resolve targets such as
+    /// "the leader" again instead of reusing their original nodes?
     AsWritten(FaultId),
     /// What fails by the end of the run without these faults?
     Rest(BTreeSet<FaultId>),
@@ -56,7 +58,8 @@ pub struct Answer {
     pub shows: Shows,
     /// Property and subject of each failure, violation and stall.
     pub failures: BTreeSet<(&'static str, Subject)>,
-    /// Subject and start time of each failure. A request fails when it exceeds its latency bound.
+    /// The subject (such as a request) and start time of each failure. A request's failure starts
+    /// when it exceeds its latency bound.
     pub failed_at: Vec<(Subject, Instant)>,
     /// Property and subject of each internal error since the faults began to act.
     pub errors: BTreeSet<(&'static str, Subject)>,
@@ -69,8 +72,8 @@ pub struct Answer {
 pub struct Sought {
     property: &'static str,
     /// Whether `property` names a mechanism that contained an error, as opposed to a property that
-    /// an oracle checks. The name alone does not tell, because some mechanisms share the name of
-    /// the property that they protect.
+    /// an oracle checks. The name alone is ambiguous, because some mechanisms are named after the
+    /// property that they protect.
     is_rule: bool,
     subject: Subject,
     with_messages: bool,
@@ -86,7 +89,8 @@ pub struct Sought {
 }
 
 impl Sought {
-    /// Creates the criteria for `finding`. `signals` come from the original run.
+    /// Creates the criteria for recognising `finding` in a rerun. `signals` are the oracle signals
+    /// of the original run.
     pub fn new<'a>(finding: &Finding, signals: impl Iterator<Item = &'a Signal>) -> Sought {
         let (property, subject) = (finding.property, finding.subject);
         let mut since = Instant(finding.at.0.saturating_sub(GRACE.0));
@@ -110,7 +114,7 @@ impl Sought {
         Sought { with_messages: wanted, ..self }
     }
 
-    /// Matches only requests that started at about the time `asked`, or later.
+    /// Restricts matches to requests that started at about the time `asked`, or later.
     #[must_use]
     pub fn asked(self, asked: Option<Instant>) -> Sought {
         Sought { asked, ..self }
@@ -131,8 +135,8 @@ impl Sought {
         }
     }
 
-    /// Returns how closely a subject matches. Epoch and slot numbers are ignored, because they
-    /// differ between runs.
+    /// Returns how closely a rerun's finding about the subject `other` matches the original
+    /// finding. Epoch and log slot numbers are ignored, because they differ between runs.
     fn shows(&self, other: Subject) -> Shows {
         let same = match (self.subject, other) {
             (Subject::Epoch(_), Subject::Epoch(_)) | (Subject::Slot(_), Subject::Slot(_)) => true,
@@ -171,7 +175,7 @@ impl Calls {
 pub struct Retrial {
     pub(crate) run: SlicedRun,
     sought: Sought,
-    /// Time at which the faults began to act in the original run.
+    /// Time at which the first fault was applied in the original run.
     begun: Instant,
     standing: BTreeSet<Subject>,
     calls: Calls,
@@ -179,9 +183,9 @@ pub struct Retrial {
 }
 
 impl Retrial {
-    /// Prepares the rerun for `question`. A rerun that only looks for the finding stops when it can
-    /// no longer match. The others continue to `end`, because a failure that a mechanism prevented
-    /// may come late.
+    /// Prepares the rerun for `question`. A rerun that only checks whether the finding recurs stops
+    /// once it is too late for a match. Other reruns continue to the end of the original run,
+    /// because a failure that a mechanism prevented may come late.
     pub fn new(
         (scenario, seed): (&Scenario, u64),
         journal: &[TimedInput],
@@ -300,8 +304,9 @@ impl Retrial {
         other
     }
 
-    /// Builds the result. A finding that was raised earlier and was still active at the original
-    /// time is a match. Overdue requests count as failed, even if no oracle has reported them yet.
+    /// Builds the result of the finished rerun. A finding that was raised early but is still active
+    /// at the time of the original finding counts as a match. Overdue requests count as failed,
+    /// even if no oracle has reported them yet.
     fn conclude(&mut self) -> Answer {
         let mut answer = std::mem::take(&mut self.answer);
         let open = self.run.trial.panel().truth().history().open();
@@ -315,19 +320,20 @@ impl Retrial {
     }
 }
 
-/// Records the errors raised in the rerun.
+/// Adds the internal errors and invariant violations raised in `signals` to the rerun's result.
 fn count(signals: &[Signal], answer: &mut Answer) {
     let raised = signals.iter().filter_map(Signal::raised);
     let errors = raised.filter(|f| matches!(f.grade, Severity::Deviation | Severity::Breach));
     answer.errors.extend(errors.map(|finding| (finding.property, finding.subject)));
 }
 
-/// Checks whether a record matches the finding, if the finding is a containment event.
+/// If the finding to reproduce is that a mechanism contained an error, checks whether `record`
+/// reproduces it and updates `answer`.
 fn match_containment(sought: &Sought, record: &Record, answer: &mut Answer) {
     let by = match record.what {
         EventKind::Noted(ProtocolEvent::Contained { by, .. }) => by,
-        // Count a message as masked by the quorum if it has a second cause besides the send. That
-        // means that the recipient was down or a fault dropped it.
+        // Count a dropped message as masked by the quorum if it has a cause besides the send, which
+        // means that its recipient was down or a fault dropped it.
         EventKind::Withheld { .. } if record.because.len() > 1 => QUORUM,
         _ => return,
     };
@@ -340,7 +346,7 @@ fn match_containment(sought: &Sought, record: &Record, answer: &mut Answer) {
     }
 }
 
-/// Records a failure, violation or stall of the rerun.
+/// Adds `finding` to the rerun's result if it is a failure, a safety violation or a stall.
 fn count_failure(finding: &Finding, calls: &Calls, answer: &mut Answer) {
     if matches!(finding.grade, Severity::Failure | Severity::Breach | Severity::Stall) {
         answer.failures.insert((finding.property, finding.subject));
@@ -350,7 +356,8 @@ fn count_failure(finding: &Finding, calls: &Calls, answer: &mut Answer) {
     }
 }
 
-/// Checks whether an oracle signal from the rerun matches the finding.
+/// Checks whether an oracle signal from the rerun reproduces the original finding, and updates
+/// `answer`.
 fn match_signal(
     sought: &Sought,
     signal: &Signal,

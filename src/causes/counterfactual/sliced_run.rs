@@ -1,4 +1,4 @@
-//! A headless run that advances a little at a time, so that the screen stays responsive.
+//! A headless simulation run that advances in small increments, so that the UI stays responsive.
 
 use std::ops::ControlFlow;
 
@@ -13,7 +13,8 @@ const SLICE: Span = Span::millis(20);
 pub(crate) struct SlicedRun {
     pub trial: Trial,
     pub until: Instant,
-    /// A time from which the run continues with another random seed, and that seed.
+    /// If set, the run switches to a different random seed, given as (time of the switch, new
+    /// seed).
     pub reseed: Option<(Instant, u64)>,
 }
 

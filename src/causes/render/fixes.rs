@@ -16,7 +16,8 @@ fn argument((name, value): (&str, &str)) -> String {
 }
 
 impl Fix {
-    /// Writes the change as arguments of `faultlab run` that can be pasted, if there are any.
+    /// Formats the fix as `--set` arguments for `faultlab run`, or returns `None` if it cannot be
+    /// expressed that way.
     pub(crate) fn arguments(&self, scenario: &Scenario) -> Option<String> {
         let settings = self.change.settings(scenario)?;
         let parts = overrides::settings(&settings).filter_map(|one| overrides::parts(one).ok());
@@ -31,7 +32,7 @@ impl Fix {
         }
     }
 
-    /// Describes the measured effect, and the price if there is one.
+    /// Describes the fix's measured effect, and any side effects or risks.
     pub(crate) fn effect(&self) -> String {
         let (counted, others): (Vec<&Effect>, Vec<&Effect>) =
             self.effects.iter().partition(|effect| effect.harm.is_counted());

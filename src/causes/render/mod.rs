@@ -1,5 +1,5 @@
-//! The one renderer of explanations. It turns conditions, chains and fixes into English for the
-//! report of `run`, the `w` panel and JSON output.
+//! Renders the results of cause analysis (causal chains, abnormal conditions and fixes) as English,
+//! for the `faultlab run` report, the UI's explanation panel (key `w`) and JSON output.
 
 pub(crate) mod conditions;
 pub(crate) mod fixes;
@@ -17,18 +17,19 @@ use crate::oracles::harm::Harm;
 pub(super) use crate::sim::display_names::list;
 use crate::sim::{FaultId, Instant, Rate};
 
-/// Maximum number of lines in a rendered chain.
+/// Maximum number of lines in the text of a fault → error → failure chain.
 pub const LINES_MAX: usize = 10;
-/// Maximum number of faults that a rendered chain describes. The rest are counted.
+/// Maximum number of faults that an explanation describes. Any others are shown as "and N more".
 const FAULTS_MAX: usize = 4;
-/// Mechanisms that every client has. That an outage would be worse without them is no news.
+/// Mechanisms that every client has. They are not credited with limiting an outage, since that
+/// would be true of almost any outage.
 const COMMONPLACE: [&str; 2] = ["timeout", "retry"];
 
-/// One step between the faults of a chain and its finding.
+/// An intermediate error in a causal chain, between the faults and the finding, ready for display.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Step {
     pub(crate) at: Instant,
-    /// The standard name of the error.
+    /// The error's display name, such as "quorum lost".
     pub(crate) name: &'static str,
     pub(crate) text: String,
 }
@@ -68,8 +69,8 @@ impl Chain {
         }
     }
 
-    /// Names the mechanisms that limited a failure: rules of the protocol, and those without which
-    /// a rerun was worse.
+    /// Returns the display names of the mechanisms that limited the failure: those that cannot be
+    /// disabled, and those without which a rerun was worse.
     pub(crate) fn limited_by(&self) -> BTreeSet<&'static str> {
         let harm = Harm::of(&self.finding);
         let is_news = |by| harm.is_none_or(|it| it == Harm::Slow) || !COMMONPLACE.contains(&by);
@@ -80,7 +81,8 @@ impl Chain {
         effective.map(|held| mechanisms::title(held.by)).collect()
     }
 
-    /// Describes how an error was contained, or a failure limited.
+    /// Returns a sentence on which mechanism contained the error or limited the failure, if any
+    /// did.
     pub(crate) fn contained(&self) -> Option<String> {
         if Harm::of(&self.finding).is_some() {
             let by = Vec::from_iter(self.limited_by());
@@ -96,7 +98,7 @@ impl Chain {
         })
     }
 
-    /// Says what reruns have shown about the causes.
+    /// Returns a sentence on whether reruns confirmed the faults as causes.
     pub(crate) fn confirmation(&self, session: &Session) -> String {
         let with = |wanted: Confirmed| -> Vec<FaultId> {
             self.faults.iter().filter(|it| it.confirmed == wanted).map(|it| it.fault).collect()

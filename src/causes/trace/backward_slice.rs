@@ -22,7 +22,8 @@ use crate::sim::{
 /// Maximum number of indirect causes (such as a delay or a role change) on one causal path. With
 /// more, nearly every record would count as a cause.
 const INDIRECT_STEPS_MAX: u8 = 2;
-/// Maximum number of records visited per slice. Faults beyond them are not proposed.
+/// Maximum number of trace records that one backward search visits. Faults beyond this limit are
+/// not proposed as causes.
 const REACH_MAX: usize = 60_000;
 /// Maximum number of dropped messages per node from which the backward search starts, for a finding
 /// raised by a timeout.
@@ -33,9 +34,10 @@ const LOOK_BACK: Span = Span::secs(1);
 /// How strongly the trace links a fault to a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Strength {
-    /// The path includes indirect causes, such as a delay.
+    /// The causal path from the fault to the finding includes indirect causes, such as a delay.
     Weak,
-    /// The path has only direct causes: a dropped message, a stopped node or lost state.
+    /// The causal path from the fault to the finding has only direct causes, such as a dropped
+    /// message, a stopped node or lost state.
     Strong,
 }
 
@@ -50,15 +52,16 @@ pub struct Proposal {
     pub path: Vec<EventId>,
 }
 
-/// How the search reached a record.
+/// How the backward search from a finding reached a trace record.
 #[derive(Clone, Copy, Debug)]
 struct Reached {
-    /// The record that this one caused, one step closer to the finding.
+    /// The next record on the causal path towards the finding. `None` for a starting point of the
+    /// search.
     towards: Option<EventId>,
     indirect_steps: u8,
 }
 
-/// The records and faults that lead to one finding.
+/// The backward slice of a finding: the trace records and faults that causally precede it.
 #[derive(Clone, Debug, Default)]
 pub struct Slice {
     /// The candidate faults, ordered by strength and then by path length.
@@ -66,7 +69,8 @@ pub struct Slice {
     reached: BTreeMap<EventId, Reached>,
 }
 
-/// Backward steps: each cause, and whether it is indirect.
+/// The causes of a trace record, each with a flag that is true if the cause is indirect (such as a
+/// delay).
 type Steps = SmallVec<[(EventId, bool); 8]>;
 
 impl Slice {
@@ -139,14 +143,15 @@ impl Slice {
         self.reached.contains_key(&id)
     }
 
-    /// Returns a fault's strength, or `None` if it is not a candidate.
+    /// Returns how strongly the trace links `fault` to the finding, or `None` if it is not a
+    /// candidate cause.
     pub fn strength(&self, fault: FaultId) -> Option<Strength> {
         self.proposals.iter().find(|p| p.fault == fault).map(|p| p.strength)
     }
 }
 
-/// Returns the starting points of the search: the evidence, and the messages that the finding's
-/// subject missed.
+/// Returns the trace records from which the backward search starts: the finding's evidence, and the
+/// messages that the nodes concerned missed.
 fn roots(memory: &dyn Memory, index: &Index, finding: &Finding) -> Steps {
     let mut roots = Steps::new();
     roots.push((finding.event, false));
@@ -156,7 +161,7 @@ fn roots(memory: &dyn Memory, index: &Index, finding: &Finding) -> Steps {
     let mut evidence_nodes: SmallVec<[Address; 4]> = SmallVec::new();
     match finding.subject {
         // Start from the client's records of the request only if the finding was raised at the
-        // client. They do not explain what the nodes did with the request.
+        // client. Those records cannot explain a violation that was detected at a node.
         Subject::Call(client, serial) => {
             let told = memory.record(finding.event).and_then(|record| record.who) == Some(client);
             let notes = index.calls.get(&(client, serial)).filter(|_| told).into_iter().flatten();
@@ -192,13 +197,14 @@ fn roots(memory: &dyn Memory, index: &Index, finding: &Finding) -> Steps {
         let forgot = boots.find(|boot| lost_by(memory, boot).is_some());
         roots.extend(forgot.map(|boot| (boot.id, false)));
     }
-    // A timestamp from a skewed clock can let an older write win, so add it as a direct cause too.
+    // A timestamp from a skewed clock can let an older write win, so add the record that assigned
+    // such a timestamp as a direct cause.
     roots.extend(misdated(memory, index, finding).map(|id| (id, false)));
     roots
 }
 
-/// Adds starting points for the search when a timeout raised the finding: the node's dropped
-/// messages and its own downtime.
+/// Adds the messages that `node` missed and its recent downtime to `roots`, the starting points of
+/// the backward search. Used when a timeout raised the finding.
 fn lacks(
     memory: &dyn Memory,
     index: &Index,
@@ -223,8 +229,8 @@ fn lacks(
     roots.extend(stopped.map(|record| (record.id, false)));
 }
 
-/// Returns what delayed the next message from `target` to `who`, if it was already in flight at
-/// record `end`.
+/// Returns the causes that delayed the next message from `target` to `who`, if that message was
+/// already in flight at record `end`.
 fn overdue(
     memory: &dyn Memory,
     index: &Index,
@@ -264,8 +270,8 @@ fn steps_back(memory: &dyn Memory, index: &Index, record: &Record) -> Steps {
         EventKind::Withheld { why, .. } => {
             let mut causes = record.because.iter();
             steps.extend(causes.next().map(|sent| (sent.id(), true)));
-            // A pause that filled the inbox is an indirect cause. The messages ahead in a full
-            // queue are direct causes.
+            // If a pause made the inbox overflow, treat the pause as an indirect cause. All other
+            // causes of the drop, such as the messages ahead in a full queue, are direct.
             let brief = |id| {
                 let cause = memory.record(id);
                 *why == DropReason::Overflow
@@ -292,8 +298,8 @@ fn steps_back(memory: &dyn Memory, index: &Index, record: &Record) -> Steps {
             let news = second_hand_reports(memory, index, record);
             steps.extend(news.map(|id| (id, false)));
             steps.extend(record.because.first().map(|cause| (cause.id(), news.is_some())));
-            // Of the remaining causal parents, follow only faults, which may have caused an early
-            // send, and impairments, which explain why this node is impaired in turn.
+            // Of the remaining causal parents, follow only faults (which may have triggered an
+            // early send) and reports of impairment (which explain why this node is impaired too).
             let rest = record.because.iter().skip(1).map(|cause| cause.id());
             let is_why = |id: &EventId| {
                 memory.record(*id).is_some_and(|cause| {
@@ -314,7 +320,8 @@ fn steps_back(memory: &dyn Memory, index: &Index, record: &Record) -> Steps {
     steps
 }
 
-/// Adds the causes of a timer firing: what started it, and what was missing when it expired.
+/// Adds the causes of a timer's expiry to `steps`: the event that started the timer, and the
+/// dropped messages or stopped nodes that let it expire.
 fn steps_of_timer(
     memory: &dyn Memory,
     index: &Index,
@@ -331,8 +338,8 @@ fn steps_of_timer(
     let known = causes().filter_map(|cause| memory.record(cause.id()));
     let lost = known.clone().filter(|lacked| matches!(lacked.what, EventKind::Withheld { .. }));
     let lost: SmallVec<[&Record; 4]> = lost.collect();
-    // An impairment that began after a message to the node was lost does not explain the missing
-    // reply.
+    // Ignore a node's impairment if it began after a message to that node was lost, since the loss
+    // already explains the missing reply.
     let is_later = |id: EventId| {
         known.clone().find(|lacked| lacked.id == id).is_some_and(|lacked| {
             matches!(lacked.what, EventKind::Noted(ProtocolEvent::Impaired { .. }))
@@ -351,8 +358,8 @@ fn steps_of_timer(
     }));
 }
 
-/// Returns the node that a timed-out client had contacted, if it was stopped. Other stopped nodes
-/// are then irrelevant.
+/// Returns the node that a timed-out client had contacted, if that node was paused or down. Other
+/// stopped nodes are then not direct causes of the timeout.
 fn stopped_recipient(
     memory: &dyn Memory,
     index: &Index,
@@ -378,8 +385,8 @@ fn is_other_nodes_state_change(memory: &dyn Memory, id: EventId, node: Address) 
     })
 }
 
-/// Returns a pause between a node's action and its cause, after which the node acted on stale
-/// information.
+/// Returns the record of a process pause between `record` (a send or disk sync) and its cause.
+/// After such a pause, the node acts on stale information.
 fn intervening_pause(memory: &dyn Memory, index: &Index, record: &Record) -> Option<EventId> {
     if !matches!(record.what, EventKind::Synced { .. } | EventKind::Sent { .. }) {
         return None;
@@ -411,8 +418,9 @@ pub(crate) fn second_hand_reports(
     Some(second_hand_reports(memory, index, theirs).unwrap_or(theirs.id))
 }
 
-/// Classifies one causal parent of a timer: something that it was waiting for, or something that
-/// delayed it. Returns the record and whether it is indirect, or `None` if it is irrelevant.
+/// Classifies one causal parent of a timer's expiry, which is either a reason why an awaited
+/// message did not arrive or something that delayed the timer. Returns the parent's record and
+/// whether it is an indirect cause, or `None` if it is irrelevant.
 fn step_of_timer(
     memory: &dyn Memory,
     index: &Index,

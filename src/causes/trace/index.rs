@@ -110,7 +110,8 @@ pub struct Index {
     /// Messages dropped by a fault or a stopped node, listed under both sender and recipient, in
     /// order.
     pub withheld: BTreeMap<Address, Vec<EventId>>,
-    /// The first effect of each fault that is distinguishable from normal behaviour.
+    /// For each fault, the trace record of its first effect that is distinguishable from normal
+    /// behaviour.
     pub effects: BTreeMap<FaultId, EventId>,
     /// Maps each stored value whose timestamp came from a skewed clock to the record at which it
     /// was timestamped.
@@ -274,7 +275,7 @@ impl Index {
     }
 }
 
-/// Returns a finding with its evidence records.
+/// Looks up the trace records that `finding` cites as evidence.
 pub(crate) fn evidence<'a>(memory: &'a dyn Memory, finding: &'a Finding) -> Evidence<'a> {
     Evidence::of(finding, |id| memory.record(id))
 }

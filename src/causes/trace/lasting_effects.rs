@@ -4,8 +4,8 @@ use super::index::{Index, Memory};
 use crate::oracles::{Finding, finding_facts};
 use crate::sim::{Address, EventId, EventKind, ProtocolEvent, Record};
 
-/// Lists the nodes whose records are evidence for a finding. For a violation with none, returns the
-/// node that sent the response.
+/// Lists the nodes whose trace records the finding cites as evidence. If a safety violation cites
+/// only client records, returns the node that sent the client its response.
 pub(crate) fn evidence_nodes(memory: &dyn Memory, finding: &Finding) -> Vec<Address> {
     let told = finding.evidence.iter().chain([&finding.event]);
     let said = told.filter_map(|id| memory.record(*id)?.who);
@@ -29,8 +29,8 @@ pub(crate) fn lost_by(memory: &dyn Memory, boot: &Record) -> Option<u64> {
     })
 }
 
-/// Returns the record at which a node with a skewed clock timestamped a value in the finding. If
-/// there are several, returns the one with the highest version.
+/// Returns the trace record at which a node with a skewed clock timestamped a value involved in the
+/// finding. If there are several, returns the one with the highest version.
 pub(crate) fn misdated(memory: &dyn Memory, index: &Index, finding: &Finding) -> Option<EventId> {
     if index.misdated.is_empty() || !finding.violates_guarantee() {
         return None;

@@ -1,4 +1,4 @@
-//! Reduces the causal path from a finding to a fault to a few readable links.
+//! Reduces the causal path from a finding to a fault to a few informative trace records.
 
 use std::cmp::Reverse;
 
@@ -11,8 +11,9 @@ use crate::sim::{EventId, EventKind, ProtocolEvent, Record};
 /// Maximum number of records in a path.
 pub const LINKS_MAX: usize = 6;
 
-/// Returns the strongest and shortest path to one of the named faults, or only the finding if there
-/// are none.
+/// Returns the causal path from the finding to one of the faults in `named`, preferring direct
+/// causes and then shorter paths. If `named` is empty, the path holds only the finding's own
+/// record.
 pub(crate) fn of(finding: &Finding, named: &[Named], proposals: &[Proposal]) -> Vec<EventId> {
     let ways = named.iter().filter_map(|named| {
         let way = proposals.iter().find(|proposal| proposal.fault == named.fault)?;
@@ -33,7 +34,7 @@ pub(crate) fn of(finding: &Finding, named: &[Named], proposals: &[Proposal]) -> 
     std::iter::once(finding.event).chain(via).collect()
 }
 
-/// Shortens a path to both ends and the most informative links between them.
+/// Shortens a causal path to its two ends and the most informative trace records between them.
 pub(crate) fn notable(memory: &dyn Memory, path: &[EventId]) -> Vec<EventId> {
     let [first, between @ .., last] = path else { return path.to_vec() };
     let known = between.iter().filter_map(|id| memory.record(*id));
@@ -48,7 +49,8 @@ pub(crate) fn notable(memory: &dyn Memory, path: &[EventId]) -> Vec<EventId> {
     std::iter::once(*first).chain(between).chain(std::iter::once(*last)).collect()
 }
 
-/// Returns how informative a record is as a link. 0 means that it is not worth showing.
+/// Returns how informative a trace record is in a causal path shown to the user. 0 means that it is
+/// not worth showing.
 pub(crate) fn weight(record: &Record) -> u8 {
     match &record.what {
         EventKind::Withheld { .. } | EventKind::Life(_) | EventKind::Forgot { .. } => 5,

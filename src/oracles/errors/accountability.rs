@@ -41,8 +41,8 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::safety(250, "BAD EVIDENCE", "The evidence does not identify the culprits."),
 };
 
-/// Tracks the faulty nodes, the accused nodes, and how long the nodes have been able to exchange
-/// evidence since conflicting decisions (a fork) occurred.
+/// The accountability oracle. It tracks the faulty nodes, the accused nodes, and how long the nodes
+/// have been able to exchange evidence since conflicting decisions (a fork) occurred.
 #[derive(Clone, Debug)]
 struct Accountability {
     within: Span,

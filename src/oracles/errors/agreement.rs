@@ -30,7 +30,8 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::safety(50, "DIVERGED", "Agreement is violated."),
 };
 
-/// Tracks the slots that have conflicting decisions.
+/// The agreement oracle. It remembers the log slots with conflicting decisions, so that each is
+/// reported once.
 #[derive(Clone, Debug)]
 pub(super) struct OneValueASlot {
     kind: &'static Kind,
@@ -38,8 +39,8 @@ pub(super) struct OneValueASlot {
 }
 
 impl OneValueASlot {
-    /// Creates an oracle that reports as `kind`, because protocols have different names for this
-    /// property.
+    /// Creates the oracle so that it reports violations under the property name in `kind`. Raft,
+    /// for example, calls agreement "state machine safety".
     pub(super) fn judging(kind: &'static Kind) -> OneValueASlot {
         OneValueASlot { kind, broken: BTreeSet::new() }
     }

@@ -36,14 +36,15 @@ pub(crate) static PROPERTY: Property = Property {
 /// leader is elected or the node restarts.
 #[derive(Clone, Copy, Debug)]
 struct Tail {
-    /// The last index at which both logs match.
+    /// The last log index at which the node's log matches the leader's.
     common: u64,
     leader: Address,
     epoch: u64,
     elected: EventId,
 }
 
-/// Tracks divergent suffixes and the nodes that have an active finding.
+/// The divergent-log oracle. It tracks each node's log suffix that the leader lacks, and the nodes
+/// currently reported as divergent.
 #[derive(Clone, Debug, Default)]
 struct DivergedLog {
     tails: BTreeMap<Address, Tail>,

@@ -32,9 +32,9 @@ pub(crate) static PROPERTY: Property = Property {
 /// indexed in both directions.
 #[derive(Clone, Debug, Default)]
 struct FalseSuspicion {
-    /// Pairs of (observer, suspect).
+    /// The active false suspicions, as (observer, suspect) pairs.
     standing: OrdSet<(Address, Address)>,
-    /// Pairs of (suspect, observer).
+    /// The active false suspicions as (suspect, observer) pairs, for lookup by suspect.
     about: OrdSet<(Address, Address)>,
 }
 

@@ -30,7 +30,8 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::safety(80, "DIVERGED", "Loyal lieutenants obey different orders."),
 };
 
-/// Tracks the first lieutenant to decide each order, and its decision.
+/// The IC1 oracle. For each of the commander's orders, it remembers the first loyal lieutenant to
+/// decide and what it decided.
 #[derive(Clone, Debug, Default)]
 struct LieutenantAgreement {
     first: OrdMap<u64, (Address, Slot, EventId)>,
@@ -39,7 +40,8 @@ struct LieutenantAgreement {
     traitors: BTreeSet<Address>,
 }
 
-/// Returns the node, slot and entry if `record` is a decision by a node with `role`.
+/// If `record` is a decision by a node with `role`, returns that node, the order's sequence number
+/// and the decided value.
 pub(super) fn decision(
     record: &Record,
     truth: &GroundTruth,

@@ -39,7 +39,7 @@ pub(crate) static PROPERTY: Property = Property {
 /// The deciding node, the decided entry, and the event of the decision.
 type Decision = (Address, Slot, EventId);
 
-/// Tracks the commander's orders and the first lieutenant's decision for each.
+/// The IC2 oracle. It tracks the commander's orders and the first decision by a lieutenant on each.
 #[derive(Clone, Debug, Default)]
 struct ObeysCommander {
     ordered: OrdMap<u64, Decision>,

@@ -79,7 +79,7 @@ impl Oracle for GrayFailure {
 mod tests {
     use crate::oracles::test_support::signals;
 
-    /// The monitor detects a crashed node within 700 ms.
+    /// A test-trace prefix that declares a monitor, m1, which detects a crashed node within 700 ms.
     const WATCH: &str = "0 m1 watches ping 700; ";
 
     #[test]

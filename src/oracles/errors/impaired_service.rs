@@ -29,7 +29,7 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::ongoing(120, "IMPAIRED", "It is running but not doing its job."),
 };
 
-/// Tracks the impaired instances and the causes.
+/// Tracks the impaired service instances, each with the reason that it reported.
 #[derive(Clone, Debug, Default)]
 struct Impaired {
     by: Vec<(Address, &'static str)>,

@@ -35,12 +35,12 @@ pub(crate) static PROPERTY: Property = Property {
 #[derive(Clone, Debug)]
 struct LacksAcknowledgedData {
     lag: Span,
-    /// The acknowledgements that are too recent for replicas to be required to have them, each as
-    /// its time and highest log index.
+    /// Acknowledgements that are still within the lag bound, so that replicas need not have them
+    /// yet, as (time, highest acknowledged log index).
     recent: VecDeque<(Instant, u64)>,
     newest: u64,
     due: u64,
-    /// The slot that each lagging replica must reach to count as caught up.
+    /// The log index that each lagging replica must reach to count as caught up.
     standing: BTreeMap<Address, u64>,
 }
 
@@ -159,7 +159,8 @@ impl Oracle for LacksAcknowledgedData {
 mod tests {
     use crate::oracles::test_support::signals;
 
-    /// n1 and n2 have committed slot 1 and acknowledged it to c1; n3 never received it.
+    /// A test trace in which n1 and n2 commit log entry 1 and acknowledge it to c1, but n3 never
+    /// receives it.
     const ACKED_WRITE: &str = "0 n1 leads 1; 0 c1 calls 1 write 2 9; 1 n1 appends 1 1 c1#1; \
                         2 n2 appends 1 1 c1#1; 3 n1 decides 1 1 c1#1; 4 c1 returns 1 ok; ";
 

@@ -77,7 +77,8 @@ impl Oracle for LeaderCompleteness {
                 let term = if again { *epoch } else { epoch.saturating_sub(1) };
                 self.check_leader(record, truth, (who, truth.ledger().decided_up_to(term)), out);
             }
-            // A leader of an earlier term may commit an entry after its successor was elected.
+            // A leader of an earlier term may commit an entry after its successor was elected, so
+            // check the later leaders again on every new commit.
             (EventKind::Noted(ProtocolEvent::Decided { .. }), Some(by))
                 if truth.first_decided().is_some() =>
             {

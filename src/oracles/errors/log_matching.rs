@@ -99,7 +99,8 @@ impl LogMatching {
         }
     }
 
-    /// Returns whether an identical log has already been checked.
+    /// Returns whether `log` is identical to one that has already been checked, judging by the hash
+    /// at its last entry.
     fn is_already_checked(&self, log: &Log) -> bool {
         let Some(last) = log.get(log.len()) else { return true };
         self.first.get(log.len() as usize - 1) == Some(&(last.slot.epoch, last.chain))

@@ -8,8 +8,8 @@
 //! - the properties of atomic commitment;
 //! - integrity of stored values, accuracy of membership, and fork accountability.
 //!
-//! To add an oracle, create a file with a `KIND` and an `Oracle` implementation, and list it in
-//! `ORACLES`.
+//! To add an oracle, create a file with a `KIND`, a `PROPERTY` and an `Oracle` implementation, and
+//! list the `PROPERTY` in `CATALOGUE`.
 
 pub mod accountability;
 pub mod agreement;

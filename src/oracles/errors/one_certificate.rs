@@ -43,7 +43,8 @@ struct First {
     event: EventId,
 }
 
-/// Tracks the certified request for each sequence number and view.
+/// The oracle for unique certificates. It remembers the first prepared request for each sequence
+/// number and view.
 #[derive(Clone, Debug, Default)]
 struct OneCertificate {
     first: imbl::OrdMap<(u64, u64), First>,

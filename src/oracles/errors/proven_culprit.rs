@@ -30,7 +30,7 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::ongoing(210, "EXPOSED", "Its own signatures are the evidence."),
 };
 
-/// Tracks the accused nodes.
+/// Tracks the nodes already accused of misbehaviour, so that each is reported once.
 #[derive(Clone, Debug, Default)]
 struct ProvenCulprit {
     accused: BTreeSet<Address>,

@@ -26,7 +26,8 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::safety(170, "INVALID", "No client requested that value."),
 };
 
-/// Tracks all client requests and the slots already reported.
+/// The validity oracle. It tracks all client requests, and the log slots for which a violation has
+/// already been reported.
 #[derive(Clone, Debug, Default)]
 struct Validity {
     /// Contiguous ranges of request keys (`CallId::key`), as first and last key. Clients number

@@ -32,19 +32,23 @@ pub(crate) static PROPERTY: Property = Property {
     headline: None,
 };
 
-/// Writes are unavailable once this many in a row have been rejected, over at least this time.
+/// The system counts as unavailable for writes once it has rejected at least this many in a row,
+/// over at least this duration.
 const REJECTIONS_MIN: (usize, Span) = (5, Span::secs(1));
 
-/// Reports requests that a client gave up on, and writes that are rejected without exception.
+/// The availability oracle. It reports requests that timed out, and periods in which every write is
+/// rejected.
 #[derive(Clone, Debug)]
 struct Available {
     deadline: Span,
-    /// The time of the first rejection since the last successful write, and their number.
+    /// The current streak of rejected writes, as (time of the first rejection, number of
+    /// rejections).
     rejections: Option<(Instant, usize)>,
     /// The rejected writes that have not been reported yet.
     unreported: Vector<Operation>,
-    /// Whether a refused write is an aborted transaction. A write-once register, for example,
-    /// rightly refuses every write after the first.
+    /// Whether the run has transactions. Only then does a refused write (an abort) count against
+    /// availability; a write-once register, for example, rightly refuses every write after the
+    /// first.
     has_transactions: bool,
 }
 

@@ -30,7 +30,8 @@ pub(crate) static PROPERTY: Property = Property {
     headline: None,
 };
 
-/// Tracks the pending requests.
+/// The latency SLO oracle. It tracks pending requests, so that it can report those that are
+/// overdue.
 #[derive(Clone, Debug)]
 struct OnTime {
     within: Span,

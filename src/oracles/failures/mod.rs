@@ -1,12 +1,13 @@
 //! Oracles for failures: incorrect service that clients can observe.
 //!
 //! They cover wrong responses (`linearizable`, `regular`), lost writes (`durable`,
-//! `no_lost_update`, `no_lost_write`), missing responses (`available`), late responses (`on_time`),
-//! and aggregate service levels (`success_rate`). Only the lost-write oracles inspect the cluster's
-//! internal state, so that they detect a loss when it happens rather than at the next read.
+//! `no_lost_update`, `no_lost_write`), missing responses (`available`), late responses
+//! (`latency_slo`), and aggregate service levels (`success_rate`). Only the lost-write oracles
+//! inspect the cluster's internal state, so that they detect a loss when it happens rather than at
+//! the next read.
 //!
-//! To add an oracle, create a file with a `KIND` and an `Oracle` implementation, and list it in
-//! `ORACLES`.
+//! To add an oracle, create a file with a `KIND`, a `PROPERTY` and an `Oracle` implementation, and
+//! list the `PROPERTY` in `CATALOGUE`.
 
 pub mod available;
 pub mod durable;

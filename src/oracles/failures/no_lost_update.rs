@@ -42,7 +42,7 @@ const IN_FLIGHT_MAX: Span = Span::millis(100);
 
 type Version = (u64, Address);
 
-/// The highest-versioned write among those acknowledged up to time `at`.
+/// Among the writes to a key that were acknowledged by time `at`, the one with the highest version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct AckedWrite {
     at: Instant,
@@ -51,7 +51,8 @@ struct AckedWrite {
     call: (Address, u32),
 }
 
-/// A write that was acknowledged while every replica still held an `earlier` one.
+/// An acknowledged write that no replica had stored at the time of its acknowledgement. `earlier`
+/// is the older write that the replicas still held.
 #[derive(Clone, Copy, Debug)]
 struct UnstoredWrite {
     value: u64,
@@ -68,7 +69,7 @@ struct NoLostUpdate {
     versions: OrdMap<u64, Version>,
     told: OrdMap<u64, Vector<AckedWrite>>,
     held: BTreeMap<Address, OrdMap<u64, Version>>,
-    /// The keys whose newest acknowledged write is lost, with that write's request.
+    /// The keys whose newest acknowledged write is lost, each with that write's request ID.
     gone: OrdMap<u64, (Address, u32)>,
     /// The acknowledged writes that no replica has stored yet, oldest first.
     unstored: Vector<UnstoredWrite>,
@@ -115,8 +116,8 @@ impl NoLostUpdate {
         all.push_back(highest.map_or(told, |highest| AckedWrite { at: record.at, ..highest }));
     }
 
-    /// Notes an acknowledged write that no replica has stored, unless a later write may have
-    /// replaced it.
+    /// Starts tracking an acknowledged write that no replica has stored yet, unless a later write
+    /// may have replaced it.
     fn watch_unstored_write(
         &mut self,
         (key, value): (u64, u64),
@@ -131,7 +132,7 @@ impl NoLostUpdate {
         }
     }
 
-    /// Reports the writes that are still unstored when they can no longer be in flight.
+    /// Reports as lost the acknowledged writes that no replica has stored within `IN_FLIGHT_MAX`.
     fn report_unstored_writes(&mut self, record: &Record, out: &mut Vec<Signal>) {
         while let Some(write) = self.unstored.front().copied()
             && record.at.since(write.acknowledged.0) >= IN_FLIGHT_MAX

@@ -45,9 +45,9 @@ struct NoLostWrite {
 }
 
 impl NoLostWrite {
-    /// Removes and returns the writes that are missing from a new primary's state. A concurrent
-    /// write may have replaced one legitimately, so only writes that began after the stored one
-    /// completed count as lost.
+    /// Removes and returns the acknowledged writes that are missing from `copies`, a new primary's
+    /// state. A write counts as lost only if it began after the write that the primary stores had
+    /// completed, since a concurrent write may legitimately have been overwritten.
     fn take_lost_writes(&mut self, copies: &[Held]) -> Vec<Operation> {
         let mut lost = Vec::new();
         let keys: Vec<u64> = self.told.keys().copied().collect();

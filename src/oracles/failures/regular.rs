@@ -34,9 +34,9 @@ pub(crate) static PROPERTY: Property = Property {
 #[derive(Clone, Copy, Debug)]
 struct Ended {
     at: Instant,
-    /// Start time of that write.
+    /// Time at which the write started.
     begun: Instant,
-    /// The completion event of that write.
+    /// The trace record of the write's completion.
     event: EventId,
     value: u64,
 }

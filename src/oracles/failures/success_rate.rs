@@ -94,12 +94,13 @@ pub(crate) struct UsualLatency {
 }
 
 impl UsualLatency {
-    /// Stops learning, because a fault has been injected.
+    /// Stops updating the mean latency. Call this once a fault has been injected.
     pub(crate) const fn freeze(&mut self) {
         self.is_frozen = true;
     }
 
-    /// Takes note of a response, and returns whether it took over ten times as long as usual.
+    /// Adds a response's latency to the mean, unless the mean is frozen by a fault. Returns whether
+    /// the latency is more than ten times the frozen mean.
     pub(crate) const fn is_exceeded(&mut self, took: Span) -> bool {
         if !self.is_frozen {
             (self.responses, self.total) = (self.responses + 1, self.total + took.0);
@@ -112,12 +113,13 @@ impl UsualLatency {
 pub const WINDOW: Span = Span::secs(10);
 /// Minimum number of requests in a window. The window is extended if requests are rare.
 const CALLS_MIN: usize = 10;
-/// Minimum number of failed requests of one kind or source that are a violation on their own.
+/// Minimum number of failures for a single request type or traffic source to violate the SLO by
+/// itself.
 const KIND_FAILURES_MIN: usize = 5;
-/// Maximum percentage of bad requests in a window.
+/// Maximum percentage of requests in the sliding window that may be failed, incomplete or slow.
 const PERCENT_MAX: usize = 10;
 
-/// The criterion that each request must meet.
+/// The SLO criterion that each request is checked against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Criterion {
     /// The request gets a response.
@@ -126,7 +128,8 @@ enum Criterion {
     All,
     /// The response is not stale.
     New,
-    /// The response takes at most this long, or at most ten times as long as usual.
+    /// The response takes at most this long, or at most ten times the mean latency before the first
+    /// fault.
     Fast(Span),
 }
 
@@ -162,7 +165,8 @@ impl Criterion {
     }
 }
 
-/// The latest requests: each one's completion time, its event, and whether it failed the criterion.
+/// A sliding window of recent requests: each one's completion time, its trace record, and whether
+/// it failed the SLO criterion.
 #[derive(Clone, Debug, Default)]
 struct Window {
     newest: Vector<(Instant, EventId, bool)>,
@@ -186,15 +190,16 @@ impl Window {
     }
 }
 
-/// Tracks the outcomes of the requests in the window.
+/// An oracle that checks one SLO criterion over a sliding window of requests.
 #[derive(Clone, Debug)]
 struct ServiceLevel {
     kind: &'static Kind,
     wants: Criterion,
     all: Window,
-    /// A window for each kind of request, so that a rare kind cannot fail unnoticed.
+    /// A separate sliding window for each request type, so that a rare type cannot fail unnoticed.
     kinds: BTreeMap<u64, Window>,
-    /// A window for each traffic source, for the same reason.
+    /// A separate sliding window for each traffic source, so that a low-volume source cannot fail
+    /// unnoticed.
     sources: BTreeMap<Address, Window>,
     usual: UsualLatency,
     stands: bool,
@@ -230,7 +235,8 @@ impl Oracle for ServiceLevel {
             self.kinds.entry(request.op.key()).or_default().push(record, wrong);
             self.sources.entry(request.call.0).or_default().push(record, wrong);
         }
-        // A rare kind has few requests in its window, so two unlucky ones must not count.
+        // Check a single request type or source only if it has enough failures, since in a small
+        // window one or two would exceed the percentage by chance.
         let kinds = self.kinds.values().map(|it| (it, ", counting only one kind of request"));
         let sources = self.sources.values().map(|it| (it, ", counting only one traffic source"));
         let groups = kinds.chain(sources).filter(|(window, _)| window.wrong >= KIND_FAILURES_MIN);
@@ -244,7 +250,7 @@ impl Oracle for ServiceLevel {
         };
         let (wrong, all) = (window.wrong, window.newest.len());
         let text = format!("{wrong} of the last {all} {}{scope}", self.wants.says());
-        // The most recent bad request is enough as evidence.
+        // Cite only the most recent request that failed the criterion as evidence.
         let last = window.newest.iter().rev().find(|(.., wrong)| *wrong).map(|(_, id, _)| *id);
         let evidence: Vec<EventId> = last.into_iter().collect();
         out.push(self.kind.raised(record, Subject::World, &evidence, text));

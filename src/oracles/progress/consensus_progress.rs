@@ -37,9 +37,10 @@ pub(crate) static PROPERTY: Property = Property {
 #[derive(Clone, Copy, Debug, Default)]
 struct PendingRequests {
     open: u32,
-    /// The time and event since which requests have been waiting without progress.
+    /// The time and trace record at which requests began waiting without progress.
     since: Option<(Instant, EventId)>,
-    /// Time at which the last pending request was abandoned.
+    /// Time at which the last pending request timed out, leaving none. `None` once a new request
+    /// arrives or progress is made.
     quiet: Option<Instant>,
 }
 
@@ -77,7 +78,7 @@ struct ConsensusProgress {
     writes: PendingRequests,
     reads: PendingRequests,
     standing: bool,
-    /// Whether anything has been committed or answered so far.
+    /// Whether any entry has been committed or any request has received a response so far.
     has_served: bool,
     /// Whether requests were still stalled after the cluster had had time to recover from its last
     /// fault. If so, the verdict stays `Stalled`.
@@ -135,7 +136,8 @@ impl ConsensusProgress {
     }
 }
 
-/// Describes the conditions of a stall: stopped nodes, an active fault, or neither.
+/// Returns a clause that describes the cluster's state during a stall, such as "with 2 of 3 nodes
+/// not running (n2, n3)".
 fn circumstances(now: Instant, truth: &GroundTruth) -> String {
     if let Some(since) = truth.stable_since() {
         let span = crate::oracles::finding::in_millis(now.since(since));

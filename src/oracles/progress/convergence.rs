@@ -75,7 +75,8 @@ impl Key {
         }
     }
 
-    /// Returns the time and event of the oldest version that `who` lacks.
+    /// Returns when, and in which trace record, the oldest version that replica `who` lacks was
+    /// first stored.
     fn lacks(&self, who: Address) -> Option<(Instant, EventId)> {
         let held = self.held.get(&who);
         let missing = self.open.iter().find(|(version, ..)| held.is_none_or(|held| held < version));
@@ -87,8 +88,8 @@ impl Key {
 #[derive(Clone, Debug)]
 struct Converges {
     within: Span,
-    /// The replicas that have never been Byzantine, whether running or not. Only their reports
-    /// count.
+    /// The replicas that have never been Byzantine, whether running or not. Only these are checked
+    /// for convergence.
     honest: BTreeSet<Address>,
     keys: OrdMap<u64, Key>,
     /// The running replicas, with the time at which each came up.
@@ -274,8 +275,8 @@ impl Oracle for Converges {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        // Report overdue replicas before applying this record, because their deadlines passed
-        // before it.
+        // Report overdue replicas before applying the new record, because their deadlines expired
+        // before it occurred.
         let overdue: Vec<_> = self.overdue(record.at).collect();
         for (since, who, key) in overdue {
             let first = self.standing.is_empty() && self.apart.is_none();

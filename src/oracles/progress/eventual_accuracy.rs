@@ -96,7 +96,7 @@ impl Oracle for EventualAccuracy {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        // A false suspicion at the previous record has lasted until this one.
+        // If some suspicion was false at the previous trace record, it stayed false until now.
         if self.wrong_now {
             self.wrong_at = Some(record.at);
         }

@@ -64,7 +64,7 @@ struct KeyState {
     unlike: Option<Instant>,
 }
 
-/// A version that some node lacks.
+/// A version of a key that has not yet reached every running node.
 #[derive(Clone, Copy, Debug)]
 struct Due {
     /// The event at which the version was first stored on any node.
@@ -120,8 +120,8 @@ impl EventualDelivery {
         }
     }
 
-    /// Returns the oldest overdue update. If there is none, falls back to `apart`, the key on which
-    /// the sides of a partition differ although no single update is overdue.
+    /// Returns the oldest overdue update. If there is none, falls back to `divergent_key`, the key
+    /// on which the sides of a partition differ although no single update is overdue.
     fn unmet(&self, apart: Option<u64>, now: Instant) -> Option<Unmet> {
         let ((since, key, version), due) = self.due.first_key_value()?;
         if now.since(*since) >= self.within {

@@ -1,7 +1,7 @@
-//! Bounded liveness of a message queue: every message is processed soon.
+//! Bounded liveness of a message queue: every message is processed within the queue's `max_age`.
 //!
-//! Producers get their response when a message is stored, so no request fails while the consumers
-//! fall behind. The queue reports this itself.
+//! Producers get their response once a message is stored, so no request fails while the consumers
+//! fall behind. The oracle therefore relies on the queue's own reports of a backlog.
 
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
@@ -24,7 +24,7 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::ongoing(90, "BACKLOG", "Queued messages are processed late or not at all."),
 };
 
-/// The impairments that violate the property.
+/// The impairments reported by a message queue that count as a liveness violation.
 pub(crate) const VIOLATIONS: [&str; 2] = [BACKLOG, DEAD_LETTERS];
 
 #[derive(Clone, Debug, Default)]

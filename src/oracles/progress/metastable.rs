@@ -86,7 +86,8 @@ impl Count {
     }
 }
 
-/// The cluster's operating conditions, apart from its load.
+/// The active faults and stopped nodes. Goodput is compared only between periods in which these are
+/// equal.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Conditions {
     /// The active faults, each with the number of its effects (fault primitives) applied so far.
@@ -100,7 +101,7 @@ struct Conditions {
 #[derive(Clone, Copy, Debug, Default)]
 struct Period {
     count: Count,
-    /// Time of the first request.
+    /// Time of the period's first request.
     begun: Option<Instant>,
     span: Span,
 }
@@ -109,8 +110,8 @@ struct Period {
 /// period (the baseline) that had the same faults and stopped nodes.
 #[derive(Clone, Debug)]
 struct Metastable {
-    /// The instances that are starting, and whether that is a normal start, which is part of the
-    /// recovery, and not a restart by a liveness probe.
+    /// The service instances that are starting up. The value is true for a normal start, which
+    /// counts as part of recovery, and false for a restart by a liveness probe.
     starting: BTreeMap<Address, bool>,
     within: Span,
     deadline: Span,
@@ -130,7 +131,7 @@ struct Metastable {
     missed: Option<Period>,
     /// Whether goodput ever collapsed. A later recovery does not reset this.
     stood: bool,
-    /// The most recent abandoned request.
+    /// The trace record of the most recent request that timed out, cited as evidence.
     given_up: Option<EventId>,
     /// The nodes whose queue is full.
     full: Vec<Address>,
@@ -191,7 +192,8 @@ impl Metastable {
         self.since = record.at;
     }
 
-    /// Updates the nodes whose queue is full, and the impairments.
+    /// Updates which instances are starting, have a full queue or are impaired, from an event that
+    /// `who` reported.
     fn update_instances(&mut self, who: Address, note: &ProtocolEvent, at: Instant) {
         match note {
             ProtocolEvent::Instance(InstanceEvent::Starting) => {
@@ -253,8 +255,8 @@ impl Metastable {
         let (called, answered) = (scaled(before.count.called), scaled(before.count.answered));
         let load = now.called * 100 <= called * LOAD_PERCENT_MAX;
         let tried = now.tried * 100 >= now.called * TRIES_PERCENT_MIN;
-        // Services that have no protocol state and report no impairment can be held up only by
-        // their backlog, even if no queue is full.
+        // If the nodes are stateless services and none reports an impairment, only a backlog can
+        // explain low goodput, even if no queue is full.
         let is_stateless = truth.members().all(|(_, member)| member.took_role == EventId(0));
         let is_backlog = is_stateless && self.impaired.is_empty();
         let sustained = now.called > 0 && (tried || !self.full.is_empty() || is_backlog);
@@ -347,8 +349,8 @@ mod tests {
     use crate::oracles::{Bounds, Signal, State};
     use crate::sim::Span;
 
-    /// Appends ten requests per second, each of which either succeeds at once or fails after three
-    /// attempts.
+    /// Appends requests to a test trace at ten per second. Each succeeds at once if `answered`, and
+    /// otherwise fails after three attempts.
     fn calls(script: &mut String, serials: std::ops::Range<u64>, answered: bool) {
         for k in serials {
             let at = k * 100;

@@ -4,8 +4,8 @@
 //! while faults are active is therefore reported but tolerated, and one that outlasts them by the
 //! bound is a violation (Dwork, Lynch and Stockmeyer 1988).
 //!
-//! To add an oracle, create a file with a `KIND` of severity `Stall` and an `Oracle`
-//! implementation, and list it in `ORACLES`.
+//! To add an oracle, create a file with a `KIND` of severity `Stall`, a `PROPERTY` and an `Oracle`
+//! implementation, and list the `PROPERTY` in `CATALOGUE`.
 
 pub mod consensus_progress;
 pub mod convergence;

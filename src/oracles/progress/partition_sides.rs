@@ -28,7 +28,7 @@ pub(super) struct Sides {
 }
 
 impl Sides {
-    /// Creates an empty tracker for a run whose delivery bound is `within`.
+    /// Creates an empty tracker. `within` is the time allowed for an update to reach every node.
     pub fn new(within: Span) -> Sides {
         let (took, rose) = (OrdMap::new(), OrdMap::new());
         Sides { silent: within + within, took, rose, looked: Instant::ZERO }
@@ -41,7 +41,7 @@ impl Sides {
         }
     }
 
-    /// Records that `who` came up.
+    /// Records that node `who` restarted or resumed.
     pub fn rises(&mut self, who: Address, now: Instant) {
         self.rose.insert(who, now);
     }
@@ -56,8 +56,8 @@ impl Sides {
     }
 
     /// Returns the key whose replicas have differed the longest, if a partition is the cause: they
-    /// have differed for the `silent` period, and the running nodes `up` form separate sides.
-    /// `unlike` yields each differing key with the time since which it has differed.
+    /// have differed for at least `silence_min`, and the running nodes `up` form separate sides.
+    /// `differing` yields each differing key with the time since which it has differed.
     pub fn longest_divergence(
         &self,
         unlike: impl Iterator<Item = (Instant, u64)>,

@@ -42,7 +42,7 @@ struct StrongCompleteness {
     within: Span,
     down: BTreeMap<Address, (Instant, EventId)>,
     watching: BTreeMap<Address, Instant>,
-    /// The paused observers.
+    /// The observers (nodes that run a failure detector) that are currently paused.
     frozen: BTreeSet<Address>,
     /// The nodes that have ever been Byzantine. Their reports are ignored, so they are not required
     /// to suspect crashed nodes.
@@ -129,8 +129,8 @@ impl Oracle for StrongCompleteness {
     }
 
     fn observe(&mut self, record: &Record, _: &GroundTruth, out: &mut Vec<Signal>) {
-        // Report missing suspicions before applying this record, because their deadlines passed
-        // before it.
+        // Report missing suspicions before applying the new record, because their deadlines expired
+        // before it occurred.
         let overdue: Vec<_> = self.overdue(record.at).collect();
         for (who, target, crash) in overdue {
             if self.standing.insert((who, target)) {

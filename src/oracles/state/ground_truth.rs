@@ -65,16 +65,16 @@ impl Member {
 pub struct Led {
     /// The leader's address.
     pub by: Address,
-    /// The event at which it became leader.
+    /// The trace record at which the node became leader.
     pub event: EventId,
 }
 
 /// A log truncation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Cut {
-    /// The first slot that was removed.
+    /// The first log index that was removed.
     pub slot: u64,
-    /// The entry that was in that slot.
+    /// The first log entry that was removed.
     pub entry: Entry,
 }
 
@@ -97,7 +97,7 @@ pub struct GroundTruth {
     views: ObservedHealth,
     /// The nodes that each fault affects, directly or through their links.
     holds: BTreeMap<FaultId, Vec<Address>>,
-    /// The last time that a fault on each node was healed.
+    /// For each node, the last time that a fault affecting it was healed.
     freed: BTreeMap<Address, Instant>,
     booting: Option<Address>,
     reborn: Option<Address>,
@@ -197,9 +197,9 @@ impl GroundTruth {
         self.settled_since.map_or(Span::ZERO, |since| now.since(since))
     }
 
-    /// Returns whether a stall at `now` counts against the cluster. It does not during the recovery
-    /// time that follows a change of faults or process states, provided that the cluster should
-    /// tolerate the faults that remain.
+    /// Returns whether a stall at `now` counts as a violation. It does not during the recovery time
+    /// that follows a change of faults or process states, provided that the cluster should tolerate
+    /// the faults that remain.
     pub fn is_due(&self, now: Instant) -> bool {
         self.settled_since.is_none_or(|since| now.since(since) >= self.bears.1)
     }
@@ -226,28 +226,29 @@ impl GroundTruth {
             || self.freed.get(&node).is_some_and(|freed| now.since(*freed) < span)
     }
 
-    /// Returns the restarted node whose recovered log became known with the current record, if any.
+    /// Returns the restarted node whose recovered log became known with the trace record just
+    /// observed, if any.
     pub fn reborn(&self) -> Option<Address> {
         self.reborn
     }
 
-    /// Returns the log truncation made by the current record, if any.
+    /// Returns the log truncation made by the trace record just observed, if any.
     pub fn cut(&self) -> Option<Cut> {
         self.cut
     }
 
-    /// Returns the slot that the current record decided for the first time, if any.
+    /// If the trace record just observed is the first decision for a log slot, returns that slot.
     pub fn first_decided(&self) -> Option<u64> {
         self.first_decided
     }
 
-    /// If the current record is a decision, returns the first decision for its slot, which may be
-    /// this one.
+    /// If the trace record just observed is a decision, returns the first decision for its log
+    /// slot, which may be the same one.
     pub fn decision(&self) -> Option<&Decision> {
         self.decision.as_ref()
     }
 
-    /// Returns the log entry appended by the current record, if any.
+    /// Returns the log entry appended by the trace record just observed, if any.
     pub fn appended(&self) -> Option<&Entry> {
         self.appended.as_ref()
     }
@@ -317,8 +318,8 @@ impl GroundTruth {
         away.len() <= usize::from(self.bears.0)
     }
 
-    /// Resolves the log of a node that just rebooted. A recovered log is reported in the very next
-    /// record, so any other record means that the log is empty.
+    /// Determines the log of a node that just rebooted. A node reports its recovered log in the
+    /// trace record right after the boot, so any other record means that its log is empty.
     fn settle_boot(&mut self, record: &Record) {
         let restores = matches!(record.what, EventKind::Noted(ProtocolEvent::Restored(_)));
         self.reborn = self.booting.take().or(record.who.filter(|_| restores));

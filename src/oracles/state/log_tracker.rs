@@ -31,7 +31,7 @@ fn chained(before: u64, slot: Slot) -> u64 {
 #[derive(Clone, Debug, Default)]
 pub struct Log {
     entries: Chunks<Entry>,
-    /// Chain hash of the last entry.
+    /// Cumulative hash of all entries in the log.
     chain: u64,
     held: u64,
 }
@@ -92,8 +92,8 @@ impl Log {
         }
     }
 
-    /// Extends the prefix that matches the decided log by one slot, if possible. A single new entry
-    /// cannot extend it further.
+    /// Extends the prefix of this log that is known to match the committed log by one entry, if
+    /// possible. One new entry or decision can extend it by at most one.
     pub(super) fn extend_match(&mut self, log_tracker: &LogTracker) {
         let next = self.held + 1;
         if next > log_tracker.len() || next > self.len() {
@@ -144,7 +144,8 @@ pub struct Decision {
     /// For an acknowledged write, the trace record in which the client received the
     /// acknowledgement.
     pub acknowledged: Option<EventId>,
-    /// Chain hash of this decision and all earlier ones, computed as in a node's log.
+    /// Cumulative hash of this decision and all earlier ones, comparable with the hashes in a
+    /// node's log.
     chain: u64,
 }
 
@@ -164,7 +165,7 @@ pub struct LogTracker {
     /// For each epoch, the last slot decided in that epoch or an earlier one.
     last_in: BTreeMap<u64, u64>,
     acknowledged: u64,
-    /// Chain hash of the contiguous decided prefix.
+    /// Cumulative hash of the decided log, up to its first undecided slot.
     chain: u64,
 }
 
@@ -218,8 +219,8 @@ impl LogTracker {
         self.dense.push(Decision { chain: self.chain, ..decision });
         let slot = self.dense.len() as u64;
         self.last_in.entry(decision.epoch).or_default();
-        // Each epoch's entry covers earlier epochs too, so a stale leader's late decision must also
-        // update the entries of all later epochs.
+        // `last_in[e]` covers all epochs up to `e`, so a stale leader's late decision must also
+        // update every later epoch.
         self.last_in.range_mut(decision.epoch..).for_each(|(_, last)| *last = slot);
     }
 
@@ -250,8 +251,7 @@ impl LogTracker {
     }
 }
 
-/// Maximum number of slots scanned to list missing writes. Beyond that, only the log length shows
-/// how much is missing.
+/// Maximum number of log slots to scan when listing the acknowledged writes that a node lacks.
 const SCAN_MAX: u64 = 1_000;
 
 #[cfg(test)]

@@ -24,14 +24,14 @@ pub const BAD_PERCENT: u32 = 1;
 /// A node's differential-observability state: its health according to users and to a monitor.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Cell {
-    /// Healthy to both: there is no fault, or it is latent.
+    /// Both users and the monitor see the node as healthy: there is no fault, or it is latent.
     #[default]
     Well,
     /// Healthy to users, unhealthy to the monitor: a false alarm or a masked fault.
     Alarm,
     /// Unhealthy to users, healthy to the monitor: a gray failure.
     Gray,
-    /// Unhealthy to both: a detected failure.
+    /// Both users and the monitor see the node as unhealthy: a detected failure.
     Detected,
 }
 
@@ -59,10 +59,10 @@ impl Cell {
     }
 }
 
-/// Counts of recent user attempts on a node.
+/// Counts of the recent request attempts that users sent to one node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Users {
-    /// Number of completed attempts.
+    /// Number of recent request attempts that have ended, successfully or not.
     pub all: u32,
     /// Number of attempts with no response or a late one.
     pub bad: u32,
@@ -74,7 +74,7 @@ impl Users {
         self.bad >= BAD_MIN && self.bad as u64 * 100 >= self.all as u64 * BAD_PERCENT as u64
     }
 
-    /// Counts one attempt.
+    /// Counts one request attempt. `bad` means that its response was late or missing.
     pub const fn add(&mut self, bad: bool) {
         self.all += 1;
         self.bad += bad as u32;
@@ -86,7 +86,7 @@ pub fn is_bad(sample: &Sample, on_time: Span) -> bool {
     !sample.answered || sample.took > on_time
 }
 
-/// A monitor's self-reported configuration.
+/// A health monitor's configuration, as the monitor reports it in the trace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Eye {
     /// The monitor's address.
@@ -123,7 +123,7 @@ impl Standing {
 /// A transition in a node's observed health.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Change {
-    /// The monitor that the transition applies to.
+    /// The monitor whose view, combined with the users', changed state.
     pub monitor: Address,
     pub node: Address,
     /// The node's health state before the transition.
@@ -138,27 +138,30 @@ pub struct ObservedHealth {
     on_time: Span,
     nodes: u16,
     eyes: Vec<Eye>,
-    /// Recent attempts, oldest first, as (time, node index, whether the attempt was bad).
+    /// Recent request attempts, oldest first, as (time, node index, whether the response was late
+    /// or missing).
     window: VecDeque<(Instant, u16, bool)>,
     users: Vec<Users>,
     /// One entry per monitor and node, at index `monitor * nodes + node`.
     health_records: Vec<Standing>,
     changes: Vec<Change>,
-    /// Set if the nodes are services, whose users do the monitoring.
+    /// The latency baselines of a service graph, in which the clients also act as monitors. `None`
+    /// for other protocols.
     services: Option<Services>,
 }
 
-/// What is normal for the services of a service graph. They have no common latency bound, and may
-/// fail some requests without any fault.
+/// The baseline against which the health of a service graph's instances is judged. Services have no
+/// common latency bound, and may fail some requests even without a fault.
 #[derive(Clone, Debug, Default)]
 struct Services {
     has_fault: bool,
     usual: Vec<UsualLatency>,
-    /// The pairs of a client and an instance that it has called.
+    /// The (client, instance) pairs in which the client has called the instance at least once.
     called: BTreeSet<(Address, Address)>,
 }
 
-/// Minimum percentage of recent attempts that must be bad for a service to count as unhealthy.
+/// Minimum percentage of recent attempts that must be late or unanswered for a service instance to
+/// count as unhealthy.
 const SERVICE_BAD_PERCENT: u32 = 10;
 
 impl ObservedHealth {
@@ -296,8 +299,9 @@ impl ObservedHealth {
             .filter_map(move |(k, eye)| Some((eye, self.health_records.get(k * nodes + place?)?)))
     }
 
-    /// Returns whether a sample has no response or exceeds this run's latency bound. For a service,
-    /// a fault must have been injected, and a response must also be far slower than before it.
+    /// Returns whether a request attempt got no response or exceeded this run's latency bound. In a
+    /// service graph, a fault must also have been injected, and a response must be far slower than
+    /// before that fault.
     pub fn is_bad(&self, sample: &Sample) -> bool {
         let is_unusual = |services: &Services| {
             let mut usual = self.place(sample.node).map(|place| services.usual[place]);

@@ -17,7 +17,8 @@ use imbl::OrdMap;
 
 use crate::sim::collections::Chunks;
 
-/// One operation in the history. Times are record numbers plus `FIRST`.
+/// One read or write of the register. Its times are logical: the trace record's number plus
+/// `FIRST`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct RegisterOp {
     /// The request's `CallId::key`, or 0 for the implicit initial write.
@@ -30,7 +31,8 @@ pub(crate) struct RegisterOp {
     pub reads: bool,
 }
 
-/// Time of the first record. Times 0 and 1 are the invocation and response of the initial write.
+/// Logical time of the first trace record. Times 0 and 1 are the invocation and response of the
+/// register's implicit initial write.
 pub(crate) const FIRST: u64 = 2;
 /// The response time of a pending operation.
 pub(crate) const OPEN: u64 = u64::MAX;
@@ -60,9 +62,11 @@ impl Zone {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Cycle {
     pub values: (Value, Value),
-    /// An operation on the first value that completed before an operation on the second began.
+    /// Evidence that `values.0` precedes `values.1`: an operation on the former that completed
+    /// before an operation on the latter began.
     pub there: (RegisterOp, RegisterOp),
-    /// An operation on the second value that completed before an operation on the first began.
+    /// Evidence that `values.1` precedes `values.0`: an operation on the former that completed
+    /// before an operation on the latter began.
     pub back: (RegisterOp, RegisterOp),
 }
 
@@ -178,7 +182,8 @@ impl Register {
         Ok(())
     }
 
-    /// Returns the index of a value's zone. The zone of the initial `None` is at index 0.
+    /// Returns the index in `zones` of a value's time interval. The initial value `None` is at
+    /// index 0.
     fn place(&self, value: Value) -> Option<usize> {
         value.map_or(Some(0), |value| self.places.get(&value).copied())
     }
@@ -190,8 +195,9 @@ impl Register {
         self.zones.push(Zone { value, first, last });
     }
 
-    /// Checks whether an earlier forward zone overlaps or contains `zone`. Forward zones are
-    /// disjoint, so only the last one that starts before `zone` needs checking.
+    /// Checks whether `zone` overlaps or lies within an earlier forward zone (an interval
+    /// throughout which the register must have held another value). Forward zones are disjoint, so
+    /// only the last one that starts before `zone` needs checking.
     fn check_earlier_zones(&self, zone: &Zone) -> Result<(), Violation> {
         let begins = zone.last.began.min(zone.first.ended);
         match self.forward.get_prev(&begins).and_then(|(_, other)| self.zones.get(*other)) {
@@ -200,10 +206,10 @@ impl Register {
         }
     }
 
-    /// Checks the zones whose earliest response falls within the forward zone `zone`. Such a zone
-    /// conflicts if it is forward (overlap), or backward and starts after `zone` does
-    /// (containment). The rest were pending when `zone` started, so there is at most one per
-    /// client.
+    /// Checks for conflicts with the forward zone `zone`, an interval throughout which the register
+    /// must have held one value. Another zone whose earliest response falls within it conflicts if
+    /// it is forward (overlap), or backward and starts after `zone` does (containment). The
+    /// remaining ones were pending when `zone` started, so there is at most one per client.
     fn check_later_zones(&self, place: usize, zone: &Zone) -> Result<(), Violation> {
         let after = (place + 1..self.zones.len()).map_while(|index| self.zones.get(index));
         let mut within = after.take_while(|other| other.first.ended < zone.last.began);

@@ -1,4 +1,4 @@
-//! Messages and state that a Byzantine node or a bit flip has altered.
+//! Detects messages and state that a Byzantine node or a bit flip has altered.
 
 use std::collections::BTreeMap;
 
@@ -9,18 +9,19 @@ use crate::causes::conditions::kind::Kind;
 use crate::causes::conditions::log::{ConditionLog, Fact};
 use crate::sim::{Address, CorruptionSite, EventKind, FaultPrimitive, Lie, MessageSummary};
 
-/// The message fields that say which decision a message is about.
+/// The message fields that identify which consensus instance a message belongs to.
 const POSITION: [&str; 7] = ["view", "seq", "height", "round", "order", "ballot", "slot"];
-/// The message fields that say what is to be decided.
+/// The message fields that carry the value being proposed or voted for.
 const CONTENT: [&str; 4] = ["digest", "block", "attack", "value"];
 
 type Position = Vec<(&'static str, u64)>;
 
 #[derive(Debug, Default)]
 pub(super) struct Tampering {
-    /// What each Byzantine node said first about a position, and to whom.
+    /// For each Byzantine sender, message type and consensus instance, the first value sent and its
+    /// recipient.
     said: BTreeMap<(Address, &'static str, Position), (u64, Address)>,
-    /// The first equivocation of each node, which stands for its later ones.
+    /// The first equivocation of each node. Later ones are logged as repeats of it.
     first: BTreeMap<Address, Fact>,
 }
 

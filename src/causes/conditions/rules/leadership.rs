@@ -1,4 +1,4 @@
-//! Leaders that are impaired, deposed or replaced, and the elections and leases that decide it.
+//! Detects leaders that are impaired, deposed or replaced, as well as elections and lease expiries.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,12 +11,13 @@ use crate::sim::{
     Address, ClientReport, EventKind, Instant, MessageClass, Outcome, ProtocolEvent, Role, Span,
 };
 
-/// How long a leader must be impaired before it is notable that nobody replaces it.
+/// If a leader stays impaired this long without an election, its heartbeats are reported as hiding
+/// the fault.
 const FAILOVER_MAX: Span = Span::millis(500);
 
 #[derive(Debug, Default)]
 pub(super) struct Leadership {
-    /// The nodes that believe that they lead, with their role and epoch.
+    /// The nodes that consider themselves leader, with their role and epoch.
     leaders: BTreeMap<Address, (Role, u64)>,
     /// The votes that each candidate has received in its latest epoch.
     votes: BTreeMap<Address, (u64, BTreeSet<Address>)>,
@@ -30,8 +31,9 @@ pub(super) struct Leadership {
 }
 
 impl Leadership {
-    /// Lists the nodes in trouble that others depend on. A proposer has no lasting role, a crashed
-    /// leader is no longer one, and a leader that is cut off is reported with its quorum.
+    /// Lists the impaired nodes that others depend on: the leader, coordinator or lock service.
+    /// Excludes proposers (a temporary role), crashed leaders, and partitioned leaders, which the
+    /// quorum rule reports.
     fn impaired_roles(&self, cluster: &Cluster) -> Vec<Fact> {
         let leader = cluster.leader.filter(|(node, role, _)| {
             *role == Role::Coordinator
@@ -68,7 +70,8 @@ impl Leadership {
         if !role.is_alone() {
             let (before, on) = (self.leaders.remove(&node), seen.cluster.trigger(node));
             let kind = match before.zip(on) {
-                // A primary also checks its lease before it serves a request.
+                // With a lock service, stepping down on a timer or a client request means that the
+                // primary found its lease expired.
                 Some((
                     _,
                     Trigger::Timer(_) | Trigger::Message { from: Address::Client(_), .. },
@@ -79,7 +82,7 @@ impl Leadership {
             return log.note(Fact::at(node, kind), seen.record);
         }
         self.leaders.insert(node, (role, epoch));
-        // A primary that restarts resumes its view without an election.
+        // Log no election if a restarted primary merely resumes its previous view.
         if self.last_elected.replace((node, epoch)) == Some((node, epoch))
             && !self.votes.contains_key(&node)
         {
@@ -94,7 +97,8 @@ impl Leadership {
         log.note(Fact::at(node, Kind::Elected { role, epoch, voters }), seen.record);
     }
 
-    /// Returns a fact if `server` believes that it leads, although another node has replaced it.
+    /// Returns a `DeposedLeader` condition if `server` still considers itself leader although
+    /// another node has replaced it.
     fn deposed(&self, cluster: &Cluster, server: Address) -> Option<Fact> {
         let (role, epoch) = *self.leaders.get(&server)?;
         let (successor, _, successor_epoch) = cluster.leader.filter(|it| it.2 > epoch)?;
@@ -111,7 +115,7 @@ impl Rule for Leadership {
                 self.take_role(seen, node, log);
             }
             (EventKind::Noted(ProtocolEvent::Voted { epoch, candidate }), Some(voter)) => {
-                // A proposer wins no election that could be reported, so report the vote itself.
+                // Proposers win no elections, so log a vote cast after disk loss right away.
                 let is_proposer = cluster.role(*candidate).is_some_and(|it| it.0 == Role::Proposer);
                 if is_proposer && self.lost_disk.contains(&voter) {
                     let kind = Kind::VoteAfterDiskLoss { epoch: *epoch };

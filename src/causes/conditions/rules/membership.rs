@@ -13,7 +13,7 @@ use crate::causes::conditions::kind::Kind;
 use crate::causes::conditions::log::{ConditionLog, Fact};
 use crate::sim::{Address, EventKind, Instant, ProtocolEvent, Record, Role};
 
-/// The protocol events that a leader reports when it adds or removes a member.
+/// The text of the protocol event that a leader reports when it adds a member.
 const JOINS: &str = "makes n# a member";
 const LEAVES: &str = "removes n# from the members";
 
@@ -21,7 +21,7 @@ const LEAVES: &str = "removes n# from the members";
 pub(crate) fn changes(note: &ProtocolEvent) -> bool {
     match note {
         ProtocolEvent::Other(did, _) => [JOINS, LEAVES].contains(did),
-        // A configuration has content, but no client request.
+        // A configuration entry has a content hash but, unlike a command, no client request ID.
         ProtocolEvent::Appended { entry, .. } => entry.value == 0 && entry.content != 0,
         ProtocolEvent::Truncated { .. } | ProtocolEvent::Restored(_) => true,
         _ => false,
@@ -30,22 +30,22 @@ pub(crate) fn changes(note: &ProtocolEvent) -> bool {
 
 type Members = BTreeSet<Address>;
 
-/// The configurations in the logs of all nodes.
+/// Tracks the membership configurations in each node's replicated log.
 #[derive(Debug, Default)]
 pub(crate) struct Configurations {
     first: Members,
-    /// Whether some node starts outside the cluster.
+    /// Whether some node is not a member of the initial configuration.
     has_outsider: bool,
     /// The members of each configuration, by the content hash of its log entry.
     known: BTreeMap<u64, Members>,
-    /// The slot and hash of the configuration entries in each node's log.
+    /// The log index and content hash of each configuration entry in each node's log.
     logs: BTreeMap<Address, Vec<(u64, u64)>>,
     /// The configuration that each leader is about to append.
     next: BTreeMap<Address, Members>,
 }
 
 impl Configurations {
-    /// Returns whether the record may have changed a node's configuration.
+    /// Processes a trace record, and returns whether it may have changed a node's configuration.
     pub fn observe(&mut self, record: &Record) -> bool {
         let (Some(who), EventKind::Noted(note)) = (record.who, &record.what) else { return false };
         match note {
@@ -95,7 +95,7 @@ fn majorities_may_be_disjoint(one: &Members, two: &Members) -> bool {
 pub(super) struct Membership {
     /// The nodes that have been leaders.
     leaders: BTreeSet<Address>,
-    /// The pairs of leaders that have been reported.
+    /// The pairs of leaders already reported as having configurations with disjoint majorities.
     reported: BTreeSet<(Address, Address)>,
 }
 

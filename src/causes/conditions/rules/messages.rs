@@ -1,4 +1,4 @@
-//! Messages that are dropped or delayed, and probes that time out.
+//! Detects messages that are dropped or delayed, and failure-detector probes that time out.
 
 use std::collections::BTreeMap;
 
@@ -25,9 +25,9 @@ pub(super) struct Messages {
     normal: Span,
     /// The send time of each message in flight.
     in_flight: BTreeMap<EventId, Instant>,
-    /// The writes in focus, by the value that they write.
+    /// The write requests involved in the failure being explained, by the value that they write.
     writes: BTreeMap<u64, Request>,
-    /// The node that each node is probing in its current period.
+    /// The target of each node's ping in its current failure-detector period.
     probed: BTreeMap<Address, Address>,
 }
 
@@ -37,7 +37,8 @@ impl Messages {
         Messages { normal: noise(&scenario.network), in_flight, writes, probed }
     }
 
-    /// Returns the request that a message is about, as far as its summary tells.
+    /// Returns the client request that a message belongs to, if the message's traced fields
+    /// identify one.
     fn request(&self, message: &MessageSummary, ends: [Address; 2]) -> Option<Request> {
         if [&CALL, &ANSWER].contains(&message.kind) {
             return Some((*ends.iter().find(|end| !end.is_node())?, message.values[0] as u32));
@@ -88,7 +89,8 @@ impl Rule for Messages {
                 send.and_then(|send| self.in_flight.remove(&send));
                 let why = *why;
                 let fact = |kind| Fact::between(*from, who, kind).labelled(detail.kind.name);
-                // A request to a crashed node shows as a timeout of its client.
+                // Skip client requests to a crashed node; they are logged as client timeouts
+                // instead.
                 let is_attempt = detail.kind == &CALL && why == DropReason::Down;
                 if !is_monitoring([*from, who]) && !is_attempt {
                     log.note(fact(Kind::Dropped(why)), record);

@@ -1,4 +1,4 @@
-//! The rules that recognise conditions in a trace.
+//! The rules that detect abnormal conditions, such as a lost quorum, in a trace.
 //!
 //! To add a condition, add a [`Kind`](super::kind::Kind), log it in a rule here, and give it a
 //! sentence in `render::conditions`.
@@ -25,7 +25,7 @@ use crate::lab::Scenario;
 use crate::lab::scenario::build;
 use crate::sim::{MessageSummary, TraceLevel, TraceSink};
 
-/// Recognises one family of conditions. A rule depends on no other rule.
+/// Detects one family of abnormal conditions in a trace. Rules are independent of each other.
 pub(super) trait Rule: Debug + Send + Sync {
     fn observe(&mut self, seen: &Observation<'_>, log: &mut ConditionLog);
 }
@@ -51,7 +51,7 @@ pub(super) fn all(scenario: &Scenario) -> Vec<Box<dyn Rule>> {
     rules
 }
 
-/// Returns whether a scenario has a switch that starts turned off.
+/// Returns whether the feature toggle `switch` exists in the scenario and is initially off.
 fn is_off(scenario: &Scenario, switch: &str) -> bool {
     let world = build::world(scenario, 0, &mut TraceSink::new(TraceLevel::Nothing));
     world.scene().switches.contains(&(switch, false))

@@ -1,4 +1,5 @@
-//! The internal errors and violated invariants that oracles report.
+//! Logs the internal errors and invariant violations that oracles report, so that they can appear
+//! in explanations.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +16,8 @@ pub(super) struct OracleErrors {
     open: BTreeMap<(&'static str, Subject), usize>,
 }
 
-/// Returns what a finding can explain, or `None` if it is a failure or a mere symptom.
+/// Returns which failures an oracle finding can help to explain, and its importance. Returns `None`
+/// if the finding is itself a failure or only a symptom.
 fn profile(finding: &Finding) -> Option<Profile> {
     Some(match (finding.grade, finding.property) {
         (Severity::Breach, _) => (Explains::Safety, Importance::Supporting),
@@ -44,25 +46,27 @@ impl Rule for OracleErrors {
             }
             let Signal::Raised(finding) = signal else { continue };
             let Some(mut profile) = profile(finding) else { continue };
-            // A suspicion is about the suspected node, which comes second in the pair.
+            // For a pair such as (suspecting node, suspected node), the error concerns the second.
             let (node, peer) = match finding.subject {
                 Subject::Node(node) => (Some(node), None),
                 Subject::Pair(peer, node) => (Some(node), Some(peer)),
                 _ => (None, None),
             };
-            // To suspect a Byzantine node is no error, even though it runs.
+            // Ignore a false suspicion of a Byzantine node: it is running, but it really is faulty.
             let impairment = node.and_then(|node| seen.cluster.trouble(node));
             if finding.property == "false suspicion" && impairment == Some(Impairment::Byzantine) {
                 continue;
             }
-            // A service that passes on the failure of a dependency has no gray failure of its own.
+            // Ignore a gray failure at a healthy service that only propagates a dependency's
+            // errors.
             if impairment.is_none()
                 && finding.property == "gray failure"
                 && matches!(peer, Some(Address::Client(_)))
             {
                 continue;
             }
-            // Where there is a leader, a suspicion matters only if it deposes one that could go on.
+            // In a protocol with a leader, treat a suspicion as minor unless the suspected node is
+            // impaired but still reachable.
             if let Some((suspect, by)) = node.zip(peer).filter(|_| seen.cluster.leader.is_some())
                 && finding.grade == Severity::Deviation
                 && (!seen.cluster.are_linked(suspect, by) || impairment.is_none())

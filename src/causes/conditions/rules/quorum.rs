@@ -1,4 +1,4 @@
-//! Quorums that are lost or impaired, and more faulty nodes than the protocol tolerates.
+//! Detects lost or impaired quorums, and more faulty nodes than the protocol tolerates.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use crate::sim::{Address, EventKind, ProtocolEvent, Role};
 
 #[derive(Debug, Default)]
 pub(super) struct Quorum {
-    /// The nodes that have coordinated a request, if any node may.
+    /// The nodes that have coordinated a client request. Used only for leaderless protocols.
     coordinators: BTreeSet<Address>,
     open: OpenStates,
 }
@@ -20,7 +20,8 @@ pub(super) struct Quorum {
 fn too_many_faulty(cluster: &Cluster) -> Option<Fact> {
     let (of, tolerated) = (cluster.nodes.len(), cluster.protocol.byzantine_max?);
     let mut faulty = cluster.byzantine();
-    // If silence counts as an order, a silent node is as bad as a traitor.
+    // In the Byzantine generals protocol a missing order counts as "retreat", so count crashed,
+    // paused and partitioned nodes as faulty too.
     if matches!(cluster.protocol.on_silence, Some(OnSilence::Retreat(_))) {
         let is_silent =
             |node: &&Address| cluster.trouble(**node).is_some_and(|it| it < Impairment::Byzantine);
@@ -44,12 +45,13 @@ impl Quorum {
         if able.len() < needed {
             let mut out = troubled(&mut voters.iter().filter(|node| !able.contains(node)));
             out.retain(|(impairment, _)| *impairment <= Impairment::CannotReceive);
-            // A coordinator that is missing is reported with its role.
+            // If only the coordinator is missing, log nothing; the leadership rule reports it.
             let coordinator = cluster.leader.filter(|it| it.1 == Role::Coordinator);
             if coordinator.is_some_and(|it| matches!(out[..], [(_, node)] if node == it.0)) {
                 return Vec::new();
             }
-            // Keep a minority that was already open, so that it does not seem to end here.
+            // Keep ongoing minority-partition conditions open, so that the quorum loss does not
+            // appear to end them.
             let is_minority = |it: &&Fact| {
                 matches!(it.kind, Kind::Minority { .. })
                     && it.node.is_some_and(|node| {
@@ -60,7 +62,8 @@ impl Quorum {
             return self.open.keys().filter(is_minority).cloned().chain([lost]).collect();
         }
         let mut facts = Vec::new();
-        // Byzantine-tolerant replicas act only on requests that they have seen themselves.
+        // With rotating leaders (BFT), a gray failure also impairs a quorum, because replicas act
+        // only on client requests that they have received themselves.
         let mildest = if cluster.protocol.rotation.is_some() {
             Impairment::Gray
         } else {
@@ -71,7 +74,8 @@ impl Quorum {
         };
         let all: Vec<_> = cluster.all_impairments.iter().copied().filter(impairs).collect();
         let worst: Vec<_> = troubled(&mut able.iter()).into_iter().filter(impairs).collect();
-        // Prefer one kind of trouble that suffices, so that an unrelated fault does not join it.
+        // If nodes with one kind of impairment suffice to impair every quorum, report only those,
+        // so that unrelated faults are left out.
         let mut groups = all.chunk_by(|a, b| a.0 == b.0).chain([&worst[..]]);
         if let Some(group) = groups.find(|group| able.len() - group.len() < needed) {
             facts.push(Fact::of_cluster(Kind::ImpairedQuorum {
@@ -98,7 +102,8 @@ impl Rule for Quorum {
             (EventKind::Delivered { from: Address::Client(_), .. }, Some(node)) => {
                 seen.cluster.protocol.is_leaderless && self.coordinators.insert(node)
             }
-            // Where the leader changes with every block, the quorum does not depend on it.
+            // Re-evaluate the quorum for a new leader or primary, but not for a proposer, which may
+            // change with every block.
             (EventKind::Noted(ProtocolEvent::Role { role, .. }), _) if role.leads() => {
                 role.is_alone()
             }

@@ -1,5 +1,5 @@
-//! What replicas store and serve: lost disk state, skewed timestamps, repeated writes, expired
-//! tombstones and the read that exposed them.
+//! Detects anomalies in what replicas store and serve: lost disk state, skewed timestamps,
+//! duplicate writes, expired tombstones, and the incorrect read that exposed them.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +22,8 @@ struct Write {
     request: Request,
     /// The highest timestamp that the write has received.
     stamp: Option<u64>,
-    /// The completed write to the same key with the highest timestamp when this one began.
+    /// The timestamp and ID of the newest write to the same key that had completed when this write
+    /// began.
     after: Option<(u64, Request)>,
 }
 
@@ -34,11 +35,11 @@ pub(super) struct Replicas {
     writes: BTreeMap<u64, Write>,
     /// For each key, the completed write with the highest timestamp.
     newest: BTreeMap<u64, (u64, Request)>,
-    /// The first log slot in which each request in focus was decided.
+    /// For each request involved in the failure, the first log slot in which it was committed.
     slots: BTreeMap<Request, u64>,
     /// The version and time of each node's latest delete of a key.
     deletes: BTreeMap<(Address, u64), ((u64, Address), Instant)>,
-    /// When each fault began, until it first crashes a node.
+    /// When each fault began. Reset to `None` once the fault has crashed a node.
     onsets: BTreeMap<FaultId, Option<Instant>>,
 }
 
@@ -109,7 +110,8 @@ impl Replicas {
                     *newest = (*stamp, *request).max(*newest);
                 }
             }
-            // The last record of the evidence is the one that completes the violation.
+            // Log only the read that completed the violation, which is the finding's last evidence
+            // record.
             ClientReport::Returned {
                 call,
                 op: Op::Read { key },

@@ -1,4 +1,5 @@
-//! What clients experience at single nodes: timeouts, slow responses, retries and open breakers.
+//! Detects problems in clients' requests to individual nodes: timeouts, slow responses, retries and
+//! open circuit breakers.
 
 use std::collections::BTreeMap;
 
@@ -18,22 +19,26 @@ const INTERVAL: Span = Span::secs(1);
 const SLOW_FACTOR: u64 = 4;
 const ATTEMPT_TIMER: &str = ClientTimer::Patience { serial: 0 }.name();
 
-/// The rate and latency of the requests on one path, compared with those before the first fault.
+/// Compares the rate and latency of requests, between two services or cluster-wide, with their
+/// values before the first fault.
 #[derive(Debug, Default)]
 pub(super) struct Meter {
-    /// The current interval and its number of requests.
+    /// The index of the current one-second interval, and the number of requests in it so far.
     interval: (u64, u64),
-    /// The number of intervals before the first fault, and of requests in them.
+    /// The baseline request rate, as (number of intervals, number of requests) before the first
+    /// fault.
     usual: (u64, u64),
     /// The number of responses before the first fault, and their total latency.
     latency: (u64, u64),
-    /// The end of the latest interval that had far more requests than usual, unless one has not.
+    /// The end of the last completed interval if its request rate was far above the baseline, or
+    /// else `None`.
     high_until: Option<Instant>,
 }
 
 impl Meter {
-    /// Counts a request. If that ends an interval with nearly twice the usual rate, logs it for the
-    /// caller and callee in `path`, or else for the whole cluster.
+    /// Counts a request. If the interval that just ended had at least about twice the baseline
+    /// rate, logs a load rise for the (caller, callee) pair in `path`, or else for the whole
+    /// cluster.
     pub fn send(
         &mut self,
         seen: &Observation<'_>,
@@ -50,7 +55,7 @@ impl Meter {
         if seen.cluster.last_fault.is_none() {
             self.usual = (self.usual.0 + 1, self.usual.1 + count);
         } else if let Some(normal) = self.usual.1.checked_div(self.usual.0)
-            // The constant keeps the random variation of a low rate from counting as a rise.
+            // The `+ 15` keeps random variation at low rates from counting as a rise.
             && count >= normal * 9 / 5 + 15
         {
             self.high_until = Some(seen.record.at);
@@ -66,7 +71,8 @@ impl Meter {
         self.high_until.is_some_and(|end| now.since(end).0 <= INTERVAL.0 * 2)
     }
 
-    /// Counts a response. Returns the usual latency if this response is much slower.
+    /// Records a response's latency. If it is far above the mean from before the first fault,
+    /// returns that mean.
     pub fn respond(&mut self, seen: &Observation<'_>, took: Span) -> Option<Span> {
         if seen.cluster.last_fault.is_none() {
             self.latency = (self.latency.0 + 1, self.latency.1 + took.0);
@@ -77,24 +83,25 @@ impl Meter {
     }
 }
 
-/// One attempt of a client at a node.
+/// One attempt by a client to have a node serve a request.
 #[derive(Clone, Copy, Debug)]
 struct Attempt {
     node: Address,
     sent: Instant,
-    /// The node's trouble when the attempt was sent.
+    /// The target node's impairment, if any, when the attempt was sent.
     trouble: Option<Impairment>,
 }
 
 #[derive(Debug)]
 pub(super) struct Requests {
-    /// Whether nodes take time to serve a request, so that more load can matter.
+    /// Whether the scenario models service time, so that a higher request rate can overload nodes.
     has_capacity: bool,
     retries: bool,
     meter: Meter,
-    /// The unanswered attempts, by the event in which the client sent each and started its timer.
+    /// The attempts that await a response, keyed by the event that made the client send the attempt
+    /// and start its timeout.
     attempts: BTreeMap<EventId, Attempt>,
-    /// The latest attempt of each open request.
+    /// For each pending request, the key in `attempts` of its latest attempt.
     latest: BTreeMap<(Address, u32), EventId>,
     last_cause: Option<EventId>,
 }
@@ -121,7 +128,7 @@ impl Rule for Requests {
         match &record.what {
             EventKind::Sent { to, detail } if detail.kind == &CALL => {
                 let attempt = Attempt { node: *to, sent: record.at, trouble: cluster.trouble(*to) };
-                // An attempt that goes to several nodes depends on none of them alone.
+                // Do not track a broadcast attempt, since its timeout cannot be blamed on one node.
                 let is_broadcast = self.last_cause.replace(cause) == Some(cause);
                 if is_broadcast {
                     self.attempts.remove(&cause);
@@ -141,7 +148,8 @@ impl Rule for Requests {
                 };
                 let impairment = impairment.or(cluster.trouble(node));
                 let is_cut = !cluster.are_linked(client, node);
-                // A sound node that does not respond is waiting for something that is reported.
+                // Skip timeouts at a healthy node: it is blocked by a problem that another rule
+                // logs.
                 if impairment.is_some() || is_cut || cluster.overloaded.contains(&node) {
                     let kind = Kind::Timeouts {
                         trouble: impairment,

@@ -1,4 +1,4 @@
-//! Elections, views and rounds that end without a result.
+//! Detects elections, views and rounds that end without a result.
 
 use std::collections::BTreeSet;
 
@@ -12,14 +12,15 @@ use crate::sim::{Address, EventKind, ProtocolEvent, Role};
 
 #[derive(Debug, Default)]
 pub(super) struct Rounds {
-    /// The epoch that is being contested, and its candidates that can reach a quorum.
+    /// The epoch of the election in progress, and its candidates that can reach a quorum.
     election: Option<(u64, BTreeSet<Address>)>,
     /// The latest view, or height and round, that has failed.
     last_failed: Option<(u64, u64)>,
 }
 
 impl Rounds {
-    /// Handles a node that campaigns. If an earlier campaign is still open, that one has failed.
+    /// Handles `node` starting an election or proposal in epoch `new`. An undecided one from an
+    /// earlier epoch is logged as a split vote or a preemption.
     fn campaign(
         &mut self,
         seen: &Observation<'_>,
@@ -52,7 +53,8 @@ impl Rounds {
         else {
             return;
         };
-        // A node that is cut off times out whatever the leader does.
+        // Count only timeouts at responsive nodes that can reach a quorum. A partitioned node times
+        // out whatever the leader does.
         let is_witness = |node| {
             let is_sound = seen.cluster.trouble(node).is_none_or(|it| it > Impairment::Slow);
             is_sound && seen.cluster.has_quorum(node)
@@ -90,7 +92,7 @@ impl Rule for Rounds {
                     self.fail(seen, (view, 0), log);
                 }
             }
-            // A validator votes in a later round only if the one before it has failed.
+            // A prevote in round r > 0 shows that round r - 1 ended without a decision.
             EventKind::Sent { detail, .. } if detail.kind.name == "Prevote" => {
                 if let Some((height, round @ 1..)) =
                     field(detail, "height").zip(field(detail, "round"))

@@ -1,4 +1,5 @@
-//! Calls between the services of a service graph, and the health checks that route them.
+//! Detects problems in the calls between the services of a service graph, and in health-check-based
+//! load balancing.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +21,8 @@ use crate::sim::{
 pub(super) struct Services {
     layout: Layout,
     calls: OpenCalls,
-    /// The traffic between two services, each named by its first instance.
+    /// Request rate and latency for each (caller, callee) pair of services. A service is identified
+    /// by the address of its first instance.
     meters: BTreeMap<(Address, Address), Meter>,
     out_of_rotation: BTreeSet<Address>,
     /// Why each instance last failed its health check.
@@ -36,12 +38,14 @@ impl Services {
         Some(Services { layout, calls, meters, out_of_rotation, failed_checks, open })
     }
 
-    /// Returns the first instance of a node's service, or the client itself.
+    /// Returns the address that identifies a node's service, which is that of its first instance. A
+    /// client's address is returned unchanged.
     fn first(&self, who: Address) -> Address {
         self.layout.of(who).map_or(who, |service| Address::Node(service.first))
     }
 
-    /// Notes that a slow call ends, if its caller had no other worker left.
+    /// Handles the end of a slow call. Logs worker exhaustion if all of the caller's workers were
+    /// blocked, mostly on the same service.
     fn free_worker(&self, seen: &Observation<'_>, call: Call, log: &mut ConditionLog) {
         if let Some((workers, since)) = self.calls.blocked_by(call, seen.record.at) {
             let fact = Fact::between(call.caller, call.callee, Kind::WorkersWait { workers });
@@ -62,7 +66,8 @@ impl Services {
         }
         let path = (self.first(caller), self.first(callee));
         let Some(normal) = self.meters.entry(path).or_default().respond(seen, took) else { return };
-        // What users wait for is the failure itself, and a healthy service has a long tail too.
+        // Log slow responses only from impaired callees, or extremely slow ones between services.
+        // Healthy services have tail latency too, and slowness seen by users is the failure itself.
         if caller.is_node() && took.0 > normal.0 * 12 || impairment.is_some() {
             let fact =
                 Fact::between(callee, caller, Kind::SlowResponses { trouble: impairment, normal });
@@ -118,7 +123,7 @@ impl Services {
         let is_origin = match why {
             CallFailure::Error => impairment.is_some() || has_errors,
             CallFailure::Refused => impairment.is_some(),
-            // A full queue is reported by its own oracle.
+            // Overload rejections are not an origin here, since the overload oracle reports them.
             why => ![CallFailure::Overloaded, CallFailure::Timeout].contains(&why),
         };
         log.note(Fact::between(callee, caller, Kind::CallsFail { why, is_origin }), record);
@@ -127,7 +132,8 @@ impl Services {
         }
     }
 
-    /// Lists the instances that are in rotation although they cannot serve, or the reverse.
+    /// Lists the impaired instances that are still in the load balancer's rotation, and the healthy
+    /// instances that are out of it.
     fn rotation(&self, seen: &Observation<'_>) -> Vec<Fact> {
         let misrouted = |node: Address| {
             let part = self.layout.of(node)?;

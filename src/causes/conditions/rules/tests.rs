@@ -1,4 +1,4 @@
-//! Tests each rule alone, on the trace of a small scenario.
+//! Tests each condition-detection rule in isolation, on the trace of a small scenario.
 
 use std::ops::ControlFlow;
 
@@ -10,7 +10,8 @@ use crate::causes::conditions::{Focus, Watcher};
 use crate::lab::{Trial, read_scenario};
 use crate::sim::{Address, Instant, TraceLevel};
 
-/// Returns the conditions that one rule logs in six seconds with a fault from 2 s to 4 s.
+/// Runs a six-second scenario with `fault` active from 2 s to 4 s, and returns the conditions that
+/// `rule` logs.
 fn logged<R: Rule + 'static>(
     rule: impl Fn(&Scenario) -> R,
     cluster: &str,

@@ -1,4 +1,5 @@
-//! Transactions that abort or end differently at different nodes, and other protocol events.
+//! Detects transactions that abort or end differently at different nodes, and logs protocol events
+//! that no other rule covers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +12,7 @@ use crate::oracles::finding_facts::Request;
 use crate::sim::kernel::faults::disk_stall::{NO_ROOM, WAITS};
 use crate::sim::{Address, CallId, EventKind, MessageClass, MessageSummary, ProtocolEvent};
 
-/// Protocol events that are routine, or that another rule describes better.
+/// Protocol events that are not logged, because they are routine or another rule covers them.
 const ROUTINE: [&str; 7] = [
     "stable checkpoint",
     "joins a view change",
@@ -21,14 +22,15 @@ const ROUTINE: [&str; 7] = [
     WAITS,
     NO_ROOM,
 ];
-/// Protocol events whose first number is a transaction.
+/// The protocol events whose first numeric argument is a transaction ID.
 const OF_TRANSACTION: [&str; 2] = ["takes over", "commits heuristically"];
 
 #[derive(Debug, Default)]
 pub(super) struct Transactions {
     /// The participants whose vote on each transaction has not reached the coordinator.
     awaited: BTreeMap<Request, BTreeSet<Address>>,
-    /// The outcomes that have been logged for the transactions in focus.
+    /// The (transaction, committed) outcomes already logged, for the transactions involved in the
+    /// failure.
     logged: BTreeSet<(Request, bool)>,
 }
 
@@ -47,7 +49,7 @@ impl Transactions {
                 log.note(Fact::between(voter, node, Kind::VoteMissing), seen.record);
             }
         }
-        // The first node to commit and the first to abort decide; the others follow them.
+        // Log only the first node to commit and the first to abort; the others merely follow them.
         if seen.focus.requests.contains(&id) && self.logged.insert((id, commit)) {
             log.note(Fact::at(node, Kind::Outcome { transaction: id, commit }), seen.record);
         }

@@ -1,4 +1,4 @@
-//! Sentences about quorums, leaders and elections.
+//! Sentences that describe quorum, leader and election problems in a failure's explanation.
 
 use super::{Narrator, Sentence, Subjects, agree, number, state};
 use crate::causes::conditions::cluster::{Impairment, Trigger};

@@ -1,4 +1,5 @@
-//! Sentences about disks, clocks, stored values and transactions.
+//! Sentences that describe problems with disks, clocks, stored values and transactions in a
+//! failure's explanation.
 
 use super::{Narrator, Sentence, Subjects, number};
 use crate::causes::conditions::kind::Kind;

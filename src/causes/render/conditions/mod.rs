@@ -1,4 +1,5 @@
-//! Turns conditions into English: the name of each kind, and one sentence for each step.
+//! Renders abnormal conditions, such as a lost quorum, as English: a display name for each kind,
+//! and a sentence for each step of an explanation.
 
 mod coordination;
 mod data;
@@ -20,7 +21,7 @@ use crate::sim::{Address, Terminology};
 /// Maximum number of nodes listed by name. The rest are counted.
 const NAMED_MAX: usize = 5;
 
-/// Returns the standard name of an error, given its id in JSON output.
+/// Returns the display name of an error, such as "quorum lost" for the JSON ID "no quorum".
 pub(crate) fn error_name(error: &Finding) -> &'static str {
     match error.property {
         "no quorum" => "quorum lost",
@@ -74,7 +75,8 @@ fn number(count: u64, noun: &str) -> String {
     format!("{} {noun}{}", thousands(count), agree(count as usize, "", "s"))
 }
 
-/// Returns the predicate that says what is wrong with some nodes.
+/// Returns the verb phrase for an impairment, such as "is down" or "are down", to agree with the
+/// number of `nodes`.
 const fn state(impairment: Impairment, nodes: usize) -> &'static str {
     match impairment {
         Impairment::Down => agree(nodes, "is down", "are down"),
@@ -94,7 +96,8 @@ const fn state(impairment: Impairment, nodes: usize) -> &'static str {
     }
 }
 
-/// Describes the steps of an explanation in the terms of one scenario.
+/// Describes the steps of a failure's explanation, using the scenario's protocol terminology and
+/// service names.
 pub(crate) struct Narrator {
     protocol: Characteristics,
     words: &'static Terminology,
@@ -103,14 +106,15 @@ pub(crate) struct Narrator {
     size: usize,
 }
 
-/// A step, with the words that most sentences about it need.
+/// One step of a failure's explanation, with the formatted node names and counts that sentences
+/// about it need.
 struct Subjects<'a> {
     step: &'a Step<'a>,
     fact: &'a Fact,
     count: u64,
     node: String,
     peer: String,
-    /// All nodes of the step, and their grammatical number.
+    /// The formatted names of all nodes involved, such as `n1 and n2`.
     all: String,
     several: usize,
 }
@@ -121,7 +125,8 @@ impl Subjects<'_> {
         agree(self.count as usize, one, many)
     }
 
-    /// Names all nodes, with a clause such as `, which is down,` if they are in trouble.
+    /// Returns the names of all nodes involved, followed by a clause such as `, which is down,` if
+    /// `impairment` is set.
     fn all_with(&self, impairment: Option<Impairment>) -> String {
         let clause = impairment.map(|it| format!(", which {},", state(it, self.several)));
         format!("{}{}", self.all, clause.unwrap_or_default())
@@ -145,7 +150,8 @@ impl Narrator {
         Some(usize::from(self.layout.as_ref()?.of(node)?.first))
     }
 
-    /// Describes a step as a finding.
+    /// Converts one step of a failure's explanation into a `Finding` with a user-facing
+    /// description.
     pub fn error(&self, step: &Step<'_>) -> Finding {
         let (main, first) = (step.main(), step.first());
         let periods = if main.count == 0 { step.occurrences().count() } else { 1 };
@@ -246,7 +252,8 @@ impl Narrator {
         Edge::new(self.layout.as_ref()?, caller?, callee?)
     }
 
-    /// Lists nodes, or names their service if they are all its instances.
+    /// Formats a list of nodes. If they are exactly the instances of one service, returns the
+    /// service's name instead.
     fn nodes(&self, nodes: impl IntoIterator<Item = Address>) -> String {
         let nodes: Vec<Address> = nodes.into_iter().collect();
         if let Some(service) = self.whole_service(&nodes) {
@@ -268,12 +275,13 @@ impl Narrator {
         service.copies().eq(nodes.iter().copied()).then_some(&service.name)
     }
 
-    /// Names the service of a node, or else the node.
+    /// Returns the name of the node's service, or the node's own name if it belongs to no service.
     fn unit(&self, node: Option<Address>) -> String {
         let service = self.layout.as_ref().zip(node).and_then(|(layout, node)| layout.of(node));
         service.map_or_else(|| self.nodes(node), |service| service.name.clone())
     }
 }
 
-/// Describes the kinds of condition in one family, and returns `None` for any other.
+/// A function that writes the sentence for one family of conditions, such as elections. It returns
+/// `None` for conditions outside that family.
 type Sentence = fn(&Narrator, &Subjects<'_>) -> Option<String>;

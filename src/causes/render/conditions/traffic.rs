@@ -1,4 +1,5 @@
-//! Sentences about messages, requests and their routing.
+//! Sentences that describe problems with messages, requests and load balancing in a failure's
+//! explanation.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,7 +28,8 @@ const fn fate(why: DropReason) -> &'static str {
     }
 }
 
-/// Describes the messages of a step: `12 messages from n1 to n2 (Accept, Learn)`.
+/// Summarises the messages involved in one step of an explanation, as in `12 messages from n1 to n2
+/// (Accept, Learn)`.
 fn messages(narrator: &Narrator, step: &Step<'_>) -> String {
     let mut kinds: BTreeMap<&str, u64> = BTreeMap::new();
     for condition in &step.conditions {
@@ -63,7 +65,7 @@ fn route(narrator: &Narrator, step: &Step<'_>) -> String {
     }
     let links = step.conditions.iter().filter_map(|it| it.fact.node.zip(it.fact.peer));
     let mut links = Vec::from_iter(links.collect::<BTreeSet<_>>());
-    // Name few nodes that together are an end of every link.
+    // Greedily pick a few nodes such that every affected link touches one of them (a vertex cover).
     let mut hubs = BTreeSet::new();
     let degree = |links: &[(Address, Address)], node: Address| {
         links.iter().filter(|link| link.0 == node || link.1 == node).count()
@@ -171,7 +173,7 @@ fn calls(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
         }
         Kind::CallsFail { why, .. } => {
             let edge = narrator.edge(it.fact.peer, it.fact.node)?;
-            // A call that is not sent has no instance.
+            // If the call was never sent, no instance was chosen, so name the service instead.
             let callee = if why.is_sent() { &it.all } else { &node };
             let (calls, fail) = (number(it.count, "call"), it.verb("fails", "fail"));
             format!("{calls} from {peer} to {callee} {fail}, because {}", edge.why_calls_fail(*why))

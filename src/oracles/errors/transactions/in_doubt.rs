@@ -82,7 +82,7 @@ const SUBSCRIPTIONS: Subscriptions = Subscriptions::TRANSACTIONS
 /// A participant's YES vote on a transaction whose outcome it does not know yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Doubt {
-    /// Time since which the node has been both running and in doubt.
+    /// Time since which the participant has been running without knowing the transaction's outcome.
     since: Instant,
     voted: EventId,
 }
@@ -97,7 +97,7 @@ struct Doubts {
     away: BTreeSet<Address>,
     /// Time since which no fault has been active and all nodes have been up, as of the last record.
     stable: Option<Instant>,
-    /// The nodes that have an active finding.
+    /// The participants currently reported as having waited too long for a transaction's outcome.
     standing: BTreeSet<Address>,
     /// Whether any node has ever waited too long for a transaction's outcome. This stays set after
     /// the outcome arrives.

@@ -49,7 +49,8 @@ pub(crate) static AC2_PROPERTY: Property = Property {
 /// A reported decision: whether it is a commit, the deciding node, and the event.
 type Decided = (bool, Address, EventId);
 
-/// Tracks the first decision on each transaction, and the transactions already reported.
+/// The AC1 oracle. It tracks the first decision on each transaction, and the transactions for which
+/// a violation has already been reported.
 #[derive(Clone, Debug, Default)]
 struct Agreement {
     first: Memo<CallId, Decided>,
@@ -69,7 +70,8 @@ impl Oracle for Agreement {
         };
         let mine = (*commit, who, record.id);
         let (first, by, event) = *self.first.get_or(*transaction, || mine);
-        // AC1 needs two different nodes. Conflicting decisions by one node violate AC2.
+        // Only conflicting decisions by different nodes violate AC1 (agreement). A node that
+        // contradicts itself violates AC2 (no reversal) instead.
         let differs = first != *commit && by != who;
         if differs && self.broken.insert((transaction.client, transaction.serial)) {
             let (t, old, new) = (name(*transaction), word(first), word(*commit));

@@ -55,7 +55,7 @@ pub(crate) static AC4_PROPERTY: Property = Property {
 /// The observed state of a transaction.
 #[derive(Clone, Debug, Default)]
 struct TransactionState {
-    /// The coordinator and the start time.
+    /// The transaction's coordinator and start time.
     began: Option<(Address, Instant)>,
     /// Number of participants, if the coordinator reported it.
     participants: Option<u16>,
