@@ -148,8 +148,7 @@ impl Rule for Requests {
                 };
                 let impairment = impairment.or(cluster.trouble(node));
                 let is_cut = !cluster.are_linked(client, node);
-                // Skip timeouts at a healthy node: it is blocked by a problem that another rule
-                // logs.
+                // Skip timeouts at a healthy node; another rule logs what is blocking it.
                 if impairment.is_some() || is_cut || cluster.overloaded.contains(&node) {
                     let kind = Kind::Timeouts {
                         trouble: impairment,
