@@ -37,7 +37,7 @@ fn world(scenario: &Scenario) -> u64 {
 }
 
 /// Runs a world with all of its protocol's oracles.
-fn judged(scenario: &Scenario) {
+fn run_with_oracles(scenario: &Scenario) {
     let mut trial = Trial::new(scenario, 7, TraceLevel::Milestones);
     trial.run(RUNS_FOR, |_, _| ControlFlow::Continue(()));
     black_box(trial.panel().verdicts(RUNS_FOR));
@@ -48,16 +48,16 @@ fn best<T>(work: impl Fn() -> T) -> (T, Duration) {
         let start = Wall::now();
         (work(), start.elapsed())
     });
-    rounds.min_by_key(|(_, took)| *took).expect("there are rounds")
+    rounds.min_by_key(|(_, elapsed)| *elapsed).expect("there are rounds")
 }
 
 fn main() {
     let rate = |entry: &Entry| {
         let scenario = scenario(entry, NODES.max(*entry.nodes.start() as u16));
-        let (events, took) = best(|| world(&scenario));
-        let ((), with_oracles) = best(|| judged(&scenario));
+        let (events, elapsed) = best(|| world(&scenario));
+        let ((), with_oracles) = best(|| run_with_oracles(&scenario));
         let virtual_s = RUNS_FOR.0 as f64 / 1e6;
-        let per_second = events as f64 / took.as_secs_f64();
+        let per_second = events as f64 / elapsed.as_secs_f64();
         (events, per_second, virtual_s / with_oracles.as_secs_f64())
     };
     let raft = protocols::find("raft").map(rate).map_or(1.0, |(_, per_second, _)| per_second);
@@ -67,9 +67,9 @@ fn main() {
         println!("{:<20} {events:>9} {:>12.2} {real_time:>22.0}", entry.name, per_second / raft);
     }
     for entry in LARGE_CLUSTER_PROTOCOLS.iter().filter_map(|name| protocols::find(name)) {
-        let crowd = scenario(entry, 1_000);
-        let ((), took) = best(|| judged(&crowd));
-        let times = RUNS_FOR.0 as f64 / 1e6 / took.as_secs_f64();
+        let large_cluster = scenario(entry, 1_000);
+        let ((), elapsed) = best(|| run_with_oracles(&large_cluster));
+        let times = RUNS_FOR.0 as f64 / 1e6 / elapsed.as_secs_f64();
         println!("{:<20} {:>9} nodes, judged: {times:.1} × real time", entry.name, 1_000);
     }
 }

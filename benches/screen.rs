@@ -35,21 +35,21 @@ fn session(nodes: u16) -> Session {
 }
 
 /// Builds and draws one frame of the overview, or of the details view if `controls` is `None`.
-fn frame(session: &Session, theme: &Theme, hand: Option<&Controls<'_>>, buffer: &mut Buffer) {
+fn frame(session: &Session, theme: &Theme, controls: Option<&Controls<'_>>, buffer: &mut Buffer) {
     let (scene, active, faults) = (session.scene(), session.active_findings(), session.faults());
     let chains = &[];
-    let moment = RunView { session, scene: &scene, standing: &active, faults: &faults, chains };
+    let run_view = RunView { session, scene: &scene, standing: &active, faults: &faults, chains };
     let (options, hits) = (ViewOptions::at_rest(theme), &mut Vec::new());
-    match hand {
-        Some(hand) => overview::draw(&moment, &options, hand, buffer.area, buffer, hits),
-        None => views::draw(&moment, &options, buffer.area, buffer, hits),
+    match controls {
+        Some(controls) => overview::draw(&run_view, &options, controls, buffer.area, buffer, hits),
+        None => views::draw(&run_view, &options, buffer.area, buffer, hits),
     }
 }
 
 fn measured(name: &str, mut work: impl FnMut() -> Duration) {
-    let mut took: Vec<Duration> = (0..FRAMES).map(|_| work()).collect();
-    took.sort();
-    println!("{name:<28} median {:>9.2?}  worst {:>9.2?}", took[FRAMES / 2], took[FRAMES - 1]);
+    let mut times: Vec<Duration> = (0..FRAMES).map(|_| work()).collect();
+    times.sort();
+    println!("{name:<28} median {:>9.2?}  worst {:>9.2?}", times[FRAMES / 2], times[FRAMES - 1]);
 }
 
 fn main() {
@@ -62,14 +62,14 @@ fn main() {
     });
     let keymap = Keymap::default();
     let overview = overview_controls::of_picture(&keymap);
-    for (view, hand) in [("overview", Some(&overview)), ("details", None)] {
+    for (view, controls) in [("overview", Some(&overview)), ("details", None)] {
         for nodes in [5, 200, 1_000] {
             let mut session = session(nodes);
             measured(&format!("{view} of {nodes} nodes"), || {
                 session.advance_to(session.clock() + STEP, 100_000);
                 buffer.reset();
                 let start = Wall::now();
-                frame(&session, &theme, hand, &mut buffer);
+                frame(&session, &theme, controls, &mut buffer);
                 start.elapsed()
             });
         }

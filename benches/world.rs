@@ -53,8 +53,8 @@ fn bare_loop() -> u64 {
 }
 
 /// Simulates five Raft nodes with clients but no oracles, and returns the digest of the trace.
-fn world(keep: TraceLevel) -> u64 {
-    let mut sink = TraceSink::new(keep);
+fn world(trace_level: TraceLevel) -> u64 {
+    let mut sink = TraceSink::new(trace_level);
     let mut world = build::world(&scenario(), 7, &mut sink);
     while world.events() < EVENTS && world.advance(&mut sink) {
         if sink.records.len() > 4_096 {
@@ -66,7 +66,7 @@ fn world(keep: TraceLevel) -> u64 {
 
 /// Simulates five Raft nodes with all oracles, and returns the virtual time reached, in
 /// microseconds.
-fn judged() -> u64 {
+fn run_with_oracles() -> u64 {
     let mut trial = Trial::new(&scenario(), 7, TraceLevel::Milestones);
     let mut last = 0;
     trial.run(Instant(100_000_000), |record, _| {
@@ -88,29 +88,33 @@ fn best<T>(work: impl Fn() -> T) -> Duration {
 fn ratios() {
     let bare = best(bare_loop).as_secs_f64();
     println!("bare heap loop                 1.00  ({:.1} M events/s)", per_second(bare));
-    let took = best(|| ping::play(EVENTS, &mut TraceSink::new(TraceLevel::Nothing))).as_secs_f64();
+    let elapsed =
+        best(|| ping::play(EVENTS, &mut TraceSink::new(TraceLevel::Nothing))).as_secs_f64();
     println!(
         "nodes that ping each other     {:.2}  ({:.1} M events/s)",
-        bare / took,
-        per_second(took)
+        bare / elapsed,
+        per_second(elapsed)
     );
-    for (name, keep) in
+    for (name, trace_level) in
         [("without records", TraceLevel::Nothing), ("with records", TraceLevel::Everything)]
     {
-        let took = best(|| world(keep)).as_secs_f64();
+        let elapsed = best(|| world(trace_level)).as_secs_f64();
         println!(
             "five Raft nodes, {name:<16} {:.2}  ({:.1} M events/s)",
-            bare / took,
-            per_second(took)
+            bare / elapsed,
+            per_second(elapsed)
         );
     }
-    let took = best(judged).as_secs_f64();
-    println!("five Raft nodes, 100 operations/s, all oracles: {:.0} times real time", 100.0 / took);
+    let elapsed = best(run_with_oracles).as_secs_f64();
+    println!(
+        "five Raft nodes, 100 operations/s, all oracles: {:.0} times real time",
+        100.0 / elapsed
+    );
 }
 
 /// Runs 1,000 nodes as the interactive lab does: with a full trace, all oracles, snapshots and a
 /// `Scene` per frame.
-fn thousands() {
+fn thousand_nodes() {
     for name in ["gossip-thousand", "swim-thousand"] {
         let text = builtin::find(name).expect("it comes with the program");
         let scenario = read_scenario(name, text).unwrap_or_else(|report| panic!("{report}"));
@@ -124,18 +128,18 @@ fn thousands() {
             black_box(session.scene());
             scenes += drawn.elapsed();
         }
-        let took = start.elapsed().as_secs_f64();
-        let (real, moves) = (LIVE_SECONDS as f64 / took, session.frontier().moves);
+        let elapsed = start.elapsed().as_secs_f64();
+        let (real, moves) = (LIVE_SECONDS as f64 / elapsed, session.frontier().moves);
         println!(
             "{name}: {real:.1} times real time, {moves} events, scenes {:.0}%, {:.0} MiB",
-            scenes.as_secs_f64() / took * 100.0,
+            scenes.as_secs_f64() / elapsed * 100.0,
             resident_mib() - before
         );
     }
 }
 
-fn per_second(took: f64) -> f64 {
-    EVENTS as f64 / took / 1e6
+fn per_second(elapsed: f64) -> f64 {
+    EVENTS as f64 / elapsed / 1e6
 }
 
 fn memory_and_seek() {
@@ -150,15 +154,15 @@ fn memory_and_seek() {
     println!("a record: {each} bytes; {records:.0} kept of {}", session.next_record().0);
     println!("a run of a million events: {:.0} MiB", resident_mib() - before);
     let last = session.frontier().moves;
-    let mut took: Vec<Duration> = (0..200)
+    let mut elapsed: Vec<Duration> = (0..200)
         .map(|k| {
             let start = Wall::now();
             session.seek(Seek::Moves(mix(k) % last));
             start.elapsed()
         })
         .collect();
-    took.sort();
-    println!("seek anywhere in it: median {:?}, worst {:?}", took[100], took[199]);
+    elapsed.sort();
+    println!("seek anywhere in it: median {:?}, worst {:?}", elapsed[100], elapsed[199]);
 }
 
 /// Returns the resident memory of the process in MiB, or NaN if the OS does not report it.
@@ -207,7 +211,7 @@ fn linearizable_5000_operations_10_keys(bencher: divan::Bencher) {
 
 fn main() {
     ratios();
-    thousands();
+    thousand_nodes();
     memory_and_seek();
     divan::main();
 }

@@ -31,21 +31,21 @@ impl Protocol for Ping {
         0
     }
 
-    fn step(&self, heard: &mut u64, event: Event<Ping>, out: &mut Outbox<Ping>) {
+    fn step(&self, received: &mut u64, event: Event<Ping>, out: &mut Outbox<Ping>) {
         if let Event::Deliver { from, msg } = event {
-            *heard += 1;
+            *received += 1;
             out.send(from, msg + 1);
         }
     }
 
     fn persist((): &mut (), (): &()) {}
 
-    fn glance(&self, heard: &u64) -> Glance {
-        Glance { length: *heard, ..Glance::default() }
+    fn glance(&self, received: &u64) -> Glance {
+        Glance { length: *received, ..Glance::default() }
     }
 
-    fn report(&self, heard: &u64, _: usize) -> Report {
-        Report { glance: self.glance(heard), ..Report::default() }
+    fn report(&self, received: &u64, _: usize) -> Report {
+        Report { glance: self.glance(received), ..Report::default() }
     }
 
     fn describe(msg: &u64) -> Detail {

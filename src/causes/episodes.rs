@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::containment::{self, QUORUM, Stopped};
+use super::containment::{self, ContainmentEvent, QUORUM};
 use super::trace::backward_slice::{Slice, Strength};
 use super::trace::index::{Index, lever_of};
 use crate::lab::Session;
@@ -62,27 +62,28 @@ pub fn episodes(session: &Session) -> Vec<Episode> {
     for finding in raised().filter(|it| it.grade != Severity::Deviation).chain(&silent) {
         // A finding continues the latest episode unless it comes more than `EPISODE_GAP` later and
         // a new fault was injected in between.
-        let goes_on = |(_, last): &&(usize, Instant)| {
+        let continues = |(_, last): &&(usize, Instant)| {
             finding.at.since(*last) <= EPISODE_GAP
                 || !injections.iter().any(|at| at > last && *at <= finding.at)
         };
-        let known = latest.get(&class(finding)).filter(goes_on).copied();
+        let known = latest.get(&class(finding)).filter(continues).copied();
         let (index, last) = known.unwrap_or((groups.len(), finding.at));
         groups.resize(groups.len().max(index + 1), Vec::new());
         groups[index].push(finding);
         let (_, until) = extent(finding, session.signals(), session.clock());
         latest.insert(class(finding), (index, last.max(until)));
     }
-    let blame = |finding: &Finding| blamed(&Slice::cut(session, &index, finding));
-    let mut episodes: Vec<Episode> = groups.into_iter().filter_map(of_failures).collect();
+    let blame = |finding: &Finding| strongest_candidates(&Slice::cut(session, &index, finding));
+    let mut episodes: Vec<Episode> = groups.into_iter().filter_map(from_findings).collect();
     for episode in episodes.iter_mut().take(SLICES_MAX) {
         episode.faults = blame(&episode.finding);
     }
     let failed: BTreeSet<FaultId> = episodes.iter().flat_map(|it| it.faults.clone()).collect();
-    let calm = session.faults().into_iter().any(|(fault, _)| !failed.contains(&fault.id));
+    let has_unblamed_fault =
+        session.faults().into_iter().any(|(fault, _)| !failed.contains(&fault.id));
     let mut errors: Vec<(BTreeSet<FaultId>, Vec<&Finding>)> = Vec::new();
     let mild = raised().filter(|finding| finding.grade == Severity::Deviation);
-    for finding in mild.take(if calm { SLICES_MAX } else { 0 }) {
+    for finding in mild.take(if has_unblamed_fault { SLICES_MAX } else { 0 }) {
         let faults = blame(finding);
         match errors.iter_mut().find(|(known, _)| !known.is_disjoint(&faults)) {
             _ if faults.is_empty() || !faults.is_disjoint(&failed) => {}
@@ -92,7 +93,7 @@ pub fn episodes(session: &Session) -> Vec<Episode> {
     }
     let errors = errors
         .into_iter()
-        .filter_map(|(faults, found)| Some(Episode { faults, ..of_failures(found)? }));
+        .filter_map(|(faults, found)| Some(Episode { faults, ..from_findings(found)? }));
     episodes.extend(errors);
     episodes.sort_by_key(|episode| episode.finding.event);
     episodes
@@ -102,13 +103,17 @@ pub fn episodes(session: &Session) -> Vec<Episode> {
 /// No oracle reports such faults, because their effects did not propagate.
 pub fn contained(session: &Session, named: &BTreeSet<FaultId>) -> Vec<Episode> {
     let index = Index::read(session, session.next_record(), &session.scenario().network);
-    let quiet = index.effects.keys().filter(|fault| !named.contains(fault));
-    let quiet: Vec<FaultId> = quiet.take(CONTAINED_MAX).copied().collect();
-    let Some((begin, _)) = index.levers.iter().find(|(_, fault)| quiet.contains(fault)) else {
+    let unblamed = index.effects.keys().filter(|fault| !named.contains(fault));
+    let unblamed: Vec<FaultId> = unblamed.take(CONTAINED_MAX).copied().collect();
+    let Some((begin, _)) = index.levers.iter().find(|(_, fault)| unblamed.contains(fault)) else {
         return Vec::new();
     };
-    let stopped = containment::find(session, &index, (&quiet, *begin), &[], session.position().at);
-    quiet.iter().filter_map(|fault| contained_episode(session, &index, *fault, &stopped)).collect()
+    let stopped =
+        containment::find(session, &index, (&unblamed, *begin), &[], session.position().at);
+    unblamed
+        .iter()
+        .filter_map(|fault| contained_episode(session, &index, *fault, &stopped))
+        .collect()
 }
 
 /// Builds the episode for a fault whose effects a mechanism contained. A containment event long
@@ -117,18 +122,18 @@ fn contained_episode(
     session: &Session,
     index: &Index,
     fault: FaultId,
-    stopped: &[Stopped],
+    stopped: &[ContainmentEvent],
 ) -> Option<Episode> {
     let effect = *index.effects.get(&fault)?;
     let soon = session.record(effect)?.at + containment::LOOK_AHEAD;
     let ours = stopped.iter().filter(|stopped| stopped.faults.contains(&fault));
     let rules = ours.filter_map(|stopped| {
-        let record = session.record(stopped.what.at)?;
+        let record = session.record(stopped.containment.at)?;
         let is_rule = matches!(
             record.what,
             EventKind::Noted(ProtocolEvent::Contained { .. }) | EventKind::Withheld { .. }
         );
-        is_rule.then_some((record, stopped.what.by))
+        is_rule.then_some((record, stopped.containment.by))
     });
     // Prefer containment of the fault's direct effects over that of indirect ones. A clock fault
     // does not count as direct, because the trace cites it for everything that its node does.
@@ -172,15 +177,15 @@ fn class(finding: &Finding) -> Option<Harm> {
 
 /// Returns the candidate faults with a direct causal path to the finding, or all of the candidates
 /// if none has one.
-fn blamed(slice: &Slice) -> BTreeSet<FaultId> {
-    let surest = slice.proposals.iter().map(|p| p.strength).max().unwrap_or(Strength::Weak);
-    let sure = slice.proposals.iter().filter(|p| p.strength == surest);
+fn strongest_candidates(slice: &Slice) -> BTreeSet<FaultId> {
+    let strongest = slice.proposals.iter().map(|p| p.strength).max().unwrap_or(Strength::Weak);
+    let sure = slice.proposals.iter().filter(|p| p.strength == strongest);
     sure.map(|proposal| proposal.fault).collect()
 }
 
 /// Builds an episode from `found`, leaving its faults empty. The earliest of the most serious
 /// findings represents the episode.
-pub(super) fn of_failures(mut found: Vec<&Finding>) -> Option<Episode> {
+pub(super) fn from_findings(mut found: Vec<&Finding>) -> Option<Episode> {
     let worst =
         (0..found.len()).min_by_key(|index| (Harm::of(found[*index]), found[*index].event))?;
     let finding = found.remove(worst).clone();

@@ -23,9 +23,9 @@ pub fn waiting(session: &Session) -> Option<Chain> {
     let open = session.panel().truth().history().open();
     let call = open.max_by_key(|call| now.since(call.called_at))?;
     let (client, serial) = call.call;
-    let (waited, promised) = (now.since(call.called_at), session.scenario().bounds.on_time);
+    let (waited, slo) = (now.since(call.called_at), session.scenario().bounds.on_time);
     let text =
-        format!("request {client}#{serial} has been pending for {}", against_slo(waited, promised));
+        format!("request {client}#{serial} has been pending for {}", against_slo(waited, slo));
     let event = EventId(session.next_record().0.checked_sub(1)?);
     let asked = |subject| Finding {
         property: latency_slo::KIND.property,
@@ -50,10 +50,10 @@ pub fn waiting(session: &Session) -> Option<Chain> {
     let slice = Slice::cut(session, &index, &asked(Subject::Node(node)));
     let likely = slice.proposals.iter().filter(|it| it.strength == Strength::Strong);
     let (focus, period) = (Focus::of(&session.evidence(&finding)), (call.called_at, now));
-    let log = Measurements::of_session(session, focus.clone()).watcher?.log;
+    let log = Measurements::of_session(session, focus.clone()).detector?.log;
     let failure = Failure {
         class: Explains::Liveness,
-        past: period,
+        lead_up: period,
         period,
         is_single: true,
         causes: None,
@@ -67,7 +67,7 @@ pub fn waiting(session: &Session) -> Option<Chain> {
     Some(Chain {
         faults: likely.map(|proposal| name(proposal.fault, proposal.via)).collect(),
         errors: steps.iter().map(|step| narrator.error(step)).collect(),
-        failures: if waited > promised { vec![finding.clone()] } else { Vec::new() },
+        failures: if waited > slo { vec![finding.clone()] } else { Vec::new() },
         containment: Vec::new(),
         path: Vec::new(),
         finding,

@@ -49,7 +49,7 @@ pub struct Explained {
     /// run.
     pub ends: Vec<Option<Instant>>,
     /// The failure's probability over time, if it was computed.
-    pub decided: Option<FailureProbability>,
+    pub probability: Option<FailureProbability>,
 }
 
 /// Returns a cause chain for each episode (group of related findings) of a run, covering both
@@ -77,7 +77,7 @@ pub fn chains(session: &Session) -> Vec<Explained> {
         chains.push(explained);
     }
     chains.sort_by_key(|explained| explained.chain.finding.event);
-    join_alike(&mut chains);
+    merge_similar_chains(&mut chains);
     // Drop the cause chain of a tolerated error if one of its faults also caused a failure.
     let is_error = |explained: &Explained| explained.chain.finding.grade == Severity::Deviation;
     let failed = chains.iter().filter(|explained| !is_error(explained));
@@ -91,24 +91,25 @@ pub fn chains(session: &Session) -> Vec<Explained> {
     // Add cause chains for the remaining faults whose effects were contained, meaning that removing
     // the fault saves no requests. Skip this if some failures were not analysed, since any fault
     // may have caused them.
-    let quiet = if is_complete { contained(session, &named) } else { Vec::new() };
-    let pinned = if quiet.is_empty() { Vec::new() } else { pinned(session) };
-    let went_no_further = |episode: &Episode| {
+    let candidates = if is_complete { contained(session, &named) } else { Vec::new() };
+    let pinned = if candidates.is_empty() { Vec::new() } else { pinned(session) };
+    let is_contained = |episode: &Episode| {
         episode.faults.iter().all(|fault| spared(session, &pinned, *fault) == 0)
     };
-    let quiet = quiet.into_iter().filter(went_no_further);
-    let quiet = quiet.take(CHAINS_MAX.saturating_sub(chains.len()));
-    let mut told: Vec<BTreeSet<FaultId>> = Vec::new();
-    for episode in quiet {
+    let candidates = candidates.into_iter().filter(is_contained);
+    let candidates = candidates.take(CHAINS_MAX.saturating_sub(chains.len()));
+    let mut reported: Vec<BTreeSet<FaultId>> = Vec::new();
+    for episode in candidates {
         let stopped = episode.faults.clone();
         let mut analysis = CauseAnalysis::of_contained(session, &episode);
-        let chain = Explained { chain: analysis.finish(), ends: analysis.ends(), decided: None };
+        let chain =
+            Explained { chain: analysis.finish(), ends: analysis.ends(), probability: None };
         let faults = faults(std::slice::from_ref(&chain)).collect::<BTreeSet<_>>();
         // Skip this cause chain if reruns blame a different fault, if its faults already have a
         // chain, or if the containing mechanism fires routinely even without faults.
-        let is_told = faults.is_disjoint(&stopped) || told.contains(&faults);
-        if !is_told && !analysis.is_of_every_day() {
-            told.push(faults);
+        let is_redundant = faults.is_disjoint(&stopped) || reported.contains(&faults);
+        if !is_redundant && !analysis.is_of_every_day() {
+            reported.push(faults);
             chains.push(chain);
         }
     }
@@ -141,22 +142,22 @@ fn worst_episodes(session: &Session) -> (Vec<Episode>, bool) {
 
 /// Merges cause chains that have the same kind of finding and the same faults. Reruns can show that
 /// failures far apart share a cause even if the trace does not.
-fn join_alike(chains: &mut Vec<Explained>) {
+fn merge_similar_chains(chains: &mut Vec<Explained>) {
     let faults = |chain: &Chain| chain.faults.iter().map(|n| n.fault).collect::<BTreeSet<_>>();
-    let mut told: Vec<Explained> = Vec::new();
+    let mut reported: Vec<Explained> = Vec::new();
     for explained in chains.drain(..) {
         let next = &explained.chain;
-        let same = told.iter_mut().map(|told| &mut told.chain).find(|known| {
-            episodes::are_alike(&known.finding, &next.finding)
-                && faults(known) == faults(next)
-                && Harm::of(&known.finding) <= Harm::of(&next.finding)
+        let same = reported.iter_mut().map(|reported| &mut reported.chain).find(|existing| {
+            episodes::are_alike(&existing.finding, &next.finding)
+                && faults(existing) == faults(next)
+                && Harm::of(&existing.finding) <= Harm::of(&next.finding)
         });
         match same {
-            Some(known) => known.failures.extend(explained.chain.failures),
-            None => told.push(explained),
+            Some(existing) => existing.failures.extend(explained.chain.failures),
+            None => reported.push(explained),
         }
     }
-    *chains = told;
+    *chains = reported;
 }
 
 /// Returns the faults named in the cause chains, plus any configuration fault that switched on a
@@ -176,14 +177,14 @@ pub fn involved(session: &Session, chains: &[Explained]) -> BTreeSet<FaultId> {
 
 /// Runs a cause analysis to completion. Also returns the failures that it leaves unexplained.
 fn explain(mut analysis: CauseAnalysis) -> (Explained, Option<Episode>) {
-    let name = display_names::of(analysis.chain().finding.property).violation;
-    work(&format!("Finding the cause ({name})"), |events| analysis.work(events));
+    let name = display_names::for_property(analysis.chain().finding.property).violation;
+    run_with_progress(&format!("Finding the cause ({name})"), |events| analysis.work(events));
     let chain = analysis.chain();
-    (Explained { chain, ends: analysis.ends(), decided: None }, analysis.rest())
+    (Explained { chain, ends: analysis.ends(), probability: None }, analysis.rest())
 }
 
 /// Calls `step` until its work is complete, and shows the progress on a terminal.
-fn work(task: &str, mut step: impl FnMut(u64) -> Progress) {
+fn run_with_progress(task: &str, mut step: impl FnMut(u64) -> Progress) {
     while let Progress { done, of } = step(EVENTS_PER_UPDATE)
         && done < of
     {
@@ -199,8 +200,8 @@ pub fn decide(session: &Session, chains: &mut [Explained]) {
     };
     for explained in chains.iter_mut().filter(failed).take(TURNING_POINTS_MAX) {
         let mut decided = FailureProbability::new(session, &explained.chain);
-        work("Varying the timing", |events| decided.work(events));
-        explained.decided = Some(decided);
+        run_with_progress("Varying the timing", |events| decided.work(events));
+        explained.probability = Some(decided);
     }
 }
 
@@ -213,7 +214,7 @@ fn faults(chains: &[Explained]) -> impl Iterator<Item = FaultId> {
 pub fn remedies(session: &Session, chains: &[Explained]) -> Option<Remedies> {
     chains.iter().any(|explained| explained.chain.finding.grade != Severity::Deviation).then(|| {
         let mut remedies = Remedies::new(session);
-        work("Testing fixes", |events| remedies.work(events));
+        run_with_progress("Testing fixes", |events| remedies.work(events));
         remedies
     })
 }

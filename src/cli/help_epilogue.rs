@@ -65,8 +65,8 @@ pub fn in_roff() -> Roff {
     let mut page = Roff::new();
     let mut list = |heading: &str, lines: &mut dyn Iterator<Item = (&str, &str)>| {
         page.control("SH", [heading.to_uppercase().as_str()]);
-        for (term, says) in lines {
-            page.control("TP", []).text([bold(term)]).text([roman(says)]);
+        for (term, description) in lines {
+            page.control("TP", []).text([bold(term)]).text([roman(description)]);
         }
     };
     for Section { heading, lines } in SECTIONS {

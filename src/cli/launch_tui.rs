@@ -74,8 +74,8 @@ fn is_ascii() -> bool {
 
 /// Returns whether the terminal advertises 24-bit colour.
 fn has_true_colour() -> bool {
-    let says = std::env::var("COLORTERM").unwrap_or_default();
-    says == "truecolor" || says == "24bit"
+    let colorterm = std::env::var("COLORTERM").unwrap_or_default();
+    colorterm == "truecolor" || colorterm == "24bit"
 }
 
 /// Runs the terminal UI until the user quits.
@@ -108,10 +108,10 @@ pub fn options(own: Vec<PathBuf>, look: Look) -> Options {
         reduced_motion: is_set("FAULTLAB_REDUCED_MOTION"),
         panic_key: is_set("FAULTLAB_PANIC_KEY"),
         listing,
-        open: chosen,
+        open: resolve_entry,
         share,
-        kept,
-        keep,
+        kept: load_progress,
+        keep: save_progress,
         today: review::today,
         keep_talk: present::keep,
         asked: present::asked,
@@ -124,14 +124,14 @@ pub fn options(own: Vec<PathBuf>, look: Look) -> Options {
 fn share(session: &Session) -> std::result::Result<Shared, String> {
     let folder = files::data_folder().ok_or_else(no_folder)?.join(REPLAYS);
     let replay = Replay::of(session);
-    let name = name(&session.scenario().title, session.digest());
+    let name = replay_file_name(&session.scenario().title, session.digest());
     let path = files::write_new(&folder, &name, "ron", &replay.to_ron());
     let path = path.map_err(|error| error.to_string())?;
     Ok(Shared { token: replay.to_token(), file: Some(path.display().to_string()) })
 }
 
 /// Builds a portable file name from the first words of a run's title and its digest.
-fn name(title: &str, digest: u64) -> String {
+fn replay_file_name(title: &str, digest: u64) -> String {
     let title = title.to_lowercase();
     let terms = title.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
     let terms = terms.take(NAME_WORDS_MAX).collect::<Vec<_>>().join("-");
@@ -144,22 +144,22 @@ fn no_folder() -> String {
 }
 
 /// Reads the saved progress of one lesson, or returns an error message.
-fn kept(lesson: &str) -> std::result::Result<LessonProgress, String> {
+fn load_progress(lesson: &str) -> std::result::Result<LessonProgress, String> {
     progress_file::kept(&files::data_folder().ok_or_else(no_folder)?, lesson)
 }
 
 /// Saves the progress of one lesson.
-fn keep(lesson: &str, of_it: &LessonProgress) -> std::result::Result<(), String> {
+fn save_progress(lesson: &str, progress: &LessonProgress) -> std::result::Result<(), String> {
     // Without a data directory, do nothing. The user was already told about it when the lesson was
     // opened.
-    files::data_folder().map_or(Ok(()), |folder| progress_file::keep(&folder, lesson, of_it))
+    files::data_folder().map_or(Ok(()), |folder| progress_file::keep(&folder, lesson, progress))
 }
 
 /// Lists the entries of the home screen.
 fn listing() -> Vec<Listed> {
     let folder = files::data_folder();
     let known = folder.as_deref().map(progress_file::all).unwrap_or_default();
-    let driver = builtin_entries::course(&known, review::today());
+    let lessons = builtin_entries::course(&known, review::today());
     let kept = folder.map(|folder| files::newest(&folder.join(REPLAYS), ".ron", REPLAYS_MAX));
     let kept = kept.unwrap_or_default().into_iter().map(|path| Listed {
         room: EntryKind::Replay,
@@ -167,24 +167,24 @@ fn listing() -> Vec<Listed> {
         protocol: "",
         line: path.display().to_string(),
     });
-    driver.into_iter().chain(builtin_entries::scenarios()).chain(kept).collect()
+    lessons.into_iter().chain(builtin_entries::scenarios()).chain(kept).collect()
 }
 
 /// Resolves a home screen entry to the lesson or run that it opens.
-fn chosen(room: EntryKind, name: &str) -> std::result::Result<Start, String> {
+fn resolve_entry(room: EntryKind, name: &str) -> std::result::Result<Start, String> {
     let lesson = builtin_entries::lesson(room, name);
-    lesson.map_or_else(|| started(name, None, &[]), Ok).map_err(|trouble| trouble.to_string())
+    lesson.map_or_else(|| resolve_start(name, None, &[]), Ok).map_err(|error| error.to_string())
 }
 
 /// Resolves a command-line argument to a [`Start`], applying the setting overrides.
-pub fn started(argument: &str, seed: Option<u64>, settings: &[String]) -> Result<Start> {
-    let (given, incident) = run_argument::with_incident(argument)?;
-    let (seed, given) = (given.seed(seed, incident), given.set(settings)?);
-    let incident = incident.filter(|incident| match &given {
+pub fn resolve_start(argument: &str, seed: Option<u64>, settings: &[String]) -> Result<Start> {
+    let (source, incident) = run_argument::with_incident(argument)?;
+    let (seed, source) = (source.seed(seed, incident), source.set(settings)?);
+    let incident = incident.filter(|incident| match &source {
         run_argument::RunSource::Scenario(_, file) => incident.can_measure(&file.scenario),
         run_argument::RunSource::Replay(_) => false,
     });
-    let run = Start::of(given, seed)?;
+    let run = Start::of(source, seed)?;
     Ok(match incident {
         Some(incident) => Start::Incident { incident, run: Box::new(run) },
         None => run,
@@ -203,9 +203,9 @@ mod tests {
             ("…!?", "run-0000002a"),
             ("Ausfälle häufen sich", "ausfälle-häufen-sich-0000002a"),
         ] {
-            assert_eq!(name(title, 42), expected);
+            assert_eq!(replay_file_name(title, 42), expected);
         }
-        let long = name(&"障".repeat(120), 42);
+        let long = replay_file_name(&"障".repeat(120), 42);
         assert!(long.len() <= 109 && long.ends_with("障-0000002a"), "{long}");
     }
 }

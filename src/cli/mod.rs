@@ -166,8 +166,8 @@ impl From<Report> for CliError {
 }
 
 impl From<ReplayError> for CliError {
-    fn from(refusal: ReplayError) -> CliError {
-        match refusal {
+    fn from(error: ReplayError) -> CliError {
+        match error {
             ReplayError::Unreadable(report) => CliError::from(*report),
             other => CliError::from(other.to_string()),
         }
@@ -204,19 +204,21 @@ pub fn main() -> color_eyre::Result<ExitCode> {
 }
 
 fn dispatch(cli: Cli) -> Result<ExitCode> {
-    let mut own = commands::learn::folders(cli.lessons)?;
+    let mut lesson_paths = commands::learn::folders(cli.lessons)?;
     match cli.command {
-        None => launch_tui::open(Start::Home, own, cli.look),
+        None => launch_tui::open(Start::Home, lesson_paths, cli.look),
         Some(Command::Lab(args)) => {
-            launch_tui::open(commands::lab::start(&args)?, own, args.look.or(cli.look))
+            launch_tui::open(commands::lab::start(&args)?, lesson_paths, args.look.or(cli.look))
         }
         Some(Command::Learn(args)) => {
-            let start = commands::learn::start(&args, &mut own)?;
-            launch_tui::open(start, own, args.look.or(cli.look))
+            let start = commands::learn::start(&args, &mut lesson_paths)?;
+            launch_tui::open(start, lesson_paths, args.look.or(cli.look))
         }
-        Some(Command::Review(args)) => launch_tui::open(Start::Review, own, args.look.or(cli.look)),
+        Some(Command::Review(args)) => {
+            launch_tui::open(Start::Review, lesson_paths, args.look.or(cli.look))
+        }
         Some(Command::Present(args)) => {
-            commands::present::run(&args, own, args.look.clone().or(cli.look))
+            commands::present::run(&args, lesson_paths, args.look.clone().or(cli.look))
         }
         Some(Command::Glossary(args)) => commands::glossary::run(&args),
         Some(Command::Notes(args)) => {
@@ -226,15 +228,17 @@ fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Handout(args)) => commands::handout::run(&args),
         Some(Command::Grade(args)) => commands::grade::run(&args),
         Some(Command::Replay(args)) => {
-            launch_tui::open(commands::replay::start(&args)?, own, args.look.or(cli.look))
+            launch_tui::open(commands::replay::start(&args)?, lesson_paths, args.look.or(cli.look))
         }
         Some(Command::Link(args)) => commands::link::run(&args),
         Some(Command::Run(args)) => commands::run::run(&args),
         Some(Command::Sweep(args)) => commands::sweep::run(&args),
         Some(Command::Audit(args)) => match &args.open {
-            Some(row) => {
-                launch_tui::open(commands::audit::start(&args, row)?, own, args.look.or(cli.look))
-            }
+            Some(row) => launch_tui::open(
+                commands::audit::start(&args, row)?,
+                lesson_paths,
+                args.look.or(cli.look),
+            ),
             None => commands::audit::run(&args),
         },
         Some(Command::New(args)) => commands::new::run(&args),
@@ -265,7 +269,7 @@ fn print_error(message: &impl Display) {
 ///
 /// If the next program in a pipeline has read enough, the text is discarded and the command goes
 /// on, so that its exit code stays right.
-fn say(text: impl Display) -> Result<()> {
+fn print(text: impl Display) -> Result<()> {
     let (mut out, text) = (io::stdout().lock(), printable(&text.to_string()));
     match output::progress::hidden(|| out.write_all(text.as_bytes()).and_then(|()| out.flush())) {
         Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),
@@ -276,5 +280,5 @@ fn say(text: impl Display) -> Result<()> {
 /// Writes one JSON object to standard output.
 fn print_json_line(object: &impl Serialize) -> Result<()> {
     let text = serde_json::to_string_pretty(object).expect("plain data has a form in JSON");
-    say(format_args!("{}\n", escaped_json(&text)))
+    print(format_args!("{}\n", escaped_json(&text)))
 }

@@ -24,21 +24,24 @@ struct Found {
     read: Vec<PathBuf>,
     /// The file to write updates to: the first progress file that is safe to overwrite or does not
     /// exist yet.
-    free: Option<PathBuf>,
+    write_path: Option<PathBuf>,
     /// A warning to show to the user.
     notice: Option<String>,
 }
 
 fn find(folder: &Path) -> Found {
-    let spares = (1..=VERSION).rev().map(|version| folder.join(format!("progress-{version}.json")));
+    let fallbacks =
+        (1..=VERSION).rev().map(|version| folder.join(format!("progress-{version}.json")));
     let mut found = Found::default();
-    for path in [folder.join(PROGRESS)].into_iter().chain(spares) {
+    for path in [folder.join(PROGRESS)].into_iter().chain(fallbacks) {
         let (progress, notice) = read(&path);
         found.notice = found.notice.or(notice);
         // Write to the first file that was readable or does not exist. A damaged file counts as
         // missing, because it has been moved aside.
-        if found.free.is_none() && (progress.is_some() || path.try_exists().is_ok_and(|is| !is)) {
-            found.free = Some(path.clone());
+        if found.write_path.is_none()
+            && (progress.is_some() || path.try_exists().is_ok_and(|is| !is))
+        {
+            found.write_path = Some(path.clone());
         }
         if let Some(progress) = progress {
             found.progress.merge(progress);
@@ -68,7 +71,7 @@ fn read(path: &Path) -> (Option<Progress>, Option<String>) {
 
 /// Reads the saved progress of all lessons, skipping unreadable files.
 pub fn all(folder: &Path) -> BTreeMap<String, LessonProgress> {
-    let _alone = files::lock(&folder.join(LOCK));
+    let _lock = files::lock(&folder.join(LOCK));
     find(folder).progress.lessons
 }
 
@@ -78,7 +81,7 @@ pub fn all(folder: &Path) -> BTreeMap<String, LessonProgress> {
 /// Fails if no progress was found for the lesson and a file that might contain some could not be
 /// read.
 pub fn kept(folder: &Path, lesson: &str) -> Result<LessonProgress, String> {
-    let _alone = files::lock(&folder.join(LOCK));
+    let _lock = files::lock(&folder.join(LOCK));
     let mut found = find(folder);
     match (found.progress.lessons.remove(lesson), found.notice) {
         (Some(kept), _) => Ok(kept),
@@ -91,11 +94,11 @@ pub fn kept(folder: &Path, lesson: &str) -> Result<LessonProgress, String> {
 ///
 /// # Errors
 /// Fails if the file cannot be written. Also reports a damaged file that was moved aside.
-pub fn keep(folder: &Path, lesson: &str, of_it: &LessonProgress) -> Result<(), String> {
-    let _alone = files::lock(&folder.join(LOCK));
-    let Found { mut progress, read, free, notice } = find(folder);
-    progress.lessons.entry(lesson.to_owned()).or_default().go_on(of_it.clone());
-    let Some(path) = free else { return Err(notice.unwrap_or_default()) };
+pub fn keep(folder: &Path, lesson: &str, update: &LessonProgress) -> Result<(), String> {
+    let _lock = files::lock(&folder.join(LOCK));
+    let Found { mut progress, read, write_path, notice } = find(folder);
+    progress.lessons.entry(lesson.to_owned()).or_default().go_on(update.clone());
+    let Some(path) = write_path else { return Err(notice.unwrap_or_default()) };
     files::write(&path, &progress.write()).map_err(|error| error.to_string())?;
     read.iter().filter(|read| **read != path).for_each(|read| files::remove(read));
     // Report the warning only if the main progress file was written. If a fallback file was used,

@@ -25,9 +25,9 @@ const UNTIL_MAX: Span = Span::secs(3_600);
 impl RunSource {
     /// Returns the requested seed, or else the incident's default seed. A replay has its own seed,
     /// so it gets no default.
-    pub(super) fn seed(&self, asked: Option<u64>, incident: Option<&Incident>) -> Option<u64> {
+    pub(super) fn seed(&self, requested: Option<u64>, incident: Option<&Incident>) -> Option<u64> {
         let incident = incident.filter(|_| matches!(self, RunSource::Scenario(..)));
-        asked.or(incident.map(|incident| incident.seed))
+        requested.or(incident.map(|incident| incident.seed))
     }
 
     /// Applies the `--set` overrides and drops the scenario file's `what_if` expectations.
@@ -47,7 +47,7 @@ impl RunSource {
         let settings = settings.join(", ");
         let changed =
             current_or_former(&name, &described.scenario, |it| with_settings(it, &settings));
-        let scenario = changed.map_err(|wrong| CliError::from(format!("--set: {wrong}")))?;
+        let scenario = changed.map_err(|error| CliError::from(format!("--set: {error}")))?;
         Ok(RunSource::Scenario(name, Box::new(ScenarioFile { scenario, what_if: Vec::new() })))
     }
 }

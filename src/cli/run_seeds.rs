@@ -5,7 +5,7 @@ use std::ops::{ControlFlow, RangeInclusive};
 use super::output::progress::progress;
 use super::output::text_layout::{count, thousands};
 use super::{CliError, Result};
-use crate::experiments::support::trials::spread;
+use crate::experiments::support::trials::parallel_map;
 use crate::lab::replay::MOVES_MAX;
 use crate::lab::service_levels::{Judgement, Recorder};
 use crate::lab::{ScenarioFile, Trial};
@@ -45,7 +45,7 @@ pub(crate) fn run(
     let mut results = vec![run_one(file, first, end)];
     if results[0].is_some() {
         let rest = |index: usize| run_one(file, first + 1 + index as u64, end);
-        results.extend(spread(total as usize - 1, threads, rest));
+        results.extend(parallel_map(total as usize - 1, threads, rest));
     }
     progress("");
     results.into_iter().collect::<Option<_>>().ok_or_else(|| {

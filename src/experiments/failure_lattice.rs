@@ -104,7 +104,7 @@ pub struct Arrow {
 enum Proof {
     /// Runs the faults of both classes with the same seeds. The runs must be indistinguishable to
     /// all but the faulty node.
-    Alike {
+    Indistinguishable {
         /// Faults of the failure class to be simulated, in scenario file syntax.
         of: &'static str,
         /// Faults of the failure class that simulates the other, in scenario file syntax.
@@ -115,16 +115,16 @@ enum Proof {
     },
     /// A scenario of one failure class violates a property, and random faults of the other class
     /// never do.
-    Apart {
+    Separation {
         /// Name of a built-in scenario with a fault of the class that cannot be simulated.
         scenario: &'static str,
         /// The property that `scenario` violates.
         property: &'static str,
         /// The failure class of the random faults that must not violate `property`.
-        storms: &'static str,
+        random_class: &'static str,
     },
     /// A scenario of each class violates the same property.
-    Harms {
+    SameViolation {
         /// Name of a built-in scenario with a fault of the weaker failure class.
         of: &'static str,
         /// Name of a built-in scenario with a fault of the stronger failure class.
@@ -164,56 +164,56 @@ pub static ARROWS: &[Arrow] = &[
         of: Model::Crash,
         says: "A node that neither sends nor receives is indistinguishable from a crashed one.",
         source: DLS,
-        proof: Proof::Alike { of: STOP, by: SEND_AND_RECEIVE_OMISSION, clients: true },
+        proof: Proof::Indistinguishable { of: STOP, by: SEND_AND_RECEIVE_OMISSION, clients: true },
     },
     Arrow {
         by: Model::Timing,
         of: Model::Crash,
         says: "While a node is paused, it is indistinguishable from a crashed one.",
         source: CRISTIAN,
-        proof: Proof::Alike { of: STOP, by: PAUSE, clients: true },
+        proof: Proof::Indistinguishable { of: STOP, by: PAUSE, clients: true },
     },
     Arrow {
         by: Model::Omission,
         of: Model::Partition,
         says: "A partition is permanent omission on all links between two groups.",
         source: DLS,
-        proof: Proof::Alike { of: PARTITION, by: LINKS_LOSE, clients: true },
+        proof: Proof::Indistinguishable { of: PARTITION, by: LINKS_LOSE, clients: true },
     },
     Arrow {
         by: Model::Timing,
         of: Model::Omission,
         says: "A message that is delayed indefinitely is indistinguishable from a lost one.",
         source: CRISTIAN,
-        proof: Proof::Alike { of: LINKS_LOSE, by: LINKS_LATE, clients: true },
+        proof: Proof::Indistinguishable { of: LINKS_LOSE, by: LINKS_LATE, clients: true },
     },
     Arrow {
         by: Model::Byzantine,
         of: Model::Omission,
         says: "A node that can behave arbitrarily can also drop messages.",
         source: DLS,
-        proof: Proof::Alike { of: SEND_OMISSION, by: WITHHOLDS, clients: false },
+        proof: Proof::Indistinguishable { of: SEND_OMISSION, by: WITHHOLDS, clients: false },
     },
     Arrow {
         by: Model::Partition,
         of: Model::Crash,
         says: "To the other nodes, a partitioned node looks crashed.",
         source: DLS,
-        proof: Proof::Alike { of: STOP, by: PARTITION, clients: false },
+        proof: Proof::Indistinguishable { of: STOP, by: PARTITION, clients: false },
     },
     Arrow {
         by: Model::Byzantine,
         of: Model::Timing,
         says: "A Byzantine node can withhold its messages for as long as a slow link would.",
         source: CRISTIAN,
-        proof: Proof::Alike { of: SENDS_LATE, by: WITHHOLDS, clients: false },
+        proof: Proof::Indistinguishable { of: SENDS_LATE, by: WITHHOLDS, clients: false },
     },
     Arrow {
         by: Model::Byzantine,
         of: Model::Amnesia,
         says: "A Byzantine node denies its vote and a wiped node forgets it: both vote twice.",
         source: "D. Ongaro and J. Ousterhout, USENIX ATC 2014, §5.2, for one vote per term",
-        proof: Proof::Harms {
+        proof: Proof::SameViolation {
             of: "amnesia-double-vote",
             by: "raft-v1-double-vote",
             property: "election safety",
@@ -225,10 +225,10 @@ pub static ARROWS: &[Arrow] = &[
         says: "A crashed node decides nothing, but a node that misses messages may decide \
             differently from the others.",
         source: "D. Skeen, SIGMOD 1981, for three-phase commit, which tolerates only crashes",
-        proof: Proof::Apart {
+        proof: Proof::Separation {
             scenario: "three-phase-commit-v1-partition",
             property: "AC1 agreement",
-            storms: "crash-stop",
+            random_class: "crash-stop",
         },
     },
     Arrow {
@@ -236,10 +236,10 @@ pub static ARROWS: &[Arrow] = &[
         of: Model::Timing,
         says: "A lost write has no later effect, but a delayed write can overwrite newer data.",
         source: CRISTIAN,
-        proof: Proof::Apart {
+        proof: Proof::Separation {
             scenario: "primary-backup-v1-stale-write",
             property: "stale write",
-            storms: "omission",
+            random_class: "omission",
         },
     },
     Arrow {
@@ -247,10 +247,10 @@ pub static ARROWS: &[Arrow] = &[
         of: Model::Amnesia,
         says: "Lost messages do not make a node forget its vote, because its disk is intact.",
         source: CRISTIAN,
-        proof: Proof::Apart {
+        proof: Proof::Separation {
             scenario: "amnesia-double-vote",
             property: "election safety",
-            storms: "omission",
+            random_class: "omission",
         },
     },
     Arrow {
@@ -258,10 +258,10 @@ pub static ARROWS: &[Arrow] = &[
         of: Model::Amnesia,
         says: "A slow or paused node remembers its vote, so it does not vote twice.",
         source: CRISTIAN,
-        proof: Proof::Apart {
+        proof: Proof::Separation {
             scenario: "amnesia-double-vote",
             property: "election safety",
-            storms: "timing",
+            random_class: "timing",
         },
     },
     Arrow {
@@ -269,10 +269,10 @@ pub static ARROWS: &[Arrow] = &[
         of: Model::Byzantine,
         says: "A crashed node sends no incorrect messages.",
         source: DLS,
-        proof: Proof::Apart {
+        proof: Proof::Separation {
             scenario: "raft-v1-double-vote",
             property: "election safety",
-            storms: "crash-stop",
+            random_class: "crash-stop",
         },
     },
     Arrow {
@@ -280,10 +280,10 @@ pub static ARROWS: &[Arrow] = &[
         of: Model::Byzantine,
         says: "A node that loses messages still follows the protocol.",
         source: DLS,
-        proof: Proof::Apart {
+        proof: Proof::Separation {
             scenario: "raft-v1-double-vote",
             property: "election safety",
-            storms: "omission",
+            random_class: "omission",
         },
     },
 ];
@@ -315,9 +315,9 @@ impl Arrow {
     /// Returns the claimed relation between the failure classes `by` and `of`.
     pub const fn claim(&self) -> Claim {
         match self.proof {
-            Proof::Alike { .. } => Claim::Imitates,
-            Proof::Harms { .. } => Claim::Harms,
-            Proof::Apart { .. } => Claim::CannotImitate,
+            Proof::Indistinguishable { .. } => Claim::Imitates,
+            Proof::SameViolation { .. } => Claim::Harms,
+            Proof::Separation { .. } => Claim::CannotImitate,
         }
     }
 
@@ -327,7 +327,7 @@ impl Arrow {
     /// Fails if a built-in scenario cannot be parsed.
     pub fn prove(&self, trials: &Trials) -> Result<Proved, Report> {
         let (holds, evidence, runs, token) = match &self.proof {
-            Proof::Alike { of, by, clients } => {
+            Proof::Indistinguishable { of, by, clients } => {
                 let (of, by) = (cluster(of, *clients)?, cluster(by, *clients)?);
                 let same =
                     trials.run(|seed| seen_by_others(&of, seed) == seen_by_others(&by, seed));
@@ -338,11 +338,13 @@ impl Arrow {
                 );
                 (alike == all, evidence, all, token(&by, trials.seed_of(0)))
             }
-            Proof::Harms { of, by, property } => {
+            Proof::SameViolation { of, by, property } => {
                 let (of, by) = (built_in_scenario(of)?, built_in_scenario(by)?);
-                let count = |scenario| breaks(property, trials, |_| Cow::Borrowed(scenario));
+                let count =
+                    |scenario| count_violations(property, trials, |_| Cow::Borrowed(scenario));
                 let (first, second, all) = (count(&by), count(&of), trials.count);
-                let (violation, runs) = (display_names::of(property).violation, runs(all));
+                let (violation, runs) =
+                    (display_names::for_property(property).violation, runs(all));
                 let evidence = format!(
                     "{violation} in {first} of {runs} with a scripted {} fault, and in {second} \
                      of {runs} with a scripted {} fault",
@@ -352,25 +354,26 @@ impl Arrow {
                 let token = token(&by, trials.seed_of(0));
                 (first > 0 && second > 0, evidence, 2 * all, token)
             }
-            Proof::Apart { scenario, property, storms } => {
+            Proof::Separation { scenario, property, random_class } => {
                 let scenario = built_in_scenario(scenario)?;
-                let broken = breaks(property, trials, |_| Cow::Borrowed(&scenario));
-                let storm = |seed| Cow::Owned(with_random_faults(&scenario, storms, seed));
-                let fallen = breaks(property, trials, storm);
+                let broken = count_violations(property, trials, |_| Cow::Borrowed(&scenario));
+                let storm = |seed| Cow::Owned(with_random_faults(&scenario, random_class, seed));
+                let counterexamples = count_violations(property, trials, storm);
                 let all = trials.count;
-                let (violation, runs) = (display_names::of(property).violation, runs(all));
-                let found = if fallen == 0 {
+                let (violation, runs) =
+                    (display_names::for_property(property).violation, runs(all));
+                let found = if counterexamples == 0 {
                     "no counterexample in".to_owned()
                 } else {
-                    format!("also in {fallen} of")
+                    format!("also in {counterexamples} of")
                 };
                 let evidence = format!(
                     "{violation} in {broken} of {runs} with a scripted {} fault; \
-                     {found} {runs} with random {storms} faults",
+                     {found} {runs} with random {random_class} faults",
                     self.of.title()
                 );
                 let token = token(&scenario, trials.seed_of(0));
-                (broken > 0 && fallen == 0, evidence, 2 * all, token)
+                (broken > 0 && counterexamples == 0, evidence, 2 * all, token)
             }
         };
         let Arrow { by, of, says, source, .. } = *self;
@@ -398,7 +401,7 @@ fn built_in_scenario(name: &str) -> Result<Scenario, Report> {
 }
 
 /// Counts the runs that violate `property`, ignoring other violations.
-fn breaks<'a>(
+fn count_violations<'a>(
     property: &str,
     trials: &Trials,
     played: impl Fn(u64) -> Cow<'a, Scenario> + Sync,
@@ -439,22 +442,22 @@ fn with_random_faults(scenario: &Scenario, class: &str, seed: u64) -> Scenario {
 /// Collects the deliveries, timers, protocol events and client reports of every participant except
 /// the faulty node n1.
 fn seen_by_others(scenario: &Scenario, seed: u64) -> Vec<(Instant, Address, EventKind)> {
-    let mut heard = Vec::new();
+    let mut observed = Vec::new();
     let mut trial = Trial::new(scenario, seed, TraceLevel::Everything);
     trial.run(Instant(scenario.until.0), |record: &Record, _| {
-        let told = matches!(
+        let is_observable = matches!(
             record.what,
             EventKind::Delivered { .. }
                 | EventKind::Fired { .. }
                 | EventKind::Noted(_)
                 | EventKind::Client(_)
         );
-        if let Some(who) = record.who.filter(|who| told && *who != Address::Node(1)) {
-            heard.push((record.at, who, record.what.clone()));
+        if let Some(who) = record.who.filter(|who| is_observable && *who != Address::Node(1)) {
+            observed.push((record.at, who, record.what.clone()));
         }
         ControlFlow::Continue(())
     });
-    heard
+    observed
 }
 
 /// The minimum number of nodes that tolerates `t` faults of one kind, under each timing model.
@@ -503,10 +506,12 @@ mod tests {
     #[test]
     fn partial_omission_is_distinguishable_from_a_crash() {
         let trials = Trials { count: 6, seed: 1, threads: 1 };
-        let lame = SEND_AND_RECEIVE_OMISSION.replace("1.0", "0.5");
-        let (stopped, lame) = (cluster(STOP, true), cluster(&lame, true));
-        let (stopped, lame) = (stopped.expect("it reads"), lame.expect("it reads"));
-        let same = trials.run(|s| seen_by_others(&stopped, s) == seen_by_others(&lame, s));
+        let partial_omission = SEND_AND_RECEIVE_OMISSION.replace("1.0", "0.5");
+        let (stopped, partial_omission) = (cluster(STOP, true), cluster(&partial_omission, true));
+        let (stopped, partial_omission) =
+            (stopped.expect("it reads"), partial_omission.expect("it reads"));
+        let same =
+            trials.run(|s| seen_by_others(&stopped, s) == seen_by_others(&partial_omission, s));
         assert!(same.iter().all(|same| !same), "half an omission isn't a crash");
     }
 }

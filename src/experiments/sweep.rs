@@ -11,7 +11,7 @@ use std::ops::ControlFlow;
 use serde::Serialize;
 
 use super::Trials;
-use super::support::trials::spread;
+use super::support::trials::parallel_map;
 use super::support::value_range::{Tried, Value, values};
 use crate::lab::parse::diagnostics::Wording;
 use crate::lab::scenario::overrides;
@@ -30,7 +30,7 @@ const BISECTIONS_MAX: usize = 6;
 #[derive(Clone, Debug)]
 pub struct Sweep {
     scenario: Scenario,
-    way: String,
+    setting_path: String,
     values: Vec<Tried>,
 }
 
@@ -67,7 +67,7 @@ pub struct Point {
 struct Run {
     good: u64,
     all: u64,
-    took: Vec<Span>,
+    latencies: Vec<Span>,
     fails: Vec<&'static str>,
 }
 
@@ -82,7 +82,8 @@ impl Sweep {
         let (mut fixed, mut swept) = (scenario.clone(), None);
         let wrong = |setting: &str, wording| Unsettable { setting: setting.to_owned(), wording };
         for setting in grouped(&settings.join(", ")) {
-            let (way, text) = overrides::parts(&setting).map_err(|why| wrong(&setting, why))?;
+            let (setting_path, text) =
+                overrides::parts(&setting).map_err(|why| wrong(&setting, why))?;
             // Try the text as a single value first. Some settings take a range of durations, and
             // for those `a..b` is one value rather than a range to sweep.
             let alone = overrides::set(&fixed, &setting);
@@ -95,25 +96,26 @@ impl Sweep {
                         Wording::new("only one setting can have several values", "one value");
                     return Err(wrong(&setting, wording));
                 }
-                Err(_) => swept = Some((way.to_owned(), text.to_owned())),
+                Err(_) => swept = Some((setting_path.to_owned(), text.to_owned())),
             }
         }
-        let Some((way, text)) = swept else {
+        let Some((setting_path, text)) = swept else {
             let expected = "a range or a list for one of them, such as `api.db.pool=5..40`";
             return Err(wrong(
                 &settings.join(", "),
                 Wording::new("no setting has more than one value", expected),
             ));
         };
-        let fits = |value: &str| overrides::set(&fixed, &format!("{way} = {value}")).is_ok();
-        let values = values(&text, fits).map_err(|wording| wrong(&way, wording))?;
-        let sweep = Sweep { scenario: fixed, way, values };
+        let fits =
+            |value: &str| overrides::set(&fixed, &format!("{setting_path} = {value}")).is_ok();
+        let values = values(&text, fits).map_err(|wording| wrong(&setting_path, wording))?;
+        let sweep = Sweep { scenario: fixed, setting_path, values };
         sweep.values.iter().try_for_each(|(value, _)| sweep.with(value).map(drop))?;
         Ok(sweep)
     }
 
     fn with(&self, value: &str) -> Result<Scenario, Unsettable> {
-        overrides::set(&self.scenario, &format!("{} = {value}", self.way))
+        overrides::set(&self.scenario, &format!("{} = {value}", self.setting_path))
     }
 
     /// Runs the scenario for every value of the setting with every seed, then bisects the interval
@@ -140,16 +142,16 @@ impl Sweep {
             points.splice(place..place, self.play(std::slice::from_ref(&tried), trials));
             self.values.insert(place, tried);
         }
-        Swept { setting: self.way, seeds: trials.count, points, cliff: steepest }
+        Swept { setting: self.setting_path, seeds: trials.count, points, cliff: steepest }
     }
 
     fn play(&self, values: &[Tried], trials: &Trials) -> Vec<Point> {
         let seeds = trials.count as usize;
-        let runs = spread(values.len() * seeds, trials.threads, |piece| {
-            let scenario = self.with(&values[piece / seeds].0);
+        let runs = parallel_map(values.len() * seeds, trials.threads, |run_index| {
+            let scenario = self.with(&values[run_index / seeds].0);
             // Use consecutive seeds starting at the given one, so that `faultlab run --seed` can
             // reproduce a result.
-            let seed = trials.seed + (piece % seeds) as u64;
+            let seed = trials.seed + (run_index % seeds) as u64;
             scenario.map_or_else(|_| Run::default(), |scenario| Run::of(&scenario, seed))
         });
         let points = values.iter().zip(runs.chunks(seeds.max(1)));
@@ -188,7 +190,7 @@ impl Run {
         let mut trial = Trial::new(scenario, seed, TraceLevel::Milestones);
         let end = Instant(scenario.until.0);
         trial.run(end, |record, _| {
-            run.hear(record, Instant(from.0), &mut called);
+            run.observe(record, Instant(from.0), &mut called);
             ControlFlow::Continue(())
         });
         let verdicts = trial.panel().verdicts(end);
@@ -199,7 +201,7 @@ impl Run {
         run
     }
 
-    fn hear(
+    fn observe(
         &mut self,
         record: &Record,
         from: Instant,
@@ -214,7 +216,7 @@ impl Run {
                 let Some(at) = called.remove(&(call.client, call.serial)) else { return };
                 self.all += 1;
                 self.good += u64::from(!matches!(*outcome, Outcome::IN_PART | Outcome::OLD));
-                self.took.push(record.at.since(at));
+                self.latencies.push(record.at.since(at));
             }
             ClientReport::GaveUp { call, .. } => {
                 let known = called.remove(&(call.client, call.serial));
@@ -229,9 +231,10 @@ impl Point {
     fn of(value: &str, runs: &[Run]) -> Point {
         let sum = |of: fn(&Run) -> u64| runs.iter().map(of).sum::<u64>();
         let (good, all) = (sum(|run| run.good), sum(|run| run.all));
-        let mut took: Vec<Span> = runs.iter().flat_map(|run| run.took.iter().copied()).collect();
-        took.sort_unstable();
-        let slowest = took.get(took.len() * 99 / 100).copied().unwrap_or_default();
+        let mut latencies: Vec<Span> =
+            runs.iter().flat_map(|run| run.latencies.iter().copied()).collect();
+        latencies.sort_unstable();
+        let slowest = latencies.get(latencies.len() * 99 / 100).copied().unwrap_or_default();
         let mut fails = BTreeMap::new();
         for property in runs.iter().flat_map(|run| &run.fails) {
             *fails.entry(*property).or_default() += 1;

@@ -140,14 +140,14 @@ impl FaultSpec {
     /// Returns the nodes that the fault targets (for a link fault, the sending end), or `None` if
     /// it targets no node.
     pub fn target(&self) -> Option<&Target> {
-        self.ends().0
+        self.targets().0
     }
 
     /// Replaces each target of the fault with the one that the callback returns for it. If the
     /// callback returns `None`, that target is unchanged.
     #[must_use]
     pub fn aimed(mut self, name: impl Fn(&Target) -> Option<Target>) -> FaultSpec {
-        let (one, other) = self.ends_mut();
+        let (one, other) = self.targets_mut();
         for target in one.into_iter().chain(other) {
             if let Some(named) = name(target) {
                 *target = named;
@@ -156,12 +156,12 @@ impl FaultSpec {
         self
     }
 
-    fn ends_mut(&mut self) -> (Option<&mut Target>, Option<&mut Target>) {
-        targets!(self, as_mut, ends_mut)
+    fn targets_mut(&mut self) -> (Option<&mut Target>, Option<&mut Target>) {
+        targets!(self, as_mut, targets_mut)
     }
 
-    fn ends(&self) -> (Option<&Target>, Option<&Target>) {
-        targets!(self, as_ref, ends)
+    fn targets(&self) -> (Option<&Target>, Option<&Target>) {
+        targets!(self, as_ref, targets)
     }
 
     /// Returns whether the fault selects its nodes by role (such as the leader or its followers),
@@ -174,14 +174,14 @@ impl FaultSpec {
 
     /// Returns whether the predicate holds for any target of the fault, including the receiver of a
     /// faulty link and the peers that a Byzantine node deceives.
-    pub fn aims(&self, is_such: impl Fn(&Target) -> bool) -> bool {
-        let (one, other) = self.ends();
-        one.into_iter().chain(other).any(is_such)
+    pub fn aims(&self, predicate: impl Fn(&Target) -> bool) -> bool {
+        let (one, other) = self.targets();
+        one.into_iter().chain(other).any(predicate)
     }
 
     /// Returns the words of a fault description that depend on whether the fault targets one node
     /// or several: the verb ending, the possessive pronoun, and "clock" or "clocks".
-    fn number(&self) -> [&'static str; 3] {
+    fn inflections(&self) -> [&'static str; 3] {
         match self.target() {
             Some(Target::Nodes(group)) if group.len() > 1 => ["", "their", "clocks"],
             Some(Target::Chosen(choice)) if choice.is_many() => ["", "their", "clocks"],
@@ -191,10 +191,10 @@ impl FaultSpec {
 
     /// Returns the verb phrase that describes a Byzantine fault, such as `sends nothing to n2`.
     fn byzantine_behaviour(&self) -> String {
-        let [s, ..] = self.number();
+        let [s, ..] = self.inflections();
         match self {
             FaultSpec::Equivocate { second, .. } => {
-                format!("send{s} conflicting messages to {}", others(second.as_ref()))
+                format!("send{s} conflicting messages to {}", peers_text(second.as_ref()))
             }
             FaultSpec::Lie { says, to, .. } => {
                 let action = match says {
@@ -205,10 +205,10 @@ impl FaultSpec {
                 if to.is_none() && *says != LieKind::Contrary {
                     return action;
                 }
-                format!("{action} to {}", others(to.as_ref()))
+                format!("{action} to {}", peers_text(to.as_ref()))
             }
             FaultSpec::Withhold { from, .. } => {
-                format!("send{s} nothing to {}", others(from.as_ref()))
+                format!("send{s} nothing to {}", peers_text(from.as_ref()))
             }
             FaultSpec::Replay { rate, .. } => {
                 format!("replay{s} old messages at a rate of {rate}")
@@ -218,7 +218,7 @@ impl FaultSpec {
     }
 
     /// Writes the one-line description of a slow, stalled or full disk.
-    fn disk(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    fn fmt_disk_fault(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             FaultSpec::SlowDisk { node, by } => write!(f, "slow disk on {node}, +{by} per write"),
             FaultSpec::FrozenDisk { node } => write!(f, "disk stall on {node}"),
@@ -228,7 +228,7 @@ impl FaultSpec {
     }
 
     /// Writes the one-line description of a bit flip or a faulty CPU core.
-    fn corruption(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    fn fmt_corruption(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             FaultSpec::FlipBit { node, place: CorruptionSite::Transit, rate } => {
                 write!(f, "bit flips in {rate} of messages from {node}")
@@ -245,7 +245,7 @@ impl FaultSpec {
 
     /// Writes the one-line description of a gray fault. `s` is the verb ending and `its` the
     /// possessive pronoun, which depend on the number of target nodes.
-    fn gray(&self, f: &mut fmt::Formatter<'_>, [s, its]: [&str; 2]) -> fmt::Result {
+    fn fmt_gray_fault(&self, f: &mut fmt::Formatter<'_>, [s, its]: [&str; 2]) -> fmt::Result {
         match self {
             FaultSpec::Gray { node, rate, delay: None } => {
                 write!(f, "{node} drop{s} {rate} of {its} client requests")
@@ -273,16 +273,16 @@ impl FaultSpec {
 
 impl fmt::Display for FaultSpec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let [s, its, clock] = self.number();
+        let [s, its, clock] = self.inflections();
         match self {
             FaultSpec::CrashStop { node } => write!(f, "crash {node} permanently"),
             FaultSpec::CrashRecovery { node, disk, down } => {
-                write!(f, "crash {node} for {down}, {}", kept(*disk))
+                write!(f, "crash {node} for {down}, {}", durability_text(*disk))
             }
             FaultSpec::Kill { node, down: None } => write!(f, "kill {node}"),
             FaultSpec::Kill { node, down: Some(down) } => write!(f, "kill {node} for {down}"),
             FaultSpec::ForgetfulDisk { node, disk } => {
-                write!(f, "lost fsync on {node}: {} at {its} next crash", kept(*disk))
+                write!(f, "lost fsync on {node}: {} at {its} next crash", durability_text(*disk))
             }
             FaultSpec::SendOmission { node, rate } => {
                 write!(f, "{node} drop{s} {rate} of outgoing messages")
@@ -303,7 +303,7 @@ impl fmt::Display for FaultSpec {
             FaultSpec::SlowLink { from, to, by, jitter } => slow_link(f, (from, to), *by, *jitter),
             FaultSpec::SlowDisk { .. }
             | FaultSpec::FrozenDisk { .. }
-            | FaultSpec::FullDisk { .. } => self.disk(f),
+            | FaultSpec::FullDisk { .. } => self.fmt_disk_fault(f),
             FaultSpec::EarlyAnswer { node } => {
                 write!(f, "{node} acknowledge{s} before fsync")
             }
@@ -311,14 +311,14 @@ impl fmt::Display for FaultSpec {
             | FaultSpec::GrayContent { .. }
             | FaultSpec::GrayLink { .. }
             | FaultSpec::Errors { .. }
-            | FaultSpec::Leak { .. } => self.gray(f, [s, its]),
+            | FaultSpec::Leak { .. } => self.fmt_gray_fault(f, [s, its]),
             FaultSpec::Equivocate { nodes, .. }
             | FaultSpec::Lie { nodes, .. }
             | FaultSpec::Withhold { nodes, .. }
             | FaultSpec::Replay { nodes, .. } => {
                 write!(f, "{nodes} {}", self.byzantine_behaviour())
             }
-            FaultSpec::FlipBit { .. } | FaultSpec::WrongCore { .. } => self.corruption(f),
+            FaultSpec::FlipBit { .. } | FaultSpec::WrongCore { .. } => self.fmt_corruption(f),
             FaultSpec::Correlated { domain, name, of, effect, .. } => {
                 f.write_str(&correlated::label(*domain, (name.as_deref(), of.as_ref()), *effect))
             }
@@ -326,7 +326,7 @@ impl fmt::Display for FaultSpec {
                 f.write_str(&configuration::label(*change, nodes, *every, *guarded))
             }
             FaultSpec::OwnSetting { nodes, switch, on } => {
-                f.write_str(&configuration::turned(nodes, switch.as_deref(), *on))
+                f.write_str(&configuration::own_setting_label(nodes, switch.as_deref(), *on))
             }
             FaultSpec::SoftwareBug { nodes } => write!(f, "software bug in {nodes}"),
             FaultSpec::Surge { factor } => {
@@ -338,7 +338,7 @@ impl fmt::Display for FaultSpec {
                 write!(f, "partition {isolate} from the rest{}", partition_suffix(*kind))
             }
             FaultSpec::After { event, times, fault, .. } => {
-                write!(f, "{fault}, after the {} {}", ordinal(*times), noun(*event))
+                write!(f, "{fault}, after the {} {}", ordinal(*times), trigger_name(*event))
             }
         }
     }
@@ -373,7 +373,7 @@ fn ordinal(times: u32) -> String {
     format!("{times}{suffix}")
 }
 
-fn noun(event: TriggerEvent) -> &'static str {
+fn trigger_name(event: TriggerEvent) -> &'static str {
     match event {
         TriggerEvent::Votes => "vote",
         TriggerEvent::Leads => "election",
@@ -386,11 +386,11 @@ fn noun(event: TriggerEvent) -> &'static str {
     }
 }
 
-fn others(some: Option<&Target>) -> String {
+fn peers_text(some: Option<&Target>) -> String {
     some.map_or_else(|| "half of the other nodes".to_owned(), ToString::to_string)
 }
 
-fn kept(disk: CrashDurability) -> &'static str {
+fn durability_text(disk: CrashDurability) -> &'static str {
     match disk {
         CrashDurability::Durable => "disk intact",
         CrashDurability::UnsyncedLost => "unsynced writes lost",
@@ -414,7 +414,7 @@ mod tests {
 
     #[test]
     fn labels_use_singular_and_plural_forms() {
-        let told = |group: &[u16]| {
+        let labels = |group: &[u16]| {
             let node = Target::Nodes(group.iter().copied().map(Address::Node).collect());
             let (nodes, rate) = (node.clone(), Rate::ppm(200_000));
             let faults = [
@@ -438,7 +438,7 @@ mod tests {
             "n1 n4 drop 20% of their client requests",
         ];
         assert_eq!(
-            (told(&[1]), told(&[1, 4])),
+            (labels(&[1]), labels(&[1, 4])),
             (one.map(str::to_owned), several.map(str::to_owned))
         );
     }

@@ -46,7 +46,7 @@ pub struct FaultMix {
 /// Generates a random fault schedule. The same seed and parameters give the same schedule.
 pub fn storm(seed: u64, fault_mix: &FaultMix) -> Vec<ScheduledFault> {
     let mut strikes: Vec<ScheduledFault> =
-        (0..fault_mix.strikes).map(|k| strike(seed, k, fault_mix)).collect();
+        (0..fault_mix.strikes).map(|k| scheduled_fault(seed, k, fault_mix)).collect();
     strikes.sort_by_key(|strike| (strike.at, strike.until));
     strikes
 }
@@ -68,22 +68,22 @@ pub const STORMY: [&str; 11] = [
 
 /// The random number generator that picks the time, kind and target of one scheduled fault.
 struct FaultRng {
-    chance: KeyedRng,
-    strike: Identity,
+    rng: KeyedRng,
+    identity: Identity,
     draws: u64,
-    led: bool,
+    has_leader: bool,
 }
 
 impl FaultRng {
     /// Returns a random number in `low..=high`.
     fn next_in(&mut self, low: u64, high: u64) -> u64 {
         self.draws += 1;
-        self.chance.number(self.strike.child(self.draws), Purpose::Own, &(low..=high))
+        self.rng.number(self.identity.child(self.draws), Purpose::Own, &(low..=high))
     }
 
     fn node(&mut self, nodes: u16) -> Target {
         match self.next_in(0, 3) {
-            0 if self.led => Target::Leader,
+            0 if self.has_leader => Target::Leader,
             _ => Target::Node(Address::Node(self.next_in(1, u64::from(nodes)) as u16)),
         }
     }
@@ -93,18 +93,18 @@ impl FaultRng {
     }
 }
 
-fn strike(seed: u64, k: u32, fault_mix: &FaultMix) -> ScheduledFault {
-    let strike = Identity(mix(u64::from(k)));
+fn scheduled_fault(seed: u64, k: u32, fault_mix: &FaultMix) -> ScheduledFault {
+    let identity = Identity(mix(u64::from(k)));
     let mut rng = FaultRng {
-        chance: KeyedRng::new(mix(seed ^ 0x5708)),
-        strike,
+        rng: KeyedRng::new(mix(seed ^ 0x5708)),
+        identity,
         draws: 0,
-        led: fault_mix.led,
+        has_leader: fault_mix.led,
     };
-    let room = (fault_mix.until - fault_mix.from).0;
-    let at = fault_mix.from + Span(rng.next_in(0, room * 3 / 4));
+    let window = (fault_mix.until - fault_mix.from).0;
+    let at = fault_mix.from + Span(rng.next_in(0, window * 3 / 4));
     let longest = (fault_mix.until - at).0.max(2);
-    let lasts = Span(rng.next_in(1, longest.min(room / 2).max(1)));
+    let lasts = Span(rng.next_in(1, longest.min(window / 2).max(1)));
     ScheduledFault { at, until: at + lasts, fault: fault_of_class(&mut rng, lasts, fault_mix) }
 }
 
@@ -119,7 +119,7 @@ fn fault_of_class(rng: &mut FaultRng, lasts: Span, fault_mix: &FaultMix) -> Faul
         Some("configuration") => return configuration(rng, fault_mix.nodes),
         Some("silent corruption") => {
             return FaultSpec::FlipBit {
-                node: liar(rng, fault_mix),
+                node: byzantine_node(rng, fault_mix),
                 place: CorruptionSite::Transit,
                 rate: rng.rate(),
             };
@@ -171,15 +171,15 @@ fn configuration(rng: &mut FaultRng, nodes: u16) -> FaultSpec {
 }
 
 /// Picks one of the nodes that may be Byzantine, or n1 if none is listed.
-fn liar(rng: &mut FaultRng, fault_mix: &FaultMix) -> Target {
+fn byzantine_node(rng: &mut FaultRng, fault_mix: &FaultMix) -> Target {
     let last = (fault_mix.liars.len() as u64).saturating_sub(1);
     let drawn = fault_mix.liars.get(rng.next_in(0, last) as usize).copied();
     Target::Node(drawn.unwrap_or(Address::Node(1)))
 }
 
 fn byzantine_fault(rng: &mut FaultRng, fault_mix: &FaultMix) -> FaultSpec {
-    let byzantine = liar(rng, fault_mix);
-    let some = (rng.next_in(0, 1) == 0).then(|| other(rng, &byzantine, fault_mix.nodes));
+    let byzantine = byzantine_node(rng, fault_mix);
+    let some = (rng.next_in(0, 1) == 0).then(|| other_node(rng, &byzantine, fault_mix.nodes));
     match rng.next_in(0, 5) {
         0 => FaultSpec::Equivocate { nodes: byzantine, second: some },
         1 => FaultSpec::Lie { nodes: byzantine, says: LieKind::Contrary, to: some },
@@ -200,7 +200,7 @@ fn fault(rng: &mut FaultRng, lasts: Span, fault_mix: &FaultMix) -> FaultSpec {
         3 => FaultSpec::SendOmission { node, rate: rng.rate() },
         4 => FaultSpec::ReceiveOmission { node, rate: rng.rate() },
         5 => FaultSpec::ChannelOmission {
-            to: other(rng, &node, nodes),
+            to: other_node(rng, &node, nodes),
             from: node,
             rate: rng.rate(),
         },
@@ -213,9 +213,17 @@ fn fault(rng: &mut FaultRng, lasts: Span, fault_mix: &FaultMix) -> FaultSpec {
         9 => FaultSpec::ClockDrift { node, ppm: rng.next_in(0, 400_000) as i32 - 200_000 },
         10 => {
             let by = Span::millis(rng.next_in(1, 300));
-            FaultSpec::SlowLink { to: other(rng, &node, nodes), from: node, by, jitter: Span::ZERO }
+            FaultSpec::SlowLink {
+                to: other_node(rng, &node, nodes),
+                from: node,
+                by,
+                jitter: Span::ZERO,
+            }
         }
-        _ => FaultSpec::Partition { kind: cut(rng), isolate: side(rng, node, nodes) },
+        _ => FaultSpec::Partition {
+            kind: partition_kind(rng),
+            isolate: isolated_side(rng, node, nodes),
+        },
     }
 }
 
@@ -254,13 +262,13 @@ fn disk(rng: &mut FaultRng, fault_mix: &FaultMix) -> CrashDurability {
 }
 
 /// Picks a node other than `node`. Requires at least two nodes.
-fn other(rng: &mut FaultRng, node: &Target, nodes: u16) -> Target {
+fn other_node(rng: &mut FaultRng, node: &Target, nodes: u16) -> Target {
     let drawn = rng.next_in(1, u64::from(nodes)) as u16;
     let taken = *node == Target::Node(Address::Node(drawn));
     Target::Node(Address::Node(if taken { drawn % nodes + 1 } else { drawn }))
 }
 
-fn cut(rng: &mut FaultRng) -> Cut {
+fn partition_kind(rng: &mut FaultRng) -> Cut {
     match rng.next_in(0, 3) {
         0 => Cut::Complete,
         1 => Cut::Partial,
@@ -270,7 +278,7 @@ fn cut(rng: &mut FaultRng) -> Cut {
 }
 
 /// Picks the isolated side of a partition: `node`, or a group of random size.
-fn side(rng: &mut FaultRng, node: Target, nodes: u16) -> Target {
+fn isolated_side(rng: &mut FaultRng, node: Target, nodes: u16) -> Target {
     if nodes < 3 || rng.next_in(0, 1) == 0 {
         return node;
     }

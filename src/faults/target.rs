@@ -8,7 +8,7 @@ use crate::sim::{Address, Choice};
 
 /// The nodes that a fault affects.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(from = "Written", into = "Written")]
+#[serde(from = "SerializedTarget", into = "SerializedTarget")]
 pub enum Target {
     /// Targets the node that is leader at the time of injection. If there is no leader, the fault
     /// waits for one.
@@ -32,7 +32,7 @@ pub enum Target {
 /// The form in which a `Target` is written in scenario files.
 #[derive(Serialize, Deserialize)]
 #[serde(rename = "Target")]
-enum Written {
+enum SerializedTarget {
     Leader,
     NextLeader,
     Node(String),
@@ -43,38 +43,42 @@ enum Written {
     Voters(u16),
 }
 
-impl From<Written> for Target {
-    fn from(written: Written) -> Target {
+impl From<SerializedTarget> for Target {
+    fn from(written: SerializedTarget) -> Target {
         match written {
-            Written::Leader => Target::Leader,
-            Written::NextLeader => Target::NextLeader,
-            Written::All => Target::All,
-            Written::LeaderAnd(others) => Target::Chosen(Choice::LeaderAnd(others)),
-            Written::Followers(count) => Target::Chosen(Choice::Followers(count)),
-            Written::Voters(count) => Target::Chosen(Choice::Voters(count)),
-            Written::Node(name) => name.parse().map_or(Target::Named(vec![name]), Target::Node),
-            Written::Nodes(names) => {
-                let known: Result<Vec<Address>, _> = names.iter().map(|n| n.parse()).collect();
-                known.map_or(Target::Named(names), Target::Nodes)
+            SerializedTarget::Leader => Target::Leader,
+            SerializedTarget::NextLeader => Target::NextLeader,
+            SerializedTarget::All => Target::All,
+            SerializedTarget::LeaderAnd(others) => Target::Chosen(Choice::LeaderAnd(others)),
+            SerializedTarget::Followers(count) => Target::Chosen(Choice::Followers(count)),
+            SerializedTarget::Voters(count) => Target::Chosen(Choice::Voters(count)),
+            SerializedTarget::Node(name) => {
+                name.parse().map_or(Target::Named(vec![name]), Target::Node)
+            }
+            SerializedTarget::Nodes(names) => {
+                let addresses: Result<Vec<Address>, _> = names.iter().map(|n| n.parse()).collect();
+                addresses.map_or(Target::Named(names), Target::Nodes)
             }
         }
     }
 }
 
-impl From<Target> for Written {
-    fn from(target: Target) -> Written {
+impl From<Target> for SerializedTarget {
+    fn from(target: Target) -> SerializedTarget {
         match target {
-            Target::Leader => Written::Leader,
-            Target::NextLeader => Written::NextLeader,
-            Target::All => Written::All,
-            Target::Chosen(Choice::LeaderAnd(others)) => Written::LeaderAnd(others),
-            Target::Chosen(Choice::Followers(count)) => Written::Followers(count),
-            Target::Chosen(Choice::Voters(count)) => Written::Voters(count),
-            Target::Node(node) => Written::Node(node.to_string()),
-            Target::Nodes(nodes) => Written::Nodes(nodes.iter().map(ToString::to_string).collect()),
+            Target::Leader => SerializedTarget::Leader,
+            Target::NextLeader => SerializedTarget::NextLeader,
+            Target::All => SerializedTarget::All,
+            Target::Chosen(Choice::LeaderAnd(others)) => SerializedTarget::LeaderAnd(others),
+            Target::Chosen(Choice::Followers(count)) => SerializedTarget::Followers(count),
+            Target::Chosen(Choice::Voters(count)) => SerializedTarget::Voters(count),
+            Target::Node(node) => SerializedTarget::Node(node.to_string()),
+            Target::Nodes(nodes) => {
+                SerializedTarget::Nodes(nodes.iter().map(ToString::to_string).collect())
+            }
             Target::Named(names) => match <[String; 1]>::try_from(names) {
-                Ok([name]) => Written::Node(name),
-                Err(names) => Written::Nodes(names),
+                Ok([name]) => SerializedTarget::Node(name),
+                Err(names) => SerializedTarget::Nodes(names),
             },
         }
     }

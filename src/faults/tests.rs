@@ -22,11 +22,11 @@ fn every_variant_builds_a_valid_fault_with_a_plan() {
                 assert_eq!(super::variant(&spec).name, variant.name);
                 assert_eq!(super::class(&spec).digit, class.digit, "{}", variant.name);
                 assert_eq!(check(&spec, 5), Ok(()), "{}", variant.name);
-                let strikes_nodes = variant.takes != [TargetKind::Clients];
-                assert_eq!(spec.target(), Some(&target).filter(|_| strikes_nodes));
+                let targets_nodes = variant.takes != [TargetKind::Clients];
+                assert_eq!(spec.target(), Some(&target).filter(|_| targets_nodes));
                 assert!(!plan(&spec, 5).steps.is_empty(), "{}", variant.name);
                 let named = spec.to_string().contains(&target.to_string());
-                assert_eq!(named, strikes_nodes, "{spec}");
+                assert_eq!(named, targets_nodes, "{spec}");
             }
         }
     }
@@ -48,8 +48,8 @@ fn keys_and_names_are_unique() {
 
 #[test]
 fn every_primitive_waits_for_the_next_leader() {
-    let strikes_nodes = |variant: &&Variant| variant.takes != [TargetKind::Clients];
-    for variant in FAULTS.iter().flat_map(|class| class.variants).filter(strikes_nodes) {
+    let targets_nodes = |variant: &&Variant| variant.takes != [TargetKind::Clients];
+    for variant in FAULTS.iter().flat_map(|class| class.variants).filter(targets_nodes) {
         let next = plan(&(variant.make)(&Target::NextLeader, 5), 5);
         assert!(
             next.steps.iter().all(|(cue, _)| *cue == StartCondition::OnLeader),

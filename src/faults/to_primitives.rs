@@ -41,7 +41,7 @@ pub fn plan(spec: &FaultSpec, nodes: u16) -> Plan {
         FaultSpec::GrayContent { node, keys, content } => gray::content(node, *keys, *content),
         FaultSpec::GrayLink { node, rate } => gray::link(node, *rate),
         FaultSpec::Equivocate { nodes, second } => byzantine::equivocate(nodes, second.as_ref()),
-        FaultSpec::Lie { nodes, says, to } => byzantine::tell(nodes, *says, to.as_ref()),
+        FaultSpec::Lie { nodes, says, to } => byzantine::alter_messages(nodes, *says, to.as_ref()),
         FaultSpec::Withhold { nodes, from } => byzantine::withhold(nodes, from.as_ref()),
         FaultSpec::Replay { nodes, rate } => byzantine::replay(nodes, *rate),
         FaultSpec::FlipBit { node, place, rate } => silent_corruption::plan(node, *place, *rate),
@@ -55,7 +55,7 @@ pub fn plan(spec: &FaultSpec, nodes: u16) -> Plan {
             configuration::plan(*change, at, (*every, *guarded), nodes)
         }
         FaultSpec::OwnSetting { nodes, switch, on } => {
-            configuration::turn(nodes, switch.clone(), *on)
+            configuration::own_setting_plan(nodes, switch.clone(), *on)
         }
         FaultSpec::SoftwareBug { nodes } => super::classes::software_bug::plan(nodes),
         FaultSpec::Surge { factor } => overload::surge(*factor),
@@ -71,18 +71,18 @@ pub fn plan(spec: &FaultSpec, nodes: u16) -> Plan {
 
 /// Returns when a fault on this target starts: at the next election if the target is the next
 /// leader, otherwise immediately.
-pub(super) fn cue(target: &Target) -> StartCondition {
+pub(super) fn start_condition(target: &Target) -> StartCondition {
     if *target == Target::NextLeader { StartCondition::OnLeader } else { StartCondition::NOW }
 }
 
 /// Returns when a fault on a link starts: at the next election if either end is the next leader,
 /// otherwise immediately.
-pub(super) fn either(from: &Target, to: &Target) -> StartCondition {
-    cue(from).max(cue(to))
+pub(super) fn link_start_condition(from: &Target, to: &Target) -> StartCondition {
+    start_condition(from).max(start_condition(to))
 }
 
 /// Returns the addresses that a target lists, or `None` if it must be resolved at run time.
-pub(super) fn members(target: &Target) -> Option<&[Address]> {
+pub(super) fn listed_addresses(target: &Target) -> Option<&[Address]> {
     match target {
         Target::Leader
         | Target::NextLeader
@@ -95,12 +95,11 @@ pub(super) fn members(target: &Target) -> Option<&[Address]> {
 }
 
 /// Converts a target to the node selector of a primitive.
-pub(super) fn whom(target: &Target) -> NodeSelector {
+pub(super) fn node_selector(target: &Target) -> NodeSelector {
     match target {
         Target::All => NodeSelector::Nodes,
         Target::Chosen(choice) => NodeSelector::Chosen(*choice),
-        _ => {
-            members(target).map_or(NodeSelector::Leader, |nodes| NodeSelector::Only(nodes.to_vec()))
-        }
+        _ => listed_addresses(target)
+            .map_or(NodeSelector::Leader, |nodes| NodeSelector::Only(nodes.to_vec())),
     }
 }

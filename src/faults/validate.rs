@@ -90,12 +90,14 @@ pub fn check(spec: &FaultSpec, nodes: u16) -> Result<(), Wrong> {
             target("node", node, nodes)?;
             leak(*latent, *gray, *delay)
         }
-        FaultSpec::Equivocate { nodes: liars, second } => {
-            check_byzantine(liars, "second", second.as_ref(), nodes)
+        FaultSpec::Equivocate { nodes: byzantine_nodes, second } => {
+            check_byzantine(byzantine_nodes, "second", second.as_ref(), nodes)
         }
-        FaultSpec::Lie { nodes: liars, to, .. } => check_byzantine(liars, "to", to.as_ref(), nodes),
-        FaultSpec::Withhold { nodes: liars, from } => {
-            check_byzantine(liars, "from", from.as_ref(), nodes)
+        FaultSpec::Lie { nodes: byzantine_nodes, to, .. } => {
+            check_byzantine(byzantine_nodes, "to", to.as_ref(), nodes)
+        }
+        FaultSpec::Withhold { nodes: byzantine_nodes, from } => {
+            check_byzantine(byzantine_nodes, "from", from.as_ref(), nodes)
         }
         FaultSpec::Replay { nodes: at, rate } => target("nodes", at, nodes).and(check_rate(*rate)),
         FaultSpec::FlipBit { node, place, rate } => {
@@ -106,8 +108,8 @@ pub fn check(spec: &FaultSpec, nodes: u16) -> Result<(), Wrong> {
         FaultSpec::OwnSetting { nodes: at, .. } | FaultSpec::SoftwareBug { nodes: at } => {
             target("nodes", at, nodes)
         }
-        FaultSpec::Surge { factor } => within("factor", *factor, 2, SURGE_MAX),
-        FaultSpec::Burst { calls } => within("calls", *calls, 1, BURST_MAX),
+        FaultSpec::Surge { factor } => check_range("factor", *factor, 2, SURGE_MAX),
+        FaultSpec::Burst { calls } => check_range("calls", *calls, 1, BURST_MAX),
         FaultSpec::Partition { kind, isolate } => partition(*kind, isolate, nodes),
         FaultSpec::After { times, lasts, fault, .. } => {
             check_trigger((*times, *lasts), fault, nodes)
@@ -130,7 +132,7 @@ fn check_trigger(
     fault: &FaultSpec,
     nodes: u16,
 ) -> Result<(), Wrong> {
-    within("times", times, 1, TIMES_MAX)?;
+    check_range("times", times, 1, TIMES_MAX)?;
     lasts.map_or(Ok(()), |lasts| check_duration("lasts", lasts, Span::LONGEST))?;
     let alone = !matches!(fault, FaultSpec::After { .. });
     let message = "`After` cannot be nested";
@@ -154,7 +156,7 @@ fn check_multi_node(spec: &FaultSpec, nodes: u16) -> Result<(), Wrong> {
         FaultSpec::Config { change, nodes: at, every, .. } => {
             target("nodes", at, nodes)?;
             if let Change::SlowTimers(factor) = change {
-                within("change", *factor, 2, TIMERS_MAX)?;
+                check_range("change", *factor, 2, TIMERS_MAX)?;
             }
             every.map_or(Ok(()), |every| check_duration("every", every, Span::secs(600)))
         }
@@ -220,7 +222,7 @@ fn check_byzantine(
     audience.map_or(Ok(()), |some| target(field, some, nodes))
 }
 
-fn within(field: &'static str, found: u32, low: u32, high: u32) -> Result<(), Wrong> {
+fn check_range(field: &'static str, found: u32, low: u32, high: u32) -> Result<(), Wrong> {
     let message = format!("`{found}` is out of range");
     let expected = format!("a whole number from {low} to {high}");
     require((low..=high).contains(&found), field, &message, &expected)
@@ -246,16 +248,20 @@ fn check_rate(rate: Rate) -> Result<(), Wrong> {
 }
 
 fn target(field: &'static str, target: &Target, nodes: u16) -> Result<(), Wrong> {
-    each(field, target, |who| member(who, nodes))
+    check_addresses(field, target, |address| member(address, nodes))
 }
 
 /// Validates one end of a link, which may also be a client or a monitor.
-fn end(field: &'static str, target: &Target, nodes: u16) -> Result<(), Wrong> {
-    each(field, target, |who| if who.is_node() { member(who, nodes) } else { Ok(()) })
+fn check_link_end(field: &'static str, target: &Target, nodes: u16) -> Result<(), Wrong> {
+    check_addresses(
+        field,
+        target,
+        |address| if address.is_node() { member(address, nodes) } else { Ok(()) },
+    )
 }
 
 /// Calls `check` on each address that `target` lists, and also rejects empty groups and duplicates.
-fn each(
+fn check_addresses(
     field: &'static str,
     target: &Target,
     check: impl Fn(Address) -> Result<(), (String, String)>,
@@ -266,7 +272,7 @@ fn each(
         Target::Chosen(choice) => {
             let (Choice::LeaderAnd(count) | Choice::Followers(count) | Choice::Voters(count)) =
                 *choice;
-            within(field, u32::from(count), 1, 1_000)
+            check_range(field, u32::from(count), 1, 1_000)
         }
         Target::Named(names) => {
             let found = names.iter().position(|name| name.parse::<Address>().is_err());
@@ -291,9 +297,9 @@ fn each(
             let mut seen = BTreeSet::new();
             for (k, node) in group.iter().enumerate() {
                 let twice = || (format!("`{node}` is named twice"), "each node once".to_string());
-                let known = check(*node);
+                let validity = check(*node);
                 let fresh = if seen.insert(*node) { Ok(()) } else { Err(twice()) };
-                known.and(fresh).map_err(|(message, expected)| Wrong {
+                validity.and(fresh).map_err(|(message, expected)| Wrong {
                     field,
                     member: Some(k),
                     names_a_node: false,
@@ -306,19 +312,19 @@ fn each(
     }
 }
 
-fn member(who: Address, nodes: u16) -> Result<(), (String, String)> {
+fn member(address: Address, nodes: u16) -> Result<(), (String, String)> {
     let expected = || format!("a node from n1 to n{nodes}");
-    match who {
+    match address {
         Address::Node(k) if (1..=nodes).contains(&k) => Ok(()),
-        Address::Node(_) => Err((format!("there is no node `{who}`"), expected())),
-        Address::Client(_) => Err((format!("`{who}` is a client, not a node"), expected())),
-        Address::Monitor(_) => Err((format!("`{who}` is a monitor, not a node"), expected())),
+        Address::Node(_) => Err((format!("there is no node `{address}`"), expected())),
+        Address::Client(_) => Err((format!("`{address}` is a client, not a node"), expected())),
+        Address::Monitor(_) => Err((format!("`{address}` is a monitor, not a node"), expected())),
     }
 }
 
 fn link(from: &Target, to: &Target, nodes: u16) -> Result<(), Wrong> {
-    end("from", from, nodes)?;
-    end("to", to, nodes)?;
+    check_link_end("from", from, nodes)?;
+    check_link_end("to", to, nodes)?;
     let single = !matches!(to, Target::Nodes(_));
     let message = "a node has no link to itself";
     require(!(single && from == to), "to", message, "a node other than the sender")?;
@@ -330,7 +336,7 @@ fn link(from: &Target, to: &Target, nodes: u16) -> Result<(), Wrong> {
 fn partition(kind: Cut, isolate: &Target, nodes: u16) -> Result<(), Wrong> {
     target("isolate", isolate, nodes)?;
     let all = if *isolate == Target::All { usize::from(nodes) } else { 1 };
-    let named = super::to_primitives::members(isolate).map_or(all, <[Address]>::len);
+    let named = super::to_primitives::listed_addresses(isolate).map_or(all, <[Address]>::len);
     let message = "the other side of the partition is empty";
     let expected = format!("fewer than all {nodes} nodes");
     require(named < usize::from(nodes), "isolate", message, &expected)?;

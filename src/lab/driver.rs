@@ -64,16 +64,16 @@ impl Driver {
     }
 
     /// Replaces the pending inputs, keeping those already applied.
-    pub fn plan(&mut self, to_come: impl IntoIterator<Item = TimedInput>) {
+    pub fn plan(&mut self, pending: impl IntoIterator<Item = TimedInput>) {
         let mut journal = self.journal[..self.applied].to_vec();
-        journal.extend(to_come);
-        journal[self.applied..].sort_by_key(|placed| placed.at);
+        journal.extend(pending);
+        journal[self.applied..].sort_by_key(|timed_input| timed_input.at);
         self.journal = Arc::new(journal);
     }
 
     /// Returns the time of the next step, or `None` if no events or inputs remain.
     pub fn next_at(&self) -> Option<Instant> {
-        let input = self.journal.get(self.applied).map(|placed| placed.at);
+        let input = self.journal.get(self.applied).map(|timed_input| timed_input.at);
         match (input, self.world.next_at()) {
             (Some(input), Some(event)) => Some(input.min(event)),
             (input, event) => input.or(event),
@@ -82,11 +82,13 @@ impl Driver {
 
     /// Advances the simulation until a step produces a trace record or applies an input, but not
     /// beyond the time `until`. Returns whether any step was taken.
-    pub(crate) fn stride(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
+    pub(crate) fn advance_to_record(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
         // Run events only up to just before the next input, because an input is applied before the
         // events of the same instant.
         let events_until = match self.journal.get(self.applied) {
-            Some(placed) => placed.at.0.checked_sub(1).map(|before| until.min(Instant(before))),
+            Some(timed_input) => {
+                timed_input.at.0.checked_sub(1).map(|before| until.min(Instant(before)))
+            }
             None => Some(until),
         };
         let moves = events_until.map_or(0, |until| self.world.advance_to_record(until, sink));
@@ -99,14 +101,14 @@ impl Driver {
         loop {
             let event = self.world.next_at();
             let input = self.journal.get(self.applied);
-            if let Some(placed) = input.filter(|p| event.is_none_or(|event| p.at <= event)) {
-                if placed.at > until {
+            if let Some(timed_input) = input.filter(|p| event.is_none_or(|event| p.at <= event)) {
+                if timed_input.at > until {
                     return false;
                 }
                 // An input scheduled while the run was paused may be slightly in the past. Apply it
                 // now, so that time never goes backwards.
-                let at = placed.at.max(self.world.now());
-                self.world.apply(at, &placed.input, sink);
+                let at = timed_input.at.max(self.world.now());
+                self.world.apply(at, &timed_input.input, sink);
                 self.applied += 1;
                 self.moves += 1;
                 return true;

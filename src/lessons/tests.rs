@@ -11,7 +11,7 @@ fn all() -> impl Iterator<Item = (usize, &'static str, Lesson)> {
 }
 
 fn picture(lesson: &Lesson, step: &LessonStep) -> Picture {
-    step.figure().0.or(lesson.picture).unwrap_or_default()
+    step.picture_and_measures().0.or(lesson.picture).unwrap_or_default()
 }
 
 #[test]

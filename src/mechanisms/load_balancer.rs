@@ -32,26 +32,35 @@ pub enum Balancer {
 pub struct LoadBalancer {
     first: u16,
     count: u16,
-    keep: Rate,
+    panic_threshold: Rate,
     /// The instances that are out of rotation because they are considered unhealthy.
     out: BTreeSet<Address>,
     /// Index of the most recently selected instance.
-    turn: u16,
+    last_selected: u16,
     policy: Balancer,
     /// The instances that are not currently endpoints of the service, because they are restarting
     /// or an autoscaler has not added them. They are never selected, even if all others are
     /// unhealthy.
     absent: BTreeSet<Address>,
     /// The number of outstanding requests to each instance. Not tracked for round robin.
-    open: BTreeMap<Address, u32>,
+    outstanding: BTreeMap<Address, u32>,
 }
 
 impl LoadBalancer {
     /// Creates a balancer over `count` nodes starting at `first`, all in rotation. If the fraction
     /// in rotation falls below `panic_threshold`, all instances are used regardless of health.
-    pub fn new(first: u16, count: u16, keep: Rate) -> LoadBalancer {
-        let (out, policy, absent, open) = Default::default();
-        LoadBalancer { first, count, keep, out, turn: 0, policy, absent, open }
+    pub fn new(first: u16, count: u16, panic_threshold: Rate) -> LoadBalancer {
+        let (out, policy, absent, outstanding) = Default::default();
+        LoadBalancer {
+            first,
+            count,
+            panic_threshold,
+            out,
+            last_selected: 0,
+            policy,
+            absent,
+            outstanding,
+        }
     }
 
     /// Sets the balancing policy, and registers only the first `present` instances as endpoints.
@@ -63,7 +72,7 @@ impl LoadBalancer {
     /// instances.
     #[must_use]
     pub fn from(mut self, place: u64) -> LoadBalancer {
-        self.turn = (place % u64::from(self.count.max(1))) as u16;
+        self.last_selected = (place % u64::from(self.count.max(1))) as u16;
         self
     }
 
@@ -83,41 +92,41 @@ impl LoadBalancer {
     }
 
     /// Removes an instance from rotation. Returns whether it was in rotation.
-    pub fn leave(&mut self, copy: Address) -> bool {
-        !self.absent.contains(&copy) && self.out.insert(copy)
+    pub fn leave(&mut self, instance: Address) -> bool {
+        !self.absent.contains(&instance) && self.out.insert(instance)
     }
 
     /// Deregisters an instance, so that it is never selected until `join` is called for it.
-    pub(crate) fn remove(&mut self, copy: Address) {
-        self.absent.insert(copy);
+    pub(crate) fn remove(&mut self, instance: Address) {
+        self.absent.insert(instance);
     }
 
     /// Returns an instance to rotation. Returns whether it was out of rotation.
-    pub fn join(&mut self, copy: Address) -> bool {
-        self.absent.remove(&copy);
-        self.out.remove(&copy)
+    pub fn join(&mut self, instance: Address) -> bool {
+        self.absent.remove(&instance);
+        self.out.remove(&instance)
     }
 
     /// Lists the instances that may be selected, starting after the most recently selected one.
     fn candidates(&self) -> impl Iterator<Item = Address> + '_ {
         let present = usize::from(self.count) - self.absent.len();
-        let least = present as u64 * u64::from(self.keep.as_ppm());
+        let least = present as u64 * u64::from(self.panic_threshold.as_ppm());
         let enough = self.ready() as u64 * 1_000_000 >= least && self.ready() > 0;
-        let panics = !enough && self.keep > Rate::NEVER;
+        let panics = !enough && self.panic_threshold > Rate::NEVER;
         let in_turn = (1..=self.count)
-            .map(|step| Address::Node(self.first + (self.turn + step) % self.count));
+            .map(|step| Address::Node(self.first + (self.last_selected + step) % self.count));
         in_turn.filter(move |it| !self.absent.contains(it) && (panics || !self.out.contains(it)))
     }
 
-    fn take_turn(&mut self, copy: Address) {
-        self.turn = copy.index() as u16 + 1 - self.first;
+    fn mark_selected(&mut self, instance: Address) {
+        self.last_selected = instance.index() as u16 + 1 - self.first;
     }
 
     /// Selects the next instance in round-robin order, skipping `avoid` if there is an alternative.
     /// Returns `None` if no instance is available.
-    pub fn next(&mut self, not: Option<Address>) -> Option<Address> {
-        let other = self.candidates().find(|copy| Some(*copy) != not);
-        other.inspect(|copy| self.take_turn(*copy)).or_else(|| self.candidates().next())
+    pub fn next(&mut self, avoid: Option<Address>) -> Option<Address> {
+        let other = self.candidates().find(|instance| Some(*instance) != avoid);
+        other.inspect(|instance| self.mark_selected(*instance)).or_else(|| self.candidates().next())
     }
 
     /// Selects an instance that the circuit breaker allows, skipping `avoid` if there is an
@@ -125,42 +134,44 @@ impl LoadBalancer {
     /// `finished` when the request ends.
     pub(crate) fn select(
         &mut self,
-        not: Option<Address>,
+        avoid: Option<Address>,
         (breaker, now): (&mut Breaker, Instant),
         draw: impl FnOnce(u64) -> u64,
     ) -> Result<Address, CallFailure> {
-        let mut is_allowed = |copy: &Address| breaker.asks(*copy, now) != Says::Refuses;
+        let mut is_allowed = |instance: &Address| breaker.asks(*instance, now) != Says::Refuses;
         if self.policy == Balancer::RoundRobin {
             for _ in 0..self.ready().max(1) {
-                let copy = self.next(not).ok_or(CallFailure::NoInstance)?;
-                if is_allowed(&copy) {
-                    return Ok(copy);
+                let instance = self.next(avoid).ok_or(CallFailure::NoInstance)?;
+                if is_allowed(&instance) {
+                    return Ok(instance);
                 }
             }
             return Err(CallFailure::BreakerOpen);
         }
-        let (mut best, last): (Vec<_>, Vec<_>) = self.candidates().partition(|it| Some(*it) != not);
+        let (mut best, last): (Vec<_>, Vec<_>) =
+            self.candidates().partition(|it| Some(*it) != avoid);
         match (self.policy, best.len()) {
             (_, 0) if last.is_empty() => return Err(CallFailure::NoInstance),
             (Balancer::Random, count @ 2..) => best.rotate_left(draw(count as u64) as usize),
-            _ => best.sort_by_key(|copy| self.open.get(copy).copied().unwrap_or(0)),
+            _ => best.sort_by_key(|instance| self.outstanding.get(instance).copied().unwrap_or(0)),
         }
-        let copy = best.into_iter().chain(last).find(is_allowed).ok_or(CallFailure::BreakerOpen)?;
-        self.take_turn(copy);
-        *self.open.entry(copy).or_default() += 1;
-        Ok(copy)
+        let instance =
+            best.into_iter().chain(last).find(is_allowed).ok_or(CallFailure::BreakerOpen)?;
+        self.mark_selected(instance);
+        *self.outstanding.entry(instance).or_default() += 1;
+        Ok(instance)
     }
 
     /// Records that a request to an instance has been answered or abandoned.
-    pub(crate) fn finished(&mut self, copy: Address) {
-        if let Some(open) = self.open.get_mut(&copy) {
+    pub(crate) fn finished(&mut self, instance: Address) {
+        if let Some(open) = self.outstanding.get_mut(&instance) {
             *open = open.saturating_sub(1);
         }
     }
 
     /// Resets the count of outstanding requests to zero for every instance.
     pub(crate) fn forget_requests(&mut self) {
-        self.open.clear();
+        self.outstanding.clear();
     }
 }
 
@@ -168,32 +179,32 @@ impl LoadBalancer {
 mod tests {
     use super::*;
 
-    fn asked(copies: &mut LoadBalancer, times: usize) -> Vec<u16> {
-        (0..times).filter_map(|_| copies.next(None)?.node()).collect()
+    fn selections(balancer: &mut LoadBalancer, times: usize) -> Vec<u16> {
+        (0..times).filter_map(|_| balancer.next(None)?.node()).collect()
     }
 
     #[test]
     fn round_robin_skips_unhealthy_instances() {
-        let mut copies = LoadBalancer::new(4, 3, Rate::NEVER);
-        assert_eq!(asked(&mut copies, 4), [5, 6, 4, 5]);
-        assert!(copies.leave(Address::Node(6)) && !copies.leave(Address::Node(6)));
-        assert_eq!(asked(&mut copies, 3), [4, 5, 4]);
-        assert_eq!(copies.next(Some(Address::Node(5))), Some(Address::Node(4)), "another one");
-        copies.all().for_each(|copy| {
-            copies.leave(copy);
+        let mut balancer = LoadBalancer::new(4, 3, Rate::NEVER);
+        assert_eq!(selections(&mut balancer, 4), [5, 6, 4, 5]);
+        assert!(balancer.leave(Address::Node(6)) && !balancer.leave(Address::Node(6)));
+        assert_eq!(selections(&mut balancer, 3), [4, 5, 4]);
+        assert_eq!(balancer.next(Some(Address::Node(5))), Some(Address::Node(4)), "another one");
+        balancer.all().for_each(|instance| {
+            balancer.leave(instance);
         });
-        assert_eq!(copies.next(None), None);
-        assert!(copies.join(Address::Node(6)));
-        assert_eq!(copies.next(Some(Address::Node(6))), Some(Address::Node(6)), "the only one");
+        assert_eq!(balancer.next(None), None);
+        assert!(balancer.join(Address::Node(6)));
+        assert_eq!(balancer.next(Some(Address::Node(6))), Some(Address::Node(6)), "the only one");
     }
 
     #[test]
     fn all_instances_are_used_below_the_panic_threshold() {
-        let mut copies = LoadBalancer::new(1, 4, Rate::ppm(500_000));
-        copies.leave(Address::Node(1));
-        copies.leave(Address::Node(2));
-        assert_eq!(asked(&mut copies, 3), [3, 4, 3], "half is enough");
-        copies.leave(Address::Node(3));
-        assert_eq!(asked(&mut copies, 4), [4, 1, 2, 3]);
+        let mut balancer = LoadBalancer::new(1, 4, Rate::ppm(500_000));
+        balancer.leave(Address::Node(1));
+        balancer.leave(Address::Node(2));
+        assert_eq!(selections(&mut balancer, 3), [3, 4, 3], "half is enough");
+        balancer.leave(Address::Node(3));
+        assert_eq!(selections(&mut balancer, 4), [4, 1, 2, 3]);
     }
 }

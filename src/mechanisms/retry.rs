@@ -118,7 +118,7 @@ pub struct Budget {
     /// Whether the budget is enforced.
     pub on: bool,
     /// Tokens that each new request adds to the retry budget.
-    earned: u32,
+    tokens_per_request: u32,
     tokens: u32,
 }
 
@@ -143,7 +143,7 @@ impl Retry {
             jitters,
             budget: Budget {
                 on: budgeted,
-                earned: u32::from(percent) * (COST / 100),
+                tokens_per_request: u32::from(percent) * (COST / 100),
                 tokens: COST * RESERVE_TRIES,
             },
             limits: Arc::default(),
@@ -154,13 +154,13 @@ impl Retry {
     pub(crate) fn limited(spec: RetrySpec, budget: Option<Rate>, limits: RetryLimits) -> Retry {
         let mut retry =
             Retry { limits: Arc::new(limits), ..Retry::new(spec, 0, (true, budget.is_some())) };
-        retry.budget.earned = budget.map_or(0, Rate::as_ppm);
+        retry.budget.tokens_per_request = budget.map_or(0, Rate::as_ppm);
         retry
     }
 
     /// Decides whether to retry a service call that failed with `why` after `tried` attempts, and
     /// returns the range of the retry delay if so. `left` is the time until the call's deadline.
-    pub(crate) fn after(
+    pub(crate) fn retry_delay(
         &mut self,
         tried: u16,
         why: CallFailure,
@@ -194,7 +194,7 @@ impl Retry {
     /// Records a new request, which adds tokens to the budget.
     pub fn called(&mut self) {
         let full = COST * RESERVE_TRIES;
-        self.budget.tokens = (self.budget.tokens + self.budget.earned).min(full);
+        self.budget.tokens = (self.budget.tokens + self.budget.tokens_per_request).min(full);
     }
 
     /// Charges the budget for a retry after `tried` attempts, and returns the range from which to

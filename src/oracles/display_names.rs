@@ -81,27 +81,35 @@ pub(crate) struct Headline {
     /// Priority among simultaneous violations in the same `group`. The lowest rank is shown.
     pub(crate) rank: u8,
     /// The headline's text, in capitals and at most twelve characters long.
-    pub(crate) word: &'static str,
+    pub(crate) text: &'static str,
     /// What the violation means for users of the system.
-    pub(crate) means: &'static str,
+    pub(crate) explanation: &'static str,
 }
 
 #[expect(clippy::unnecessary_wraps, reason = "they initialise `Property::headline`")]
 impl Headline {
-    pub(crate) const fn safety(rank: u8, word: &'static str, means: &'static str) -> Option<Self> {
-        Some(Headline { group: HeadlineGroup::Safety, rank, word, means })
+    pub(crate) const fn safety(
+        rank: u8,
+        text: &'static str,
+        explanation: &'static str,
+    ) -> Option<Self> {
+        Some(Headline { group: HeadlineGroup::Safety, rank, text, explanation })
     }
 
-    pub(crate) const fn ongoing(rank: u8, word: &'static str, means: &'static str) -> Option<Self> {
-        Some(Headline { group: HeadlineGroup::Ongoing, rank, word, means })
+    pub(crate) const fn ongoing(
+        rank: u8,
+        text: &'static str,
+        explanation: &'static str,
+    ) -> Option<Self> {
+        Some(Headline { group: HeadlineGroup::Ongoing, rank, text, explanation })
     }
 
     pub(crate) const fn detector(
         rank: u8,
-        word: &'static str,
-        means: &'static str,
+        text: &'static str,
+        explanation: &'static str,
     ) -> Option<Self> {
-        Some(Headline { group: HeadlineGroup::Detector, rank, word, means })
+        Some(Headline { group: HeadlineGroup::Detector, rank, text, explanation })
     }
 }
 
@@ -131,7 +139,7 @@ impl Names {
 
 /// Returns the display names of the property `id`. For an unknown property, the id serves as every
 /// name.
-pub(crate) fn of(id: &'static str) -> Names {
+pub(crate) fn for_property(id: &'static str) -> Names {
     let unknown = Names { id, guarantee: id, violation: id, class: None };
     all().find(|names| names.id == id).unwrap_or(unknown)
 }
@@ -154,7 +162,7 @@ pub(crate) fn as_error(id: &'static str) -> &'static str {
         // error inside the node instead.
         "gray failure" => "undetected errors",
         "overloaded" => "saturation",
-        id => of(id).violation,
+        id => for_property(id).violation,
     }
 }
 

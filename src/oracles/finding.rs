@@ -229,7 +229,7 @@ impl Verdict {
 
 /// Formats a measured duration, rounded down to a few digits: `312 ms`, `2.1 s`.
 pub(crate) fn in_millis(span: Span) -> String {
-    over(span, Span::ZERO)
+    format_over_bound(span, Span::ZERO)
 }
 
 /// Formats a duration without rounding it: `250 ms`, `1.25 s`. Use this for limits, which must be
@@ -243,7 +243,7 @@ pub(crate) fn exact(span: Span) -> String {
 
 /// Formats a duration with enough digits to show that it exceeds `bound`, such as `250.4 ms` for a
 /// bound of 250 ms.
-pub(crate) fn over(value: Span, bound: Span) -> String {
+pub(crate) fn format_over_bound(value: Span, bound: Span) -> String {
     let steps: &[u64] = match value.0 {
         ..1_000_000 => &[1_000, 100, 10],
         1_000_000..10_000_000 => &[100_000, 10_000, 1_000, 100, 10],
@@ -255,7 +255,7 @@ pub(crate) fn over(value: Span, bound: Span) -> String {
 
 /// Formats a latency together with the SLO: `261 ms (SLO 250 ms)`.
 pub(crate) fn against_slo(latency: Span, slo: Span) -> String {
-    format!("{} (SLO {})", over(latency, slo), exact(slo))
+    format!("{} (SLO {})", format_over_bound(latency, slo), exact(slo))
 }
 
 /// Formats a count with a noun whose plural ends in s: `1 write`, `2 writes`.
@@ -265,7 +265,7 @@ pub(crate) fn counted(count: impl fmt::Display + TryInto<u8> + Copy, noun: &str)
 }
 
 /// Describes a log entry: `c1#7`, `a no-op` or `a membership change`.
-pub(super) fn in_words(slot: Slot) -> String {
+pub(super) fn describe_entry(slot: Slot) -> String {
     match call_of(slot.value) {
         // Real clients never reach serial numbers this high, so a Byzantine node forged the
         // request.
@@ -300,9 +300,12 @@ mod tests {
     fn a_request_is_recovered_from_its_key() {
         let call = CallId { client: Address::Client(3), serial: 70_000, attempt: 2 };
         assert_eq!(call_of(call.key()), Some((call.client, call.serial)));
-        assert_eq!(in_words(Slot { epoch: 1, value: call.key(), content: 7 }), call.to_string());
-        assert_eq!(in_words(Slot::no_op(1)), "a no-op");
-        assert_eq!(in_words(Slot { content: 7, ..Slot::no_op(1) }), "a membership change");
+        assert_eq!(
+            describe_entry(Slot { epoch: 1, value: call.key(), content: 7 }),
+            call.to_string()
+        );
+        assert_eq!(describe_entry(Slot::no_op(1)), "a no-op");
+        assert_eq!(describe_entry(Slot { content: 7, ..Slot::no_op(1) }), "a membership change");
         let probe = CallId { client: Address::Monitor(3), ..call };
         assert_eq!(call_of(probe.key()), Some((probe.client, call.serial)));
     }
@@ -320,6 +323,6 @@ mod tests {
         assert_eq!(in_millis(Span(312_045)), "312 ms");
         assert_eq!(against_slo(Span(250_400), slo), "250.4 ms (SLO 250 ms)");
         assert_eq!(against_slo(Span(250_001), slo), "250.001 ms (SLO 250 ms)");
-        assert_eq!(over(Span(2_030_000), Span::secs(2)), "2.03 s");
+        assert_eq!(format_over_bound(Span(2_030_000), Span::secs(2)), "2.03 s");
     }
 }

@@ -99,7 +99,7 @@ pub(crate) struct HarmLog {
     slo: Span,
     /// The mean latency before the first fault. If set, as for service graphs, a response is slow
     /// only if it exceeds both the SLO and ten times this mean.
-    usual: Option<UsualLatency>,
+    usual_latency: Option<UsualLatency>,
     open: BTreeMap<Request, Instant>,
     entries: Vec<Entry>,
     /// In a service graph, the number of requests that were overdue and still pending when the run
@@ -116,11 +116,11 @@ impl HarmLog {
     pub const WHOLE_RUN: (Instant, Instant) = (Instant::ZERO, Instant(u64::MAX));
 
     pub fn new(slo: Span, is_relative: bool) -> HarmLog {
-        let usual = is_relative.then(UsualLatency::default);
+        let usual_latency = is_relative.then(UsualLatency::default);
         let (open, entries) = Default::default();
         HarmLog {
             slo,
-            usual,
+            usual_latency,
             open,
             entries,
             unfinished: 0,
@@ -136,7 +136,7 @@ impl HarmLog {
         self.entries.extend(violations.map(|harm| Entry { harm, began: ended, ended }));
         let (call, outcome) = match record.what {
             EventKind::Pulled { .. } => {
-                return self.usual.iter_mut().for_each(UsualLatency::freeze);
+                return self.usual_latency.iter_mut().for_each(UsualLatency::freeze);
             }
             EventKind::Client(ClientReport::Called { call, .. })
                 if matches!(call.client, Address::Client(_)) =>
@@ -155,16 +155,18 @@ impl HarmLog {
             _ => return,
         };
         let Some(began) = self.open.remove(&(call.client, call.serial)) else { return };
-        let took = ended.since(began);
+        let latency = ended.since(began);
         let harm = match outcome {
             None | Some(Outcome::Busy) => Harm::Failed,
             Some(Outcome::Refused) if self.has_transactions => {
-                self.late_aborts += u64::from(took > self.slo);
+                self.late_aborts += u64::from(latency > self.slo);
                 Harm::Failed
             }
             Some(Outcome::IN_PART) => Harm::Partial,
-            _ if self.usual.as_mut().is_some_and(|usual| !usual.is_exceeded(took)) => return,
-            _ if took > self.slo => Harm::Slow,
+            _ if self.usual_latency.as_mut().is_some_and(|usual| !usual.is_exceeded(latency)) => {
+                return;
+            }
+            _ if latency > self.slo => Harm::Slow,
             _ => return,
         };
         self.entries.push(Entry { harm, began, ended });
@@ -175,7 +177,7 @@ impl HarmLog {
     pub fn close(&mut self, ended: Instant, verdicts: &[Verdict]) {
         let open = std::mem::take(&mut self.open).into_values();
         let overdue = open.filter(|began| ended.since(*began) > self.slo);
-        if self.usual.is_some() {
+        if self.usual_latency.is_some() {
             self.unfinished = overdue.count() as u64;
         } else {
             self.entries.extend(overdue.map(|began| Entry { harm: Harm::Slow, began, ended }));

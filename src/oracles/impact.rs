@@ -16,7 +16,7 @@ struct Failure {
     subject: Subject,
     /// Whether the failure violates a safety guarantee, as opposed to being a late or failed
     /// request or a stall.
-    breaks: bool,
+    violates_guarantee: bool,
     /// Start time. For a request, this is when it was issued, because the detection time depends on
     /// how long it waits.
     at: Instant,
@@ -30,7 +30,7 @@ struct FaultExtent {
     since: Instant,
     until: Instant,
     /// Whether one of the affected nodes was a leader when the fault was applied.
-    led: bool,
+    affected_leader: bool,
 }
 
 /// The accumulated failures of a run.
@@ -60,10 +60,11 @@ impl FailureImpact {
             EventKind::Pulled { fault, lever } => {
                 let held = lever.held().into_iter().flatten().filter(|who| who.is_node());
                 let (since, until) = (record.at, Instant(u64::MAX));
-                let hold = FaultExtent { nodes: BTreeSet::new(), since, until, led: false };
-                let hold = self.held.entry(*fault).or_insert(hold);
-                hold.nodes.extend(held);
-                hold.led |= !hold.nodes.is_disjoint(&self.leaders);
+                let extent =
+                    FaultExtent { nodes: BTreeSet::new(), since, until, affected_leader: false };
+                let extent = self.held.entry(*fault).or_insert(extent);
+                extent.nodes.extend(held);
+                extent.affected_leader |= !extent.nodes.is_disjoint(&self.leaders);
             }
             EventKind::Noted(ProtocolEvent::Role { role, .. }) => {
                 if let Some(who) = record.who.filter(|_| role.leads()) {
@@ -73,8 +74,8 @@ impl FailureImpact {
                 }
             }
             EventKind::Healed(fault) => {
-                if let Some(hold) = self.held.get_mut(fault) {
-                    hold.until = record.at;
+                if let Some(extent) = self.held.get_mut(fault) {
+                    extent.until = record.at;
                 }
             }
             _ => {}
@@ -95,7 +96,7 @@ impl FailureImpact {
         self.failures.push(Failure {
             property: finding.property,
             subject: finding.subject,
-            breaks: finding.violates_guarantee(),
+            violates_guarantee: finding.violates_guarantee(),
             at: called.unwrap_or(finding.at),
             weight,
         });
@@ -108,7 +109,7 @@ impl FailureImpact {
         self.failures.extend(overdue.map(|call| Failure {
             property: "on time",
             subject: Subject::Call(call.call.0, call.call.1),
-            breaks: false,
+            violates_guarantee: false,
             at: call.called_at,
             weight: GIVEN_UP,
         }));
@@ -137,7 +138,7 @@ impl FailureImpact {
         let is_call =
             !breaks && (finding.grade != Severity::Stall || finding.property == "progress");
         let alike = self.failures.iter().filter(|failure| {
-            failure.breaks == breaks
+            failure.violates_guarantee == breaks
                 && (is_call || failure.property == finding.property)
                 && (begin..=end).contains(&failure.at)
         });
@@ -155,7 +156,8 @@ impl FailureImpact {
         let sought = findings.map(|f| class(f.property, f.violates_guarantee(), f.subject));
         let sought: BTreeSet<_> = sought.collect();
         let ours = self.failures.iter();
-        let ours = ours.filter(|f| sought.contains(&class(f.property, f.breaks, f.subject)));
+        let ours =
+            ours.filter(|f| sought.contains(&class(f.property, f.violates_guarantee, f.subject)));
         ours.fold((0, 0), |(count, all), failure| (count + 1, all + failure.weight))
     }
 
@@ -166,7 +168,10 @@ impl FailureImpact {
 
     /// Counts the guarantee violations in the given period.
     pub fn breaches(&self, (begin, end): (Instant, Instant)) -> usize {
-        self.failures.iter().filter(|f| f.breaks && (begin..=end).contains(&f.at)).count()
+        self.failures
+            .iter()
+            .filter(|f| f.violates_guarantee && (begin..=end).contains(&f.at))
+            .count()
     }
 
     /// Returns the mean response latency.
@@ -177,19 +182,23 @@ impl FailureImpact {
 
     /// Returns the names of the violated guarantees.
     pub fn broken(&self) -> BTreeSet<&'static str> {
-        self.failures.iter().filter(|f| f.breaks).map(|failure| failure.property).collect()
+        self.failures
+            .iter()
+            .filter(|f| f.violates_guarantee)
+            .map(|failure| failure.property)
+            .collect()
     }
 
     /// Returns whether `fault` affected a leader.
     pub fn struck_leader(&self, fault: FaultId) -> bool {
-        self.held.get(&fault).is_some_and(|hold| hold.led)
+        self.held.get(&fault).is_some_and(|extent| extent.affected_leader)
     }
 
     /// Returns the maximum number of nodes that `faults` affected at the same time.
     pub fn held(&self, faults: impl Iterator<Item = FaultId>) -> usize {
-        let holds: Vec<&FaultExtent> = faults.filter_map(|fault| self.held.get(&fault)).collect();
-        let at_once = holds.iter().map(|last| {
-            let then = holds.iter().filter(|it| (it.since..it.until).contains(&last.since));
+        let extents: Vec<&FaultExtent> = faults.filter_map(|fault| self.held.get(&fault)).collect();
+        let at_once = extents.iter().map(|last| {
+            let then = extents.iter().filter(|it| (it.since..it.until).contains(&last.since));
             then.flat_map(|it| &it.nodes).collect::<BTreeSet<_>>().len()
         });
         at_once.max().unwrap_or_default()

@@ -18,7 +18,7 @@ pub const STANDING_MAX: usize = 256;
 #[derive(Debug)]
 struct OracleState {
     oracle: Box<dyn Oracle>,
-    standing: Vector<Arc<Finding>>,
+    active: Vector<Arc<Finding>>,
     first: Option<Arc<Finding>>,
     count: u64,
 }
@@ -27,7 +27,7 @@ impl Clone for OracleState {
     fn clone(&self) -> OracleState {
         OracleState {
             oracle: self.oracle.fork(),
-            standing: self.standing.clone(),
+            active: self.active.clone(),
             first: self.first.clone(),
             count: self.count,
         }
@@ -35,20 +35,20 @@ impl Clone for OracleState {
 }
 
 impl OracleState {
-    fn heard(&mut self, signal: &Signal) {
+    fn apply_signal(&mut self, signal: &Signal) {
         match signal {
             Signal::Raised(finding) => {
                 let finding = Arc::new(finding.clone());
                 self.count += 1;
                 self.first.get_or_insert_with(|| Arc::clone(&finding));
-                if self.standing.len() == STANDING_MAX {
-                    self.standing.pop_front();
+                if self.active.len() == STANDING_MAX {
+                    self.active.pop_front();
                 }
-                self.standing.push_back(finding);
+                self.active.push_back(finding);
             }
             Signal::Cleared { subject, .. } => {
-                if let Some(index) = self.standing.iter().position(|f| f.subject == *subject) {
-                    self.standing.remove(index);
+                if let Some(index) = self.active.iter().position(|f| f.subject == *subject) {
+                    self.active.remove(index);
                 }
             }
         }
@@ -127,16 +127,16 @@ impl OracleSet {
     pub(crate) fn of_kinds(bounds: &Bounds, nodes: u16, kinds: &[&Kind]) -> OracleSet {
         let state = |kind: &&Kind| OracleState {
             oracle: (kind.make)(bounds, nodes),
-            standing: Vector::new(),
+            active: Vector::new(),
             first: None,
             count: 0,
         };
         let listeners = std::array::from_fn(|place| {
-            let hear = kinds
+            let subscribers = kinds
                 .iter()
                 .enumerate()
                 .filter(|(_, kind)| kind.hears.meets(Subscriptions(1 << place)));
-            hear.map(|(state, _)| 1 << state).sum()
+            subscribers.map(|(state, _)| 1 << state).sum()
         });
         let states = kinds.iter().map(state).collect();
         OracleSet {
@@ -151,7 +151,7 @@ impl OracleSet {
     /// progress. The default is 0.
     #[must_use]
     pub fn tolerating(mut self, away: u16) -> OracleSet {
-        self.truth.bear(away);
+        self.truth.set_tolerated(away);
         self
     }
 
@@ -163,8 +163,8 @@ impl OracleSet {
     /// Processes one record and appends the resulting signals to `out`, in catalogue order. Ignores
     /// message, timer and disk records, and the protocol events of Byzantine nodes.
     pub fn observe(&mut self, record: &Record, out: &mut Vec<Signal>) {
-        let heard = Subscriptions::of(record);
-        if heard == Subscriptions::NOTHING {
+        let category = Subscriptions::of(record);
+        if category == Subscriptions::NOTHING {
             return;
         }
         for byzantine in newly_byzantine(record) {
@@ -177,7 +177,7 @@ impl OracleSet {
         self.truth.observe(record);
         let mut listeners = match self.truth.reborn() {
             Some(_) => (1 << self.states.len()) - 1,
-            None => self.listeners[heard.0.trailing_zeros() as usize],
+            None => self.listeners[category.0.trailing_zeros() as usize],
         };
         while listeners != 0 {
             let state = &mut self.states[listeners.trailing_zeros() as usize];
@@ -185,7 +185,7 @@ impl OracleSet {
             let before = out.len();
             state.oracle.observe(record, &self.truth, out);
             for signal in &out[before..] {
-                state.heard(signal);
+                state.apply_signal(signal);
             }
         }
     }
@@ -210,7 +210,7 @@ impl OracleSet {
     /// Iterates over the active findings, in catalogue order and then by time. Yields at most
     /// `STANDING_MAX` per property.
     pub fn active_findings(&self) -> impl Iterator<Item = &Finding> {
-        self.states.iter().flat_map(|state| state.standing.iter().map(Arc::as_ref))
+        self.states.iter().flat_map(|state| state.active.iter().map(Arc::as_ref))
     }
 
     /// Returns whether a finding with this property and subject is active.

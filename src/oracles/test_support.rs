@@ -16,14 +16,14 @@ use crate::sim::{
 /// Runs the oracles on a textual trace and returns one line per signal for `property`, marked `+`
 /// for a raised violation or `-` for a cleared one.
 pub(super) fn signals(property: &str, nodes: u16, script: &str) -> Vec<String> {
-    let (_, said) = play(nodes, script);
-    said.iter().filter(|signal| signal.property() == property).map(line).collect()
+    let (_, emitted) = play(nodes, script);
+    emitted.iter().filter(|signal| signal.property() == property).map(line).collect()
 }
 
 /// Runs a trace and returns the verdict on a property at `now_ms`.
 pub(super) fn verdict(property: &str, nodes: u16, script: &str, now_ms: u64) -> State {
-    let (panel, _) = play(nodes, script);
-    let verdicts = panel.verdicts(Instant(now_ms * 1_000));
+    let (oracles, _) = play(nodes, script);
+    let verdicts = oracles.verdicts(Instant(now_ms * 1_000));
     verdicts.iter().find(|v| v.property == property).expect("it is in the catalogue").state
 }
 
@@ -34,12 +34,12 @@ pub(super) fn play(nodes: u16, script: &str) -> (OracleSet, Vec<Signal>) {
 
 /// Runs all oracles on a trace with the given bounds.
 pub(super) fn play_within(bounds: &Bounds, nodes: u16, script: &str) -> (OracleSet, Vec<Signal>) {
-    let mut panel = OracleSet::new(bounds, nodes, &super::every_property());
-    let mut said = Vec::new();
+    let mut oracles = OracleSet::new(bounds, nodes, &super::every_property());
+    let mut emitted = Vec::new();
     for record in records(script) {
-        panel.observe(&record, &mut said);
+        oracles.observe(&record, &mut emitted);
     }
-    (panel, said)
+    (oracles, emitted)
 }
 
 fn line(signal: &Signal) -> String {
@@ -55,8 +55,8 @@ fn line(signal: &Signal) -> String {
 /// Parses a textual trace.
 pub(super) fn records(script: &str) -> Vec<Record> {
     let mut asked = BTreeMap::new();
-    let told = script.split(';').map(str::trim).filter(|line| !line.is_empty());
-    told.enumerate().map(|(index, line)| record(index as u32, line, &mut asked)).collect()
+    let lines = script.split(';').map(str::trim).filter(|line| !line.is_empty());
+    lines.enumerate().map(|(index, line)| record(index as u32, line, &mut asked)).collect()
 }
 
 type RequestedOps = BTreeMap<(Address, u32), Op>;

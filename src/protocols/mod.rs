@@ -101,8 +101,8 @@ impl ProtocolSpec {
     /// and a description.
     pub const fn further(&self) -> &'static [(&'static str, &'static str)] {
         match self {
-            ProtocolSpec::Raft(_) => raft::FURTHER,
-            ProtocolSpec::PrimaryBackup(_) => primary_backup::FURTHER,
+            ProtocolSpec::Raft(_) => raft::OMITTED_SETTINGS,
+            ProtocolSpec::PrimaryBackup(_) => primary_backup::OPTIONAL_SETTINGS,
             _ => &[],
         }
     }

@@ -10,11 +10,11 @@ pub(crate) const STOPPED: &str = "it was told to stop, and answers nobody";
 /// Trace text for a service instance that took its network links down on a command.
 pub(crate) const DISCONNECTED: &str = "its network links are down";
 /// Trace text for a safety check that rejected a command to stop the last instances.
-pub(crate) const REFUSES: &str = "refuses a command that would stop the last copies";
+pub(crate) const COMMAND_REJECTED: &str = "refuses a command that would stop the last copies";
 /// Trace text for an operator's command that was aborted because a safety check rejected it.
-pub(crate) const GIVES_UP: &str = "doesn't give its command: the check refused it";
+pub(crate) const COMMAND_ABORTED: &str = "doesn't give its command: the check refused it";
 /// Trace text for the moment at which operators notice an outage.
-pub(crate) const SEES: &str = "sees that something is wrong, and looks for the cause";
+pub(crate) const OUTAGE_NOTICED: &str = "sees that something is wrong, and looks for the cause";
 /// Trace text for a service instance that reports itself unhealthy because it cannot reach its
 /// dependencies.
 pub(crate) const WITHDRAWN: &str =
@@ -23,9 +23,9 @@ pub(crate) const WITHDRAWN: &str =
 pub(crate) const RAMPING: &str =
     "it could answer nobody for long, and lets users back in step by step";
 /// Trace text for a service instance that restarted with an empty cache.
-pub(crate) const COLD: &str = "it has lost what it kept, and asks for everything anew";
+pub(crate) const COLD_CACHE: &str = "it has lost what it kept, and asks for everything anew";
 /// Trace text for a service instance that cannot refresh its cache and serves stale responses.
-pub(crate) const OLD: &str = "it hears no more of those whose answers it keeps";
+pub(crate) const STALE_CACHE: &str = "it hears no more of those whose answers it keeps";
 
 /// Trace text for a service instance that has reached its connection limit.
 pub(crate) const NO_CONNECTIONS: &str = "its connection limit is reached, so it refuses new ones";
@@ -55,13 +55,13 @@ pub(crate) fn note_text(note: &str) -> &str {
     match note {
         STOPPED => "stopped by a command, and serving no requests",
         DISCONNECTED => "disconnected by a command: it runs, but its links are down",
-        REFUSES => "rejects a command that would stop the last instances",
-        GIVES_UP => "aborts its command, which the safety check rejected",
-        SEES => "the outage is noticed and diagnosis begins",
+        COMMAND_REJECTED => "rejects a command that would stop the last instances",
+        COMMAND_ABORTED => "aborts its command, which the safety check rejected",
+        OUTAGE_NOTICED => "the outage is noticed and diagnosis begins",
         WITHDRAWN => "its health check cannot reach its dependencies, so it reports unhealthy",
         RAMPING => "ramping traffic back up after a long outage",
-        COLD => "its cache is cold, so every request goes to its dependencies",
-        OLD => "it cannot refresh its cache, so it serves stale data",
+        COLD_CACHE => "its cache is cold, so every request goes to its dependencies",
+        STALE_CACHE => "it cannot refresh its cache, so it serves stale data",
         LOCKED_OUT => "the operators are locked out: their tools depend on a failed service",
         "waits for its disk" => "blocked on a disk write",
         "has no room on its disk, and stops" => "crashes because its disk is full",

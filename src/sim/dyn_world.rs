@@ -69,7 +69,7 @@ pub trait Sim: Debug + Send + Sync {
     fn fork(&self) -> Box<dyn Sim>;
 
     /// Reseeds the random number generator, so that the run diverges from this point.
-    fn reseed(&mut self, _luck: u64) {}
+    fn reseed(&mut self, _salt: u64) {}
 
     /// Returns a platform-independent hash of the run so far.
     fn digest(&self) -> u64;

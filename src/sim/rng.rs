@@ -24,9 +24,9 @@ impl Identity {
     #[must_use]
     #[inline]
     pub const fn child(self, place: u64) -> Identity {
-        let is_known = place < INDEX_HASHES.len() as u64;
+        let is_precomputed = place < INDEX_HASHES.len() as u64;
         Identity(mix(
-            self.0 ^ if is_known { INDEX_HASHES[place as usize] } else { hash_index(place) }
+            self.0 ^ if is_precomputed { INDEX_HASHES[place as usize] } else { hash_index(place) }
         ))
     }
 
@@ -132,7 +132,7 @@ impl KeyedRng {
 
     /// Computes the first output of xoshiro256++ seeded with `key`, without building the generator.
     /// Nearly every sample needs only this output, which depends on just half of the state.
-    const fn first(key: u64) -> u64 {
+    const fn first_output(key: u64) -> u64 {
         let (first, last) = (mix(key), mix(key.wrapping_add(GOLDEN.wrapping_mul(3))));
         first.wrapping_add(last).rotate_left(23).wrapping_add(first)
     }
@@ -140,7 +140,7 @@ impl KeyedRng {
     /// Samples uniformly from `0..count`.
     #[inline(always)]
     fn below(key: u64, count: u64) -> u64 {
-        let product = u128::from(KeyedRng::first(key)) * u128::from(count);
+        let product = u128::from(KeyedRng::first_output(key)) * u128::from(count);
         if product as u64 > count.wrapping_neg() {
             return KeyedRng::below_slow(key, count);
         }
@@ -171,7 +171,7 @@ impl KeyedRng {
         let key = self.key(identity, purpose);
         match (range.end() - range.start()).checked_add(1) {
             Some(count) => range.start() + KeyedRng::below(key, count),
-            None => KeyedRng::first(key),
+            None => KeyedRng::first_output(key),
         }
     }
 

@@ -9,7 +9,7 @@ use super::dyn_world::Sim;
 use super::injection::fault_primitive::Input;
 use super::kernel::host::client_host::ClientHost;
 use super::kernel::host::protocol_host::ProtocolHost;
-use super::kernel::{Kernel, Parts};
+use super::kernel::{Kernel, KernelSetup};
 use super::model::disk::DiskSpec;
 use super::model::network::Network;
 use super::model::topology::Topology;
@@ -54,7 +54,7 @@ impl<P: Protocol, C: Client> World<P, C> {
     pub fn new(setup: Setup<P, C>, sink: &mut TraceSink) -> Self {
         let Setup { protocol, disks, clients, monitors, topology, network, disk, service, seed } =
             setup;
-        let parts = Parts {
+        let parts = KernelSetup {
             size: disks.len(),
             program: Box::new(ProtocolHost::new(protocol, disks, KeyedRng::new(seed))),
             services: P::SERVICES,
@@ -85,7 +85,7 @@ impl<P: Protocol, C: Client> World<P, C> {
     /// Turns a simulator-level safeguard, such as checksums or the watchdog, on or off. Returns
     /// whether a safeguard with this name exists.
     pub fn guard(&mut self, switch: &str, on: bool) -> bool {
-        self.kernel.guard(switch, on)
+        self.kernel.set_safeguard(switch, on)
     }
 }
 

@@ -244,7 +244,7 @@ impl Talk {
 
     /// Returns a copy of the talk that ends at the step with index `step`, with the settings and
     /// commands of `variant` applied to that step's run.
-    pub(crate) fn varied(&self, step: usize, variant: &Variant) -> Result<Talk, Problem> {
+    pub(crate) fn with_variant(&self, step: usize, variant: &Variant) -> Result<Talk, Problem> {
         let mut talk = self.clone();
         talk.beats.truncate(step + 1);
         let step = &mut talk.beats[step];

@@ -2,14 +2,14 @@
 //! asked which failure class it belongs to.
 
 use super::format::{Answer, Beat, Question, Talk};
-use super::from_replay::{beat, empty, run};
+use super::from_replay::{caption_step, empty, run};
 use crate::lab::incidents::scenario_ref::World;
 use crate::lab::incidents::{Class, Day, Incident};
 use crate::lab::session::service_meter::PERIOD;
 use crate::sim::Span;
 
 /// Failure classes used as wrong answers, each with an explanation of what it means.
-const OTHERS: [(Class, &str); 5] = [
+const DISTRACTORS: [(Class, &str); 5] = [
     (Class::CrashStop, "that is a node halting permanently"),
     (Class::Omission, "that is a message that never arrives"),
     (Class::Byzantine, "that is a node sending false messages"),
@@ -22,7 +22,7 @@ const OTHERS: [(Class, &str); 5] = [
 const DISCUSSED_WHAT_IFS_MAX: usize = 3;
 
 pub(crate) fn talk(incident: &'static Incident) -> Talk {
-    let day = incident.real_day();
+    let day = incident.actual_run();
     let (mut steps, mut previous) = (Vec::new(), 0);
     for (number, (step, at)) in day.timeline().into_iter().enumerate() {
         // Ask no question about an event that is simultaneous with the previous one, because the
@@ -36,7 +36,7 @@ pub(crate) fn talk(incident: &'static Incident) -> Talk {
             asks,
             until,
             notes,
-            ..beat(&step.id, begins, &format!("{}.", step.says))
+            ..caption_step(&step.id, begins, &format!("{}.", step.says))
         });
         previous = at;
     }
@@ -57,7 +57,8 @@ pub(crate) fn talk(incident: &'static Incident) -> Talk {
 fn question(day: &Day, step: usize, number: usize) -> Option<Question> {
     let step = day.incident.step(step);
     let class = step.class?;
-    let others = OTHERS.iter().cycle().skip(number).filter(|(other, _)| *other != class).take(2);
+    let others =
+        DISTRACTORS.iter().cycle().skip(number).filter(|(other, _)| *other != class).take(2);
     let mut answers: Vec<Answer> =
         others.map(|(other, means)| Answer::Wrong(other.title().into(), (*means).into())).collect();
     let right = Answer::Right(class.title().to_owned(), format!("its role: {}", step.role_title()));

@@ -43,8 +43,8 @@ pub fn of_lesson(lesson: &Lesson) -> Talk {
     while !tutor.is_over() {
         let at = tutor.at();
         if let Step::Predict(question) | Step::Quiz(question) = &lesson.beats[at] {
-            answer(open.take(), &newest, &mut talk);
-            open = Some((asks(question, &tutor, &session), session.clone()));
+            push_question_step(open.take(), &newest, &mut talk);
+            open = Some((question_step(question, &tutor, &session), session.clone()));
         }
         // Advance the lesson without a learner by skipping. Skipping a task applies its solution,
         // and skipping playback fast-forwards the run.
@@ -54,33 +54,33 @@ pub fn of_lesson(lesson: &Lesson) -> Talk {
             break;
         }
     }
-    answer(open, &newest, &mut talk);
+    push_question_step(open, &newest, &mut talk);
     talk
 }
 
 /// Adds a step for the pending lesson question, if any, to the talk. The step plays the run up to
 /// the state that it reached before the next question.
-fn answer(open: Option<(Beat, Session)>, newest: &Session, talk: &mut Talk) {
+fn push_question_step(open: Option<(Beat, Session)>, newest: &Session, talk: &mut Talk) {
     let Some((step, asked)) = open else { return };
     let run = |session: &Session| (session.seed(), session.scenario().title.clone());
-    let goes_on = run(&asked) == run(newest)
+    let is_continuation = run(&asked) == run(newest)
         && newest.clock() >= asked.clock()
         && newest.acts().starts_with(asked.acts());
-    let stands = if goes_on { newest } else { &asked };
+    let end_session = if is_continuation { newest } else { &asked };
     let name = format!("run-{}", talk.runs.len() + 1);
-    let commands = stands.acts().iter().map(|(at, command)| (at.0, command.clone())).collect();
-    let scenario = World::Inline(Box::new(stands.scenario().clone()));
+    let commands = end_session.acts().iter().map(|(at, command)| (at.0, command.clone())).collect();
+    let scenario = World::Inline(Box::new(end_session.scenario().clone()));
     talk.runs.push(Run {
         name: name.clone(),
         acts: commands,
-        ..self::run(scenario, stands.seed())
+        ..self::run(scenario, end_session.seed())
     });
-    talk.beats.push(Beat { run: name, until: Some(Span(stands.clock().0)), ..step });
+    talk.beats.push(Beat { run: name, until: Some(Span(end_session.clock().0)), ..step });
 }
 
 /// Builds the talk step that asks a lesson's question, filling the placeholders in its text with
 /// values from the run.
-fn asks(question: &format::Question, tutor: &Tutor, session: &Session) -> Beat {
+fn question_step(question: &format::Question, tutor: &Tutor, session: &Session) -> Beat {
     let (marks, scenario, seed) = (tutor.marks(), session.scenario(), session.seed());
     let filling = Filling { marks, seen: None, scenario, seed };
     let fill = |text: &str| filling.fill(text).0;
@@ -90,11 +90,11 @@ fn asks(question: &format::Question, tutor: &Tutor, session: &Session) -> Beat {
     });
     let asks = Question { question: fill(&question.question), answers: answers.collect() };
     let right = asks.right().map_or("", |right| asks.answers[right].text()).to_owned();
-    Beat { asks: Some(asks), ..beat(&question.name, Span(session.clock().0), &right) }
+    Beat { asks: Some(asks), ..caption_step(&question.name, Span(session.clock().0), &right) }
 }
 
 /// Creates a step that only pauses at `at` and shows a caption.
-pub(super) fn beat(name: &str, at: Span, says: &str) -> Beat {
+pub(super) fn caption_step(name: &str, at: Span, says: &str) -> Beat {
     Beat {
         name: name.to_owned(),
         run: RUN.to_owned(),
@@ -125,12 +125,12 @@ fn talk_from_commands(
     // microsecond before its recorded command.
     let before = |at: Instant| Span(at.0.saturating_sub(1));
     let begins = commands.first().map_or(Span(end.0), |(at, _)| before(*at));
-    let mut steps = vec![beat("begin", begins, title)];
+    let mut steps = vec![caption_step("begin", begins, title)];
     for (k, (at, command)) in commands.iter().enumerate() {
         let until = commands.get(k + 1).map_or(Span(end.0), |(next, _)| before(*next));
         let text = format!("User action at {at}: {}.", describe_command(command));
         let does = vec![command.clone()];
-        let next = beat(&format!("act-{}", k + 1), before(*at), &text);
+        let next = caption_step(&format!("act-{}", k + 1), before(*at), &text);
         steps.push(Beat { does, until: Some(until.max(Span(at.0))), ..next });
     }
     let scenario = World::Inline(Box::new(scenario));

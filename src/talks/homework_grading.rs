@@ -142,7 +142,7 @@ fn why_not_gray(session: &Session, verdicts: &[Verdict]) -> Option<&'static str>
     // A failure counts as missed by the health checks if it is a wrong value, which they cannot
     // see, or if their detection time has elapsed.
     let is_missed = |failure: &&Verdict| {
-        display_names::of(failure.property).class == Some(FailureClass::Value)
+        display_names::for_property(failure.property).class == Some(FailureClass::Value)
             || failure.at.is_some_and(|at| now.since(at) >= detection_time)
     };
     if is_detected {
@@ -159,7 +159,7 @@ fn why_not_gray(session: &Session, verdicts: &[Verdict]) -> Option<&'static str>
 }
 
 fn describe_unmet(expected: &Expectation, verdict: &Verdict) -> String {
-    let names = display_names::of(verdict.property);
+    let names = display_names::for_property(verdict.property);
     let (guarantee, violation) = (names.guarantee, names.violation);
     let at = verdict.at.map(|at| format!(" at {at}")).unwrap_or_default();
     let (required, found) = match expected {

@@ -67,7 +67,7 @@ fn check_talk(talk: &Talk) -> Checked {
         let name = [path[0], path[1], Field("name")];
         let message = format!("two steps are called `{}`", step.name);
         require(names.insert(&step.name), &name, message, "a unique name")?;
-        self::beat(talk, k, step).map_err(|problem| problem.under(&path))?;
+        self::check_step(talk, k, step).map_err(|problem| problem.under(&path))?;
     }
     talk.homework.as_ref().map_or(Ok(()), |homework| {
         self::homework(homework).map_err(|problem| problem.under(&[Field("homework")]))
@@ -95,7 +95,7 @@ fn require_printable(text: &str, path: &[Step]) -> Checked {
     })
 }
 
-fn beat(talk: &Talk, place: usize, step: &Beat) -> Checked {
+fn check_step(talk: &Talk, index: usize, step: &Beat) -> Checked {
     require_text(&step.name, &[Field("name")])?;
     require_text(&step.says, &[Field("says")])?;
     let optional = [("meanwhile", &step.meanwhile), ("shows", &step.shows), ("notes", &step.notes)];
@@ -107,27 +107,27 @@ fn beat(talk: &Talk, place: usize, step: &Beat) -> Checked {
         problem.help = did_you_mean(&step.run, &known);
         return Err(problem);
     };
-    let before = talk.beats[..place].iter().rfind(|before| before.run == step.run);
-    let stood = before.map_or(Span::ZERO, Beat::stands);
+    let before = talk.beats[..index].iter().rfind(|before| before.run == step.run);
+    let previous_end = before.map_or(Span::ZERO, Beat::stands);
     let message =
         format!("`{}` is earlier than the step `{}`", step.at, before.map_or("", |b| &b.name));
-    let expected = format!("{stood} or later, or a separate run");
-    require(step.at >= stood, &[Field("at")], message, &expected)?;
+    let expected = format!("{previous_end} or later, or a separate run");
+    require(step.at >= previous_end, &[Field("at")], message, &expected)?;
     for (field, time) in [("at", step.at), ("until", step.stands())] {
         let (message, expected) = (format!("`{time}` is too late"), format!("at most {RUN_MAX}"));
         require(time <= RUN_MAX, &[Field(field)], message, &expected)?;
     }
     leaves_time_for_commands(step)?;
     for (k, (other, label)) in step.compares.iter().enumerate() {
-        let known: Vec<&str> = talk.beats[..place].iter().map(|step| step.name.as_str()).collect();
+        let known: Vec<&str> = talk.beats[..index].iter().map(|step| step.name.as_str()).collect();
         let message = format!("there is no earlier step `{other}`");
         let path = [Field("compares"), Item(k)];
         require(known.contains(&other.as_str()), &path, message, &one_of(&known))?;
         require_printable(label, &[path[0], path[1], Item(1)])?;
     }
-    validate_commands::check(talk, place)?;
+    validate_commands::check(talk, index)?;
     if !step.beside.is_empty() {
-        side_by_side(talk, place, run.scenario.incident().is_some())?;
+        side_by_side(talk, index, run.scenario.incident().is_some())?;
     }
     let message = format!("`{}` is out of range", step.takes);
     let fits = step.takes > Span::ZERO && step.takes <= TAKES_MAX;
@@ -150,8 +150,8 @@ fn leaves_time_for_commands(step: &Beat) -> Checked {
 
 /// Validates the alternative runs (the `beside` field) that the talk step at `index` shows side by
 /// side.
-fn side_by_side(talk: &Talk, place: usize, is_incident: bool) -> Checked {
-    let (step, path) = (&talk.beats[place], [Field("beside")]);
+fn side_by_side(talk: &Talk, index: usize, is_incident: bool) -> Checked {
+    let (step, path) = (&talk.beats[index], [Field("beside")]);
     let expected = "a `WhatIf(…)` run, which is always compared with the real day";
     require(!is_incident, &path, "an incident cannot be shown side by side", expected)?;
     let message = "this step has both `beside` and `compares`";
@@ -160,7 +160,7 @@ fn side_by_side(talk: &Talk, place: usize, is_incident: bool) -> Checked {
     require(step.beside.len() <= VARIANTS_MAX, &path, message, &format!("at most {VARIANTS_MAX}"))?;
     require_label(&step.run, &[Field("run")])?;
     step.beside.iter().enumerate().try_for_each(|(k, variant)| {
-        self::variant(talk, place, variant).map_err(|problem| problem.under(&[path[0], Item(k)]))
+        self::variant(talk, index, variant).map_err(|problem| problem.under(&[path[0], Item(k)]))
     })
 }
 
@@ -171,19 +171,19 @@ fn require_label(name: &str, path: &[Step]) -> Checked {
     require(fits, path, "this name is too long to label one side of the screen", &expected)
 }
 
-fn variant(talk: &Talk, place: usize, variant: &Variant) -> Checked {
+fn variant(talk: &Talk, index: usize, variant: &Variant) -> Checked {
     require_label(&variant.name, &[Field("name")])?;
     require_printable(&variant.shows, &[Field("shows")])?;
     let differs = variant.with.is_some() || variant.does.is_some();
     require(differs, &[], "this variant changes nothing", "`with: \"…\"` or `does: […]`")?;
-    let varied = talk.varied(place, variant)?;
-    leaves_time_for_commands(&varied.beats[place])?;
+    let varied = talk.with_variant(index, variant)?;
+    leaves_time_for_commands(&varied.beats[index])?;
     // Validate the run's commands again, because the variant's settings may remove a node or
     // feature toggle that they refer to.
     let inherited = varied.beats.iter().enumerate();
-    for (k, step) in inherited.filter(|(_, step)| step.run == varied.beats[place].run) {
+    for (k, step) in inherited.filter(|(_, step)| step.run == varied.beats[index].run) {
         validate_commands::check(&varied, k).map_err(|problem| {
-            if k == place && variant.does.is_some() {
+            if k == index && variant.does.is_some() {
                 return problem;
             }
             let message =

@@ -12,10 +12,10 @@ use crate::sim::{FaultId, Span};
 
 /// Validates the commands (the `does` field) of the talk step at `index`. The earlier steps must be
 /// valid.
-pub(super) fn check(talk: &Talk, place: usize) -> Checked {
-    let step = &talk.beats[place];
+pub(super) fn check(talk: &Talk, index: usize) -> Checked {
+    let step = &talk.beats[index];
     let Some(run) = talk.run(&step.run) else { return Ok(()) };
-    let (scenario, begins) = (run.scenario(), Stop::begins(place));
+    let (scenario, begins) = (run.scenario(), Stop::begins(index));
     let mut earlier: Vec<RunCommand> = talk.done(begins).into_iter().map(|(_, act)| act).collect();
     for (k, command) in step.does.iter().enumerate() {
         let checked = match command {
@@ -23,14 +23,14 @@ pub(super) fn check(talk: &Talk, place: usize) -> Checked {
                 let (id, fault) = (String::new(), fault.clone());
                 injectable(&PlannedFault { id, at: step.at, until: None, fault }, scenario)
             }
-            RunCommand::Heal(id) => heal(*id, step.at, &earlier, scenario),
+            RunCommand::Heal(id) => check_heal(*id, step.at, &earlier, scenario),
             // Look for the toggle in a fresh run first. Simulate up to this step only if that
             // fails, since some toggles exist only while a fault is active.
             RunCommand::Set { switch, .. } => {
-                set(switch, &Session::new(scenario.clone(), run.seed)).or_else(|_| {
+                check_switch(switch, &Session::new(scenario.clone(), run.seed)).or_else(|_| {
                     let mut session = talk.reach(begins, None);
                     step.does[..k].iter().for_each(|command| _ = session.apply(command.clone()));
-                    set(switch, &session)
+                    check_switch(switch, &session)
                 })
             }
         };
@@ -42,7 +42,7 @@ pub(super) fn check(talk: &Talk, place: usize) -> Checked {
 
 /// Checks that a fault has begun by the time `at`, and that nothing has healed it. Faults are
 /// numbered from 1: first those of the scenario, then the injected ones.
-fn heal(id: FaultId, at: Span, earlier: &[RunCommand], scenario: &Scenario) -> Checked {
+fn check_heal(id: FaultId, at: Span, earlier: &[RunCommand], scenario: &Scenario) -> Checked {
     let injected = earlier.iter().filter(|command| matches!(command, RunCommand::Inject { .. }));
     let (count, number) = (scenario.faults.len() + injected.count(), id.0 as usize);
     let path = [Item(0)];
@@ -63,7 +63,7 @@ fn heal(id: FaultId, at: Span, earlier: &[RunCommand], scenario: &Scenario) -> C
 }
 
 /// Checks that the feature toggle `switch` exists in the session's current state.
-fn set(switch: &str, session: &Session) -> Checked {
+fn check_switch(switch: &str, session: &Session) -> Checked {
     let limit = session.scenario().has_unlimited_capacity().then_some(CAPACITY_LIMIT);
     let switches = session.scene().switches.into_iter().map(|(name, _)| name);
     let known: Vec<&str> = switches.chain(limit).collect();

@@ -12,14 +12,14 @@ use crate::sim::{Instant, Sample, Span};
 /// Length of the window of recent request samples that is compared with the baseline.
 pub const LATELY: Span = Span::secs(2);
 /// Maximum age of a baseline sample.
-pub const BEFORE: Span = Span::secs(12);
+pub const BASELINE_AGE_MAX: Span = Span::secs(12);
 /// Minimum number of samples needed to compute a baseline, or to compare a node with it.
-pub const FEWEST: usize = 10;
+pub const SAMPLES_MIN: usize = 10;
 /// A node is anomalous if its share of failed or slow attempts exceeds the baseline by more than
 /// this many percentage points.
 pub const WORSE_PERCENT: usize = 5;
 /// A response counts as slow if its latency exceeds the baseline's 99th percentile by this factor.
-pub const SLOWER: u64 = 3;
+pub const SLOW_LATENCY_FACTOR: u64 = 3;
 /// The latency percentile used as the baseline.
 const LATENCY_PERCENTILE: usize = 99;
 /// Maximum number of samples. The oldest are dropped first.
@@ -32,9 +32,9 @@ pub const PROBATION: Span = Span::secs(5);
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct NodeHealth {
     /// Number of consecutive evaluations that found the node anomalous.
-    odd: u16,
-    calm: u16,
-    ill: bool,
+    anomalous_streak: u16,
+    normal_streak: u16,
+    is_unhealthy: bool,
     /// Time of the last evaluation that had enough samples.
     evaluated_at: Instant,
 }
@@ -47,7 +47,7 @@ pub struct Anomaly {
     samples: VecDeque<(Instant, Sample, bool)>,
     nodes: Vec<NodeHealth>,
     /// Consecutive evaluations needed to change a node's status.
-    times: u16,
+    streak_threshold: u16,
 }
 
 /// Baseline error rate and latency.
@@ -58,34 +58,34 @@ struct Baseline {
 }
 
 impl Anomaly {
-    /// Creates a detector for `nodes` nodes. A status changes after `times` consecutive evaluations
+    /// Creates a detector for `nodes` nodes. A status changes after `streak_threshold` consecutive evaluations
     /// that contradict it.
-    pub fn new(nodes: u16, times: u16) -> Anomaly {
+    pub fn new(nodes: u16, streak_threshold: u16) -> Anomaly {
         Anomaly {
             samples: VecDeque::new(),
             nodes: vec![NodeHealth::default(); usize::from(nodes)],
-            times,
+            streak_threshold,
         }
     }
 
     /// Records the outcome and latency of one request attempt, as reported by a client.
     pub fn record_sample(&mut self, now: Instant, sample: Sample) {
-        let Some(active) = node_index(sample).and_then(|index| self.nodes.get(index)) else {
+        let Some(health) = node_index(sample).and_then(|index| self.nodes.get(index)) else {
             return;
         };
         if self.samples.len() >= SAMPLES_MAX {
             self.samples.pop_front();
         }
-        self.samples.push_back((now, sample, !active.ill));
+        self.samples.push_back((now, sample, !health.is_unhealthy));
     }
 
     /// Compares each node's recent samples with the baseline and updates its status.
     pub fn evaluate(&mut self, now: Instant) {
-        while self.samples.front().is_some_and(|(at, ..)| now.since(*at) > BEFORE) {
+        while self.samples.front().is_some_and(|(at, ..)| now.since(*at) > BASELINE_AGE_MAX) {
             self.samples.pop_front();
         }
         let recent = self.samples.partition_point(|(at, ..)| now.since(*at) > LATELY);
-        let usual = usual(self.samples.range(..recent).filter(|s| s.2).map(|s| &s.1));
+        let usual = compute_baseline(self.samples.range(..recent).filter(|s| s.2).map(|s| &s.1));
         let mut counts = vec![(0, 0); self.nodes.len()];
         for (_, sample, _) in self.samples.range(recent..) {
             let Some(count) = node_index(*sample).and_then(|index| counts.get_mut(index)) else {
@@ -95,30 +95,30 @@ impl Anomaly {
             count.0 += 1;
             count.1 += usize::from(!sample.answered || slow);
         }
-        for (active, (all, bad)) in self.nodes.iter_mut().zip(counts) {
-            if all < FEWEST {
-                if now.since(active.evaluated_at) > PROBATION {
-                    active.ill = false;
+        for (health, (all, bad)) in self.nodes.iter_mut().zip(counts) {
+            if all < SAMPLES_MIN {
+                if now.since(health.evaluated_at) > PROBATION {
+                    health.is_unhealthy = false;
                 }
                 continue;
             }
-            active.evaluated_at = now;
+            health.evaluated_at = now;
             let odd = bad * 100 > all * (usual.bad_percent + WORSE_PERCENT);
             let (up, down) = if odd {
-                (&mut active.odd, &mut active.calm)
+                (&mut health.anomalous_streak, &mut health.normal_streak)
             } else {
-                (&mut active.calm, &mut active.odd)
+                (&mut health.normal_streak, &mut health.anomalous_streak)
             };
             (*up, *down) = (up.saturating_add(1), 0);
-            if *up >= self.times {
-                active.ill = odd;
+            if *up >= self.streak_threshold {
+                health.is_unhealthy = odd;
             }
         }
     }
 
     /// Returns whether the node at `index` is considered unhealthy.
     pub fn is_unhealthy(&self, index: usize) -> bool {
-        self.nodes.get(index).is_some_and(|active| active.ill)
+        self.nodes.get(index).is_some_and(|health| health.is_unhealthy)
     }
 }
 
@@ -126,7 +126,7 @@ fn node_index(sample: Sample) -> Option<usize> {
     usize::from(sample.node.node()?).checked_sub(1)
 }
 
-fn usual<'a>(samples: impl Iterator<Item = &'a Sample>) -> Baseline {
+fn compute_baseline<'a>(samples: impl Iterator<Item = &'a Sample>) -> Baseline {
     let (mut all, mut took) = (0, Vec::new());
     for sample in samples {
         all += 1;
@@ -134,13 +134,13 @@ fn usual<'a>(samples: impl Iterator<Item = &'a Sample>) -> Baseline {
             took.push(sample.took);
         }
     }
-    if all < FEWEST || took.is_empty() {
+    if all < SAMPLES_MIN || took.is_empty() {
         return Baseline { bad_percent: 0, slow: None };
     }
     took.sort_unstable();
-    let nearly_all = took[(took.len() * LATENCY_PERCENTILE).div_ceil(100) - 1];
+    let percentile_latency = took[(took.len() * LATENCY_PERCENTILE).div_ceil(100) - 1];
     let bad_percent = (all - took.len()) * 100 / all;
-    Baseline { bad_percent, slow: Some(Span(nearly_all.0 * SLOWER)) }
+    Baseline { bad_percent, slow: Some(Span(percentile_latency.0 * SLOW_LATENCY_FACTOR)) }
 }
 
 #[cfg(test)]

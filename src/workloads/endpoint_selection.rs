@@ -28,23 +28,30 @@ pub struct Rotation {
     next: Address,
     /// The last node selected other than by a redirect. If the preferred node fails, the search for
     /// a responsive one continues after this node.
-    round: Address,
+    search_position: Address,
     ejects: bool,
     /// Nodes reported as unhealthy, with the time at which each report expires.
-    ill: BTreeMap<Address, Instant>,
+    unhealthy: BTreeMap<Address, Instant>,
 }
 
 impl Rotation {
     /// Creates a selector over `nodes` nodes. If `ejects` is set, it skips unhealthy nodes.
     pub fn new(nodes: u16, pick: Pick, ejects: bool) -> Rotation {
         let first = Address::Node(1);
-        Rotation { nodes, pick, next: first, round: first, ejects, ill: BTreeMap::new() }
+        Rotation {
+            nodes,
+            pick,
+            next: first,
+            search_position: first,
+            ejects,
+            unhealthy: BTreeMap::new(),
+        }
     }
 
     /// Makes `first` the node for the next attempt, and the starting point of any later search for
     /// a responsive node.
     pub fn begin(&mut self, first: Address) {
-        (self.next, self.round) = (first, first);
+        (self.next, self.search_position) = (first, first);
     }
 
     /// Selects the node for the next attempt. Also returns the preferred node if it was skipped for
@@ -55,16 +62,16 @@ impl Rotation {
     pub fn choose(&mut self, now: Instant) -> (Address, Option<Address>) {
         let wanted = self.next;
         let mut chosen = wanted;
-        if self.ejects && !self.ill.is_empty() {
-            self.ill.retain(|_, until| *until > now);
-            if self.ill.len() * 2 <= usize::from(self.nodes) {
-                while self.ill.contains_key(&chosen) {
-                    chosen = after(chosen, self.nodes);
+        if self.ejects && !self.unhealthy.is_empty() {
+            self.unhealthy.retain(|_, until| *until > now);
+            if self.unhealthy.len() * 2 <= usize::from(self.nodes) {
+                while self.unhealthy.contains_key(&chosen) {
+                    chosen = next_node(chosen, self.nodes);
                 }
             }
         }
         if self.pick == Pick::InTurn {
-            self.next = after(chosen, self.nodes);
+            self.next = next_node(chosen, self.nodes);
         }
         (chosen, (chosen != wanted).then_some(wanted))
     }
@@ -88,18 +95,18 @@ impl Rotation {
     /// If several requests fail at one node, only the first advances the selection.
     pub fn leave(&mut self, node: Address) {
         if self.pick == Pick::Favourite && self.next == node {
-            self.begin(after(self.round, self.nodes));
+            self.begin(next_node(self.search_position, self.nodes));
         }
     }
 
     /// Applies a monitor's health report.
     pub fn hear(&mut self, health_message: HealthMessage, now: Instant) {
         match health_message {
-            HealthMessage::Ill(node, holds) if node.node().is_some_and(|k| k <= self.nodes) => {
-                self.ill.insert(node, now + holds);
+            HealthMessage::Ill(node, ttl) if node.node().is_some_and(|k| k <= self.nodes) => {
+                self.unhealthy.insert(node, now + ttl);
             }
             HealthMessage::Well(node) => {
-                self.ill.remove(&node);
+                self.unhealthy.remove(&node);
             }
             _ => {}
         }
@@ -117,7 +124,7 @@ impl Rotation {
 }
 
 /// Returns the next node, wrapping around after the last.
-pub(super) fn after(node: Address, nodes: u16) -> Address {
+pub(super) fn next_node(node: Address, nodes: u16) -> Address {
     Address::Node(node.node().unwrap_or(0) % nodes.max(1) + 1)
 }
 
@@ -132,50 +139,53 @@ mod tests {
 
     #[test]
     fn sticky_routing_moves_on_failure_and_round_robin_cycles() {
-        let mut favourite = Rotation::new(3, Pick::Favourite, true);
-        favourite.prefer(n(2));
-        assert_eq!([0, 1].map(|k| favourite.choose(Instant(k)).0), [n(2), n(2)]);
-        favourite.leave(n(2));
-        favourite.leave(n(2));
-        assert_eq!(favourite.choose(Instant(2)).0, n(3));
-        let mut turns = Rotation::new(3, Pick::InTurn, true);
-        turns.prefer(n(2));
-        assert_eq!([0, 1, 2, 3].map(|k| turns.choose(Instant(k)).0), [n(1), n(2), n(3), n(1)]);
+        let mut sticky = Rotation::new(3, Pick::Favourite, true);
+        sticky.prefer(n(2));
+        assert_eq!([0, 1].map(|k| sticky.choose(Instant(k)).0), [n(2), n(2)]);
+        sticky.leave(n(2));
+        sticky.leave(n(2));
+        assert_eq!(sticky.choose(Instant(2)).0, n(3));
+        let mut round_robin = Rotation::new(3, Pick::InTurn, true);
+        round_robin.prefer(n(2));
+        assert_eq!(
+            [0, 1, 2, 3].map(|k| round_robin.choose(Instant(k)).0),
+            [n(1), n(2), n(3), n(1)]
+        );
     }
 
     #[test]
     fn node_that_redirects_to_an_unresponsive_node_is_skipped() {
-        let mut favourite = Rotation::new(5, Pick::Favourite, false);
+        let mut sticky = Rotation::new(5, Pick::Favourite, false);
         let asked = [2, 3, 4].map(|next| {
-            favourite.leave(n(1));
-            let asked = favourite.choose(Instant(next)).0;
-            favourite.follow(n(1));
+            sticky.leave(n(1));
+            let asked = sticky.choose(Instant(next)).0;
+            sticky.follow(n(1));
             asked
         });
         assert_eq!(asked, [n(2), n(3), n(4)], "not n2 again and again");
-        favourite.prefer(n(1));
-        favourite.leave(n(1));
-        assert_eq!(favourite.choose(Instant(5)).0, n(2), "an answer ends the search");
+        sticky.prefer(n(1));
+        sticky.leave(n(1));
+        assert_eq!(sticky.choose(Instant(5)).0, n(2), "an answer ends the search");
     }
 
     #[test]
     fn unhealthy_node_is_ejected_until_the_report_expires() {
-        let mut turns = Rotation::new(3, Pick::InTurn, true);
-        turns.hear(HealthMessage::Ill(n(1), Span(10)), Instant(0));
-        assert_eq!(turns.choose(Instant(1)), (n(2), Some(n(1))));
-        turns.begin(n(1));
-        assert_eq!(turns.choose(Instant(11)), (n(1), None), "nobody said it again");
-        turns.hear(HealthMessage::Ill(n(2), Span(10)), Instant(12));
-        turns.set_ejects(false);
-        assert_eq!(turns.choose(Instant(13)), (n(2), None));
+        let mut round_robin = Rotation::new(3, Pick::InTurn, true);
+        round_robin.hear(HealthMessage::Ill(n(1), Span(10)), Instant(0));
+        assert_eq!(round_robin.choose(Instant(1)), (n(2), Some(n(1))));
+        round_robin.begin(n(1));
+        assert_eq!(round_robin.choose(Instant(11)), (n(1), None), "nobody said it again");
+        round_robin.hear(HealthMessage::Ill(n(2), Span(10)), Instant(12));
+        round_robin.set_ejects(false);
+        assert_eq!(round_robin.choose(Instant(13)), (n(2), None));
     }
 
     #[test]
     fn no_node_is_ejected_if_most_are_unhealthy() {
-        let mut turns = Rotation::new(3, Pick::InTurn, true);
-        turns.hear(HealthMessage::Ill(n(1), Span(10)), Instant(0));
-        turns.hear(HealthMessage::Ill(n(2), Span(10)), Instant(0));
-        turns.hear(HealthMessage::Ill(n(9), Span(10)), Instant(0));
-        assert_eq!(turns.choose(Instant(1)), (n(1), None));
+        let mut round_robin = Rotation::new(3, Pick::InTurn, true);
+        round_robin.hear(HealthMessage::Ill(n(1), Span(10)), Instant(0));
+        round_robin.hear(HealthMessage::Ill(n(2), Span(10)), Instant(0));
+        round_robin.hear(HealthMessage::Ill(n(9), Span(10)), Instant(0));
+        assert_eq!(round_robin.choose(Instant(1)), (n(1), None));
     }
 }

@@ -22,10 +22,10 @@ pub const MONITORS_MAX: usize = 16;
 /// Monitors' probes read and write keys above this value, which no client workload uses.
 pub const RESERVED_KEYS: u64 = crate::sim::kernel::faults::gray_reads::CHECKED_KEYS;
 /// Keys reserved for each monitor: one per possible node.
-const KEYS_EACH: u64 = 10_000;
+const KEYS_PER_MONITOR: u64 = 10_000;
 /// Offset added to a monitor's number when it generates the values that its probes write, so that
 /// they never equal a value written by a client.
-const WRITERS: u16 = 900;
+const WRITER_ID_OFFSET: u16 = 900;
 /// Number of probe intervals for which a health report is valid, so that one report can be lost.
 const REPORT_TTL_INTERVALS: u64 = 3;
 
@@ -114,27 +114,27 @@ impl MonitorSpec {
 
 /// The response that a probe is waiting for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum Stage {
+enum ExpectedResponse {
     /// The reply to a ping.
     Pong,
     /// Any response to the request that a deep health check sent.
     Any,
     /// An acknowledgement that this value was written.
-    Wrote(u64),
+    WriteAck(u64),
     /// The response to reading back the probe's write, which must return this value.
-    Reads(u64),
+    ReadBack(u64),
 }
 
 /// A monitor's state for one node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct ProbedNode {
     /// Serial number and expected response of the probe in flight.
-    probing: Option<(u32, Stage)>,
+    probing: Option<(u32, ExpectedResponse)>,
     /// Number of consecutive failed probes of this node.
-    bad: u16,
-    good: u16,
+    consecutive_failures: u16,
+    consecutive_successes: u16,
     /// Whether the node is unhealthy according to the probes alone.
-    ill: bool,
+    fails_probes: bool,
     /// Whether the node was last reported as unhealthy, by probes or by anomaly detection.
     reported_unhealthy: bool,
 }
@@ -195,28 +195,28 @@ impl Monitor {
         // records.
         self.serial = self.serial.saturating_add(1);
         let (serial, to) = (self.serial, node(index));
-        let stage = match self.probe() {
+        let expected = match self.probe() {
             Probe::Ping | Probe::Anomaly => {
                 out.say(to, HealthMessage::Ping(serial));
-                Stage::Pong
+                ExpectedResponse::Pong
             }
             Probe::Deep => {
                 self.send_request(serial, index, Op::Read { key: self.key(index) }, out);
-                Stage::Any
+                ExpectedResponse::Any
             }
             Probe::Synthetic => {
                 let Address::Monitor(number) = self.me else { return };
-                let written = value(WRITERS + number, serial);
+                let written = value(WRITER_ID_OFFSET + number, serial);
                 self.send_request(
                     serial,
                     index,
                     Op::Write { key: self.key(index), value: written },
                     out,
                 );
-                Stage::Wrote(written)
+                ExpectedResponse::WriteAck(written)
             }
         };
-        self.nodes[index].probing = Some((serial, stage));
+        self.nodes[index].probing = Some((serial, expected));
         out.arm(ClientTimer::Probe { serial }, self.spec.timeout..=self.spec.timeout);
     }
 
@@ -228,7 +228,7 @@ impl Monitor {
 
     /// Returns the key reserved for this monitor's probes of this node.
     fn key(&self, index: usize) -> u64 {
-        RESERVED_KEYS + self.me.index() as u64 * KEYS_EACH + index as u64 + 1
+        RESERVED_KEYS + self.me.index() as u64 * KEYS_PER_MONITOR + index as u64 + 1
     }
 
     fn on_response(
@@ -238,35 +238,37 @@ impl Monitor {
         outcome: Outcome,
         out: &mut ClientOutbox,
     ) {
-        let Some(index) = self.probed(from, call.serial) else { return };
-        let Some((serial, stage)) = self.nodes[index].probing else { return };
-        let op = match stage {
-            Stage::Wrote(value) => Op::Write { key: self.key(index), value },
-            Stage::Pong => return,
-            Stage::Any | Stage::Reads(_) => Op::Read { key: self.key(index) },
+        let Some(index) = self.probed_node_index(from, call.serial) else { return };
+        let Some((serial, expected)) = self.nodes[index].probing else { return };
+        let op = match expected {
+            ExpectedResponse::WriteAck(value) => Op::Write { key: self.key(index), value },
+            ExpectedResponse::Pong => return,
+            ExpectedResponse::Any | ExpectedResponse::ReadBack(_) => {
+                Op::Read { key: self.key(index) }
+            }
         };
         out.note(ClientReport::Returned { call, op, outcome });
-        let well = match (stage, outcome) {
-            (Stage::Any, _) | (_, Outcome::Redirect(_)) => true,
-            (Stage::Wrote(value), Outcome::Written) => {
+        let is_healthy = match (expected, outcome) {
+            (ExpectedResponse::Any, _) | (_, Outcome::Redirect(_)) => true,
+            (ExpectedResponse::WriteAck(value), Outcome::Written) => {
                 // The write succeeded, so read the value back. The read gets its own serial number
                 // and a new timeout.
                 out.disarm(ClientTimer::Probe { serial });
                 self.serial = self.serial.saturating_add(1);
                 let serial = self.serial;
                 self.send_request(serial, index, Op::Read { key: self.key(index) }, out);
-                self.nodes[index].probing = Some((serial, Stage::Reads(value)));
+                self.nodes[index].probing = Some((serial, ExpectedResponse::ReadBack(value)));
                 out.arm(ClientTimer::Probe { serial }, self.spec.timeout..=self.spec.timeout);
                 return;
             }
-            (Stage::Reads(value), Outcome::Read(found)) => found == Some(value),
+            (ExpectedResponse::ReadBack(value), Outcome::Read(found)) => found == Some(value),
             _ => false,
         };
-        self.finish_probe(index, well, out);
+        self.finish_probe(index, is_healthy, out);
     }
 
     /// Returns the index of node `from` if probe `serial` is in flight to it.
-    fn probed(&self, from: Address, serial: u32) -> Option<usize> {
+    fn probed_node_index(&self, from: Address, serial: u32) -> Option<usize> {
         let index = usize::from(from.node()?).checked_sub(1)?;
         let probing = self.nodes.get(index)?.probing?;
         (probing.0 == serial).then_some(index)
@@ -276,9 +278,13 @@ impl Monitor {
         let under_way = |watched: &ProbedNode| watched.probing.is_some_and(|(s, _)| s == serial);
         let Some(index) = self.nodes.iter().position(under_way) else { return };
         let op = match self.nodes[index].probing {
-            Some((_, Stage::Wrote(value))) => Some(Op::Write { key: self.key(index), value }),
-            Some((_, Stage::Any | Stage::Reads(_))) => Some(Op::Read { key: self.key(index) }),
-            Some((_, Stage::Pong)) | None => None,
+            Some((_, ExpectedResponse::WriteAck(value))) => {
+                Some(Op::Write { key: self.key(index), value })
+            }
+            Some((_, ExpectedResponse::Any | ExpectedResponse::ReadBack(_))) => {
+                Some(Op::Read { key: self.key(index) })
+            }
+            Some((_, ExpectedResponse::Pong)) | None => None,
         };
         if let Some(op) = op {
             let call = CallId { client: self.me, serial, attempt: 1 };
@@ -288,44 +294,50 @@ impl Monitor {
     }
 
     /// Records the result of a probe and updates the node's status.
-    fn finish_probe(&mut self, index: usize, well: bool, out: &mut ClientOutbox) {
+    fn finish_probe(&mut self, index: usize, is_healthy: bool, out: &mut ClientOutbox) {
         let watched = &mut self.nodes[index];
         if let Some((serial, _)) = watched.probing.take() {
             out.disarm(ClientTimer::Probe { serial });
         }
-        let (up, down) = if well {
-            (&mut watched.good, &mut watched.bad)
+        let (up, down) = if is_healthy {
+            (&mut watched.consecutive_successes, &mut watched.consecutive_failures)
         } else {
-            (&mut watched.bad, &mut watched.good)
+            (&mut watched.consecutive_failures, &mut watched.consecutive_successes)
         };
         (*up, *down) = (up.saturating_add(1), 0);
         if *up >= self.spec.misses {
-            watched.ill = !well;
+            watched.fails_probes = !is_healthy;
         }
         self.update_status(index, out);
     }
 
     /// Reports the node's health if it has changed.
     fn update_status(&mut self, index: usize, out: &mut ClientOutbox) {
-        let by_users = self.probe() == Probe::Anomaly && self.anomaly.is_unhealthy(index);
-        let ill = self.nodes[index].ill || by_users;
-        if std::mem::replace(&mut self.nodes[index].reported_unhealthy, ill) != ill {
+        let is_anomalous = self.probe() == Probe::Anomaly && self.anomaly.is_unhealthy(index);
+        let is_unhealthy = self.nodes[index].fails_probes || is_anomalous;
+        if std::mem::replace(&mut self.nodes[index].reported_unhealthy, is_unhealthy)
+            != is_unhealthy
+        {
             // An anomaly monitor also pings. If its pings failed, name the ping, not anomaly
             // detection, as the source of the report.
             let by = match self.probe() {
-                Probe::Anomaly if self.nodes[index].ill => Probe::Ping,
+                Probe::Anomaly if self.nodes[index].fails_probes => Probe::Ping,
                 probe => probe,
             };
-            out.note(ClientReport::Judged { node: node(index), healthy: !ill, by: by.word() });
+            out.note(ClientReport::Judged {
+                node: node(index),
+                healthy: !is_unhealthy,
+                by: by.word(),
+            });
             self.broadcast_status(index, out);
         }
     }
 
     /// Sends the node's health status to all clients.
     fn broadcast_status(&self, index: usize, out: &mut ClientOutbox) {
-        let holds = Span(self.spec.every.0 * REPORT_TTL_INTERVALS);
+        let ttl = Span(self.spec.every.0 * REPORT_TTL_INTERVALS);
         let health_message = if self.nodes[index].reported_unhealthy {
-            HealthMessage::Ill(node(index), holds)
+            HealthMessage::Ill(node(index), ttl)
         } else {
             HealthMessage::Well(node(index))
         };
@@ -343,8 +355,8 @@ impl Monitor {
     ) {
         match health_message {
             HealthMessage::Pong(serial) => {
-                if let Some(index) = self.probed(from, serial)
-                    && self.nodes[index].probing == Some((serial, Stage::Pong))
+                if let Some(index) = self.probed_node_index(from, serial)
+                    && self.nodes[index].probing == Some((serial, ExpectedResponse::Pong))
                 {
                     self.finish_probe(index, true, out);
                 }

@@ -25,7 +25,7 @@ pub const OPEN_MAX: usize = 100_000;
 /// Time after which a call attempt fails if the dependency has no instance to send it to.
 const NO_INSTANCE_DELAY: Span = Span::millis(1);
 /// The name under which the load balancer's health check appears in the trace.
-const CHECK: &str = "health check";
+const HEALTH_CHECK_NAME: &str = "health check";
 
 /// The operation that represents a request of the default type. Its key is arbitrary, since
 /// requests carry no data.
@@ -55,11 +55,11 @@ pub struct Asked {
 struct OpenRequest {
     /// Index of the next service that the request will call.
     next: usize,
-    left: u32,
+    calls_left: u32,
     /// Number of attempts so far, across all calls that the request has made.
     attempt: u16,
-    tried: u16,
-    asked: Option<Address>,
+    call_attempts: u16,
+    target: Option<Address>,
     sent_at: Instant,
     /// The failure to report if the current attempt's timer expires. `None` once the attempt has
     /// ended.
@@ -68,7 +68,7 @@ struct OpenRequest {
     deadline: Option<Instant>,
     /// The request's outcome so far: the latest degraded or stale response, or `Written` if all
     /// responses were complete.
-    got: Outcome,
+    outcome: Outcome,
     op: Op,
 }
 
@@ -78,31 +78,45 @@ pub struct Users {
     me: Address,
     gap: Span,
     /// Mean time between the extra requests of a traffic surge, or `None` if no surge is active.
-    extra: Option<Span>,
-    needs: Vec<Asked>,
+    surge_gap: Option<Span>,
+    dependencies: Vec<Asked>,
     /// The request mix: each non-default request type, encoded as an operation, with its share in
     /// parts per million.
-    asks: Vec<(Op, u32)>,
+    request_mix: Vec<(Op, u32)>,
     serial: u32,
     extras: u32,
     open: BTreeMap<u32, OpenRequest>,
 }
 
 impl Users {
-    /// Creates client `number`, with a mean time of `gap` between requests. `asks` lists operations
+    /// Creates client `number`, with a mean time of `gap` between requests. `request_mix` lists operations
     /// other than the default, each with its share in parts per million.
-    pub fn new(number: u16, gap: Span, needs: Vec<Asked>, asks: Vec<(Op, u32)>) -> Users {
+    pub fn new(
+        number: u16,
+        gap: Span,
+        dependencies: Vec<Asked>,
+        request_mix: Vec<(Op, u32)>,
+    ) -> Users {
         let me = Address::Client(number);
-        Users { me, gap, extra: None, needs, asks, serial: 0, extras: 0, open: BTreeMap::new() }
+        Users {
+            me,
+            gap,
+            surge_gap: None,
+            dependencies,
+            request_mix,
+            serial: 0,
+            extras: 0,
+            open: BTreeMap::new(),
+        }
     }
 
     /// Picks a random operation from the request mix.
     fn op(&self, out: &mut ClientOutbox) -> Op {
-        if self.asks.is_empty() {
+        if self.request_mix.is_empty() {
             return DEFAULT_OP;
         }
         let mut left = out.draw(&(1..=1_000_000));
-        for (op, share) in &self.asks {
+        for (op, share) in &self.request_mix {
             if left <= u64::from(*share) {
                 return *op;
             }
@@ -118,19 +132,19 @@ impl Users {
         let call = CallId { client: self.me, serial, attempt: 1 };
         let op = self.op(out);
         out.note(ClientReport::Called { call, op });
-        let visit = OpenRequest {
+        let request = OpenRequest {
             next: 0,
-            left: 0,
+            calls_left: 0,
             attempt: 0,
-            tried: 0,
-            asked: None,
+            call_attempts: 0,
+            target: None,
             sent_at: out.now(),
             expiry: None,
             deadline: None,
-            got: Outcome::Written,
+            outcome: Outcome::Written,
             op,
         };
-        self.open.insert(serial, visit);
+        self.open.insert(serial, request);
         self.advance(serial, out);
     }
 
@@ -138,133 +152,152 @@ impl Users {
     fn advance(&mut self, serial: u32, out: &mut ClientOutbox) {
         loop {
             let me = self.me;
-            let Some(visit) = self.open.get_mut(&serial) else { return };
-            if visit.left > 0 {
-                (visit.tried, visit.asked) = (0, None);
-                let retry = &mut self.needs[visit.next - 1].retry;
+            let Some(request) = self.open.get_mut(&serial) else { return };
+            if request.calls_left > 0 {
+                (request.call_attempts, request.target) = (0, None);
+                let retry = &mut self.dependencies[request.next - 1].retry;
                 retry.called();
-                visit.deadline = retry.limits.deadline.map(|allowed| out.now() + allowed);
+                request.deadline = retry.limits.deadline.map(|allowed| out.now() + allowed);
                 return self.attempt(serial, out);
             }
-            let Some(need) = self.needs.get(visit.next) else {
-                let (attempt, outcome, op) = (visit.attempt.max(1), visit.got, visit.op);
+            let Some(dependency) = self.dependencies.get(request.next) else {
+                let (attempt, outcome, op) = (request.attempt.max(1), request.outcome, request.op);
                 let call = CallId { client: me, serial, attempt };
                 self.open.remove(&serial);
                 return out.note(ClientReport::Returned { call, op, outcome });
             };
-            let (always, chance) = need.times;
+            let (always, chance) = dependency.times;
             let once_more = chance > 0 && out.draw(&(1..=1_000_000)) <= u64::from(chance);
-            visit.left = always + u32::from(once_more);
-            visit.next += 1;
+            request.calls_left = always + u32::from(once_more);
+            request.next += 1;
         }
     }
 
     /// Sends an attempt to the next instance that the load balancer and circuit breaker allow.
     fn attempt(&mut self, serial: u32, out: &mut ClientOutbox) {
         let (me, now) = (self.me, out.now());
-        let Some(visit) = self.open.get_mut(&serial) else { return };
-        let need = &mut self.needs[visit.next - 1];
-        (visit.attempt, visit.tried) = (visit.attempt.saturating_add(1), visit.tried + 1);
-        visit.sent_at = now;
-        let call = CallId { client: me, serial, attempt: visit.attempt };
-        let before = visit.asked.take();
-        let left = visit.deadline.map(|deadline| deadline.since(now));
+        let Some(request) = self.open.get_mut(&serial) else { return };
+        let dependency = &mut self.dependencies[request.next - 1];
+        (request.attempt, request.call_attempts) =
+            (request.attempt.saturating_add(1), request.call_attempts + 1);
+        request.sent_at = now;
+        let call = CallId { client: me, serial, attempt: request.attempt };
+        let before = request.target.take();
+        let left = request.deadline.map(|deadline| deadline.since(now));
         let selected = if left == Some(Span::ZERO) {
             Err(CallFailure::Deadline)
         } else {
-            need.copies.select(before, (&mut need.breaker, now), |count| out.draw(&(0..=count - 1)))
+            dependency
+                .copies
+                .select(before, (&mut dependency.breaker, now), |count| out.draw(&(0..=count - 1)))
         };
         let timer = ClientTimer::Patience { serial };
         let to = match selected {
             Ok(to) => to,
             Err(why) => {
-                visit.expiry = Some(why);
+                request.expiry = Some(why);
                 return out.arm(timer, NO_INSTANCE_DELAY..=NO_INSTANCE_DELAY);
             }
         };
         let (timeout, expiry) = match left {
-            Some(left) if left < need.timeout => (left, CallFailure::Deadline),
-            _ => (need.timeout, CallFailure::Timeout),
+            Some(left) if left < dependency.timeout => (left, CallFailure::Deadline),
+            _ => (dependency.timeout, CallFailure::Timeout),
         };
-        (visit.asked, visit.expiry) = (Some(to), Some(expiry));
-        if visit.tried > 1 {
+        (request.target, request.expiry) = (Some(to), Some(expiry));
+        if request.call_attempts > 1 {
             out.note(ClientReport::Retried { call, to });
         }
-        out.call(to, call, left.map_or(visit.op, |_| visit.op.with_deadline(now + timeout)));
+        out.call(to, call, left.map_or(request.op, |_| request.op.with_deadline(now + timeout)));
         out.arm(timer, timeout..=timeout);
     }
 
-    fn answered(&mut self, from: Address, call: CallId, outcome: Outcome, out: &mut ClientOutbox) {
-        let Some(visit) = self.open.get_mut(&call.serial) else { return };
-        if visit.attempt != call.attempt || visit.asked != Some(from) {
+    fn on_response(
+        &mut self,
+        from: Address,
+        call: CallId,
+        outcome: Outcome,
+        out: &mut ClientOutbox,
+    ) {
+        let Some(request) = self.open.get_mut(&call.serial) else { return };
+        if request.attempt != call.attempt || request.target != Some(from) {
             return; // The request has already ended.
         }
         out.disarm(ClientTimer::Patience { serial: call.serial });
         if let Some(why) = outcome.failure() {
-            return self.failed(call.serial, why, out);
+            return self.on_attempt_failed(call.serial, why, out);
         }
-        let took = out.now().since(visit.sent_at);
+        let took = out.now().since(request.sent_at);
         out.note(ClientReport::Saw(Sample { node: from, took, answered: true }));
-        let need = &mut self.needs[visit.next - 1];
-        need.breaker.succeeded(from);
-        if visit.expiry.take().is_some() {
-            need.copies.finished(from);
+        let dependency = &mut self.dependencies[request.next - 1];
+        dependency.breaker.succeeded(from);
+        if request.expiry.take().is_some() {
+            dependency.copies.finished(from);
         }
         if outcome != Outcome::Written {
-            visit.got = outcome;
+            request.outcome = outcome;
         }
-        (visit.left, visit.asked) = (visit.left - 1, None);
+        (request.calls_left, request.target) = (request.calls_left - 1, None);
         self.advance(call.serial, out);
     }
 
     /// Handles a failed call attempt. Retries if allowed; otherwise skips the dependency if it is
     /// optional, or abandons the request.
-    fn failed(&mut self, serial: u32, why: CallFailure, out: &mut ClientOutbox) {
-        let Some(visit) = self.open.get_mut(&serial) else { return };
-        let need = &mut self.needs[visit.next - 1];
-        let service = need.copies.all().next().expect("a service has an instance");
-        if visit.expiry.take().is_some() {
-            out.trace(CallEvent::Failed { service, instance: visit.asked, why });
-            visit.asked.inspect(|node| need.copies.finished(*node));
+    fn on_attempt_failed(&mut self, serial: u32, why: CallFailure, out: &mut ClientOutbox) {
+        let Some(request) = self.open.get_mut(&serial) else { return };
+        let dependency = &mut self.dependencies[request.next - 1];
+        let service = dependency.copies.all().next().expect("a service has an instance");
+        if request.expiry.take().is_some() {
+            out.trace(CallEvent::Failed { service, instance: request.target, why });
+            request.target.inspect(|node| dependency.copies.finished(*node));
         }
-        if let Some(node) = visit.asked {
-            let took = out.now().since(visit.sent_at);
+        if let Some(node) = request.target {
+            let took = out.now().since(request.sent_at);
             out.note(ClientReport::Saw(Sample { node, took, answered: false }));
-            need.breaker.failed(node, out.now());
+            dependency.breaker.failed(node, out.now());
         }
-        let left = visit.deadline.map(|deadline| deadline.since(out.now()));
-        if let Some(wait) = need.retry.after(visit.tried, why, left) {
+        let left = request.deadline.map(|deadline| deadline.since(out.now()));
+        if let Some(wait) = dependency.retry.retry_delay(request.call_attempts, why, left) {
             return out.arm(ClientTimer::Retry { serial }, wait);
         }
-        if need.optional {
+        if dependency.optional {
             out.trace(CallEvent::Skipped { service });
-            (visit.left, visit.got) = (visit.left - 1, Outcome::IN_PART);
+            (request.calls_left, request.outcome) = (request.calls_left - 1, Outcome::IN_PART);
             return self.advance(serial, out);
         }
-        let (call, op) = (CallId { client: self.me, serial, attempt: visit.attempt }, visit.op);
+        let (call, op) = (CallId { client: self.me, serial, attempt: request.attempt }, request.op);
         self.open.remove(&serial);
         out.note(ClientReport::GaveUp { call, op });
     }
 
     /// Handles a passed health check of an instance.
-    fn on_check_passed(&mut self, copy: Address, out: &mut ClientOutbox) {
-        let Some(node) = copy.node() else { return };
-        for need in &mut self.needs {
-            if need.copies.all().any(|one| one == copy) {
+    fn on_check_passed(&mut self, instance: Address, out: &mut ClientOutbox) {
+        let Some(node) = instance.node() else { return };
+        for dependency in &mut self.dependencies {
+            if dependency.copies.all().any(|one| one == instance) {
                 let serial = u32::from(node);
-                out.arm(ClientTimer::Probe { serial }, need.within..=need.within);
-                if need.copies.join(copy) {
-                    out.note(ClientReport::Judged { node: copy, healthy: true, by: CHECK });
+                out.arm(ClientTimer::Probe { serial }, dependency.within..=dependency.within);
+                if dependency.copies.join(instance) {
+                    out.note(ClientReport::Judged {
+                        node: instance,
+                        healthy: true,
+                        by: HEALTH_CHECK_NAME,
+                    });
                 }
             }
         }
     }
 
     /// Takes an instance out of rotation because it has not passed a health check in time.
-    fn on_check_expired(&mut self, copy: Address, out: &mut ClientOutbox) {
-        for need in &mut self.needs {
-            if need.copies.all().any(|one| one == copy) && need.copies.leave(copy) {
-                out.note(ClientReport::Judged { node: copy, healthy: false, by: CHECK });
+    fn on_check_expired(&mut self, instance: Address, out: &mut ClientOutbox) {
+        for dependency in &mut self.dependencies {
+            if dependency.copies.all().any(|one| one == instance)
+                && dependency.copies.leave(instance)
+            {
+                out.note(ClientReport::Judged {
+                    node: instance,
+                    healthy: false,
+                    by: HEALTH_CHECK_NAME,
+                });
             }
         }
     }
@@ -277,13 +310,14 @@ fn next_arrival(gap: Span, out: &mut ClientOutbox) -> Span {
 
 impl Client for Users {
     fn boot(&mut self, out: &mut ClientOutbox) {
-        let within = self.needs.iter().map(|need| need.within).max().unwrap_or_default();
-        out.note(ClientReport::Watches { probe: CHECK, within });
-        for need in &self.needs {
+        let within =
+            self.dependencies.iter().map(|dependency| dependency.within).max().unwrap_or_default();
+        out.note(ClientReport::Watches { probe: HEALTH_CHECK_NAME, within });
+        for dependency in &self.dependencies {
             // Double the first timeout, because an instance's first health report may arrive a
             // whole interval late.
-            let first = Span(need.within.0 * 2);
-            for serial in need.copies.all().filter_map(Address::node).map(u32::from) {
+            let first = Span(dependency.within.0 * 2);
+            for serial in dependency.copies.all().filter_map(Address::node).map(u32::from) {
                 out.arm(ClientTimer::Probe { serial }, first..=first);
             }
         }
@@ -300,15 +334,15 @@ impl Client for Users {
                 self.begin(self.serial, out);
             }
             ClientEvent::Timeout(ClientTimer::Extra) => {
-                if let Some(gap) = self.extra {
+                if let Some(gap) = self.surge_gap {
                     let next = next_arrival(gap, out);
                     out.arm(ClientTimer::Extra, next..=next);
                     self.burst(1, out);
                 }
             }
             ClientEvent::Timeout(ClientTimer::Patience { serial }) => {
-                let why = self.open.get(&serial).and_then(|visit| visit.expiry);
-                self.failed(serial, why.unwrap_or(CallFailure::Timeout), out);
+                let why = self.open.get(&serial).and_then(|request| request.expiry);
+                self.on_attempt_failed(serial, why.unwrap_or(CallFailure::Timeout), out);
             }
             ClientEvent::Timeout(ClientTimer::Retry { serial }) => self.attempt(serial, out),
             ClientEvent::Timeout(ClientTimer::Probe { serial }) => {
@@ -319,20 +353,24 @@ impl Client for Users {
                 self.on_check_passed(from, out);
             }
             ClientEvent::Heard { from, aside: HealthMessage::Ill(..) } => {
-                let has_it = |need: &&mut Asked| need.copies.all().any(|one| one == from);
-                self.needs.iter_mut().filter(has_it).for_each(|need| need.copies.remove(from));
+                let has_it =
+                    |dependency: &&mut Asked| dependency.copies.all().any(|one| one == from);
+                self.dependencies
+                    .iter_mut()
+                    .filter(has_it)
+                    .for_each(|dependency| dependency.copies.remove(from));
             }
             ClientEvent::Heard { .. } => {}
             ClientEvent::Answer { from, call, outcome } => {
-                self.answered(from, call, outcome, out);
+                self.on_response(from, call, outcome, out);
             }
         }
     }
 
     fn surge(&mut self, factor: u32, out: &mut ClientOutbox) {
         let more = u64::from(factor.saturating_sub(1));
-        self.extra = self.gap.0.checked_div(more).map(|gap| Span(gap.max(1)));
-        match self.extra {
+        self.surge_gap = self.gap.0.checked_div(more).map(|gap| Span(gap.max(1)));
+        match self.surge_gap {
             Some(gap) => out.arm(ClientTimer::Extra, Span::ZERO..=gap),
             None => out.disarm(ClientTimer::Extra),
         }

@@ -12,52 +12,63 @@ use faultlab::protocols::pbft::{self, Pbft, PbftSpec};
 use faultlab::protocols::tendermint::{self, Tendermint, TendermintSpec};
 use faultlab::sim::Op;
 
-use crate::model::{Checked, Face, Limits, Pace};
-use crate::{Search, caught, holds, write};
+use crate::model::{Equivocator, Limits, ModelSpec, Pace};
+use crate::{Search, assert_safe, assert_violates, write};
 
 /// Replica 1, the first leader, equivocates.
-const ONE: &[Face] = &[Face { of: 1, seen_by: &[3, 4] }];
+const ONE_EQUIVOCATOR: &[Equivocator] = &[Equivocator { node: 1, seen_by: &[3, 4] }];
 /// Two of four replicas equivocate, one more than is tolerated. The two honest replicas see
 /// conflicting messages.
-const TWO: &[Face] = &[Face { of: 1, seen_by: &[4] }, Face { of: 2, seen_by: &[4] }];
+const TWO_EQUIVOCATORS: &[Equivocator] =
+    &[Equivocator { node: 1, seen_by: &[4] }, Equivocator { node: 2, seen_by: &[4] }];
 /// One of three replicas equivocates. Three replicas tolerate no Byzantine fault.
-const OF_THREE: &[Face] = &[Face { of: 1, seen_by: &[3] }];
+const ONE_EQUIVOCATOR_OF_THREE: &[Equivocator] = &[Equivocator { node: 1, seen_by: &[3] }];
 
 const NO_FAULTS: Limits = Limits { timeouts: 0, crashes: 0, losses: 0 };
 
 /// Builds a model of the Byzantine generals protocol configured for one traitor. A missing message
 /// counts as a default order, so a round ends only after all sent messages have arrived.
-fn generals(nodes: u16, signatures: bool, traitors: &'static [u16]) -> Checked<Generals> {
+fn generals(nodes: u16, signatures: bool, traitors: &'static [u16]) -> ModelSpec<Generals> {
     let spec = GeneralsSpec { depth: Some(1), signatures, ..GeneralsSpec::default() };
-    Checked {
+    ModelSpec {
         calls: vec![(vec![1], write(10))],
         // Allow one timeout to end each of the two rounds on each of up to four nodes.
         limits: Limits { timeouts: 8, ..NO_FAULTS },
-        pace: Pace::Patient,
-        liars: traitors,
-        ..Checked::new(Generals::new(nodes, spec), nodes, &["IC1", "IC2"])
+        timing: Pace::Patient,
+        byzantine_nodes: traitors,
+        ..ModelSpec::new(Generals::new(nodes, spec), nodes, &["IC1", "IC2"])
     }
 }
 
 /// Covers every message that the traitor can send or withhold for each receiver, in every order.
 #[test]
 fn one_traitor_is_tolerated_by_four_generals_or_three_with_signatures() {
-    holds("OM(1), a lieutenant lies", generals(4, false, &[4]), 500);
-    holds("OM(1), the commander lies", generals(4, false, &[1]), 6_000);
-    holds("SM(1), a lieutenant lies", generals(3, true, &[3]), 10);
-    holds("SM(1), the commander lies", generals(3, true, &[1]), 10);
+    assert_safe("OM(1), a lieutenant lies", generals(4, false, &[4]), 500);
+    assert_safe("OM(1), the commander lies", generals(4, false, &[1]), 6_000);
+    assert_safe("SM(1), a lieutenant lies", generals(3, true, &[3]), 10);
+    assert_safe("SM(1), the commander lies", generals(3, true, &[1]), 10);
 }
 
 #[test]
 fn generals_fail_with_one_traitor_of_three_or_two_of_four() {
-    caught("OM(1), one of three lies", generals(3, false, &[3]), Search::Near, "IC2");
-    caught("OM(1), two of four lie", generals(4, false, &[1, 4]), Search::Near, "IC1");
+    assert_violates(
+        "OM(1), one of three lies",
+        generals(3, false, &[3]),
+        Search::BreadthFirst,
+        "IC2",
+    );
+    assert_violates(
+        "OM(1), two of four lie",
+        generals(4, false, &[1, 4]),
+        Search::BreadthFirst,
+        "IC1",
+    );
 }
 
 #[test]
 fn generals_fail_with_late_messages() {
-    let late = Checked { pace: Pace::Any, ..generals(4, false, &[]) };
-    caught("OM(1), late messages", late, Search::Near, "IC1");
+    let late = ModelSpec { timing: Pace::Asynchronous, ..generals(4, false, &[]) };
+    assert_violates("OM(1), late messages", late, Search::BreadthFirst, "IC1");
 }
 
 /// Returns whether a PBFT replica has decided a request in a view after the first.
@@ -68,12 +79,12 @@ const PBFT_LATER: fn(&pbft::State) -> bool = |state| {
 
 /// Builds a PBFT model with four replicas. An equivocating primary is modelled as two instances,
 /// and each gets a request from a different client.
-fn pbft(faces: &'static [Face]) -> Checked<Pbft> {
-    Checked {
-        calls: two_calls(faces, &[1], &[5]),
-        runs_out: |timer| *timer == pbft::Timer::View,
-        faces,
-        ..Checked::new(
+fn pbft(equivocators: &'static [Equivocator]) -> ModelSpec<Pbft> {
+    ModelSpec {
+        calls: two_calls(equivocators, &[1], &[5]),
+        may_fire: |timer| *timer == pbft::Timer::View,
+        equivocators,
+        ..ModelSpec::new(
             Pbft::new(4, PbftSpec::default()),
             4,
             &["one certificate a number", "agreement", "validity"],
@@ -83,9 +94,9 @@ fn pbft(faces: &'static [Face]) -> Checked<Pbft> {
 
 /// Returns one write addressed to the replicas in `first` and, only if some node equivocates, a
 /// conflicting write addressed to those in `second`.
-fn two_calls(faces: &[Face], first: &[u16], second: &[u16]) -> Vec<(Vec<u16>, Op)> {
+fn two_calls(equivocators: &[Equivocator], first: &[u16], second: &[u16]) -> Vec<(Vec<u16>, Op)> {
     let mut calls = vec![(first.to_vec(), write(10))];
-    if !faces.is_empty() {
+    if !equivocators.is_empty() {
         calls.push((second.to_vec(), write(20)));
     }
     calls
@@ -94,7 +105,7 @@ fn two_calls(faces: &[Face], first: &[u16], second: &[u16]) -> Vec<(Vec<u16>, Op
 /// Explores every message order in PBFT's first view, with an equivocating primary and no timeouts.
 #[test]
 fn pbft_tolerates_an_equivocating_primary() {
-    holds("pbft, two faces", pbft(ONE), 100_000);
+    assert_safe("pbft, two faces", pbft(ONE_EQUIVOCATOR), 100_000);
 }
 
 /// Explores all views reachable with three timeouts and one lost message, delivering messages in
@@ -103,16 +114,21 @@ fn pbft_tolerates_an_equivocating_primary() {
 #[ignore = "a long sweep"]
 fn pbft_tolerates_equivocation_across_view_changes() {
     let limits = Limits { timeouts: 3, crashes: 0, losses: 1 };
-    let rounds = Checked { pace: Pace::Lockstep, limits, comes_to: PBFT_LATER, ..pbft(ONE) };
-    holds("pbft, two faces in rounds", rounds, 800_000);
+    let rounds = ModelSpec {
+        timing: Pace::Lockstep,
+        limits,
+        must_reach: PBFT_LATER,
+        ..pbft(ONE_EQUIVOCATOR)
+    };
+    assert_safe("pbft, two faces in rounds", rounds, 800_000);
 }
 
 /// Explores the first view in synchronous rounds. Each message from the primary may be dropped or
 /// replaced by any supported forgery, independently for each receiver.
 #[test]
 fn pbft_tolerates_arbitrary_messages_from_the_primary() {
-    let model = Checked { liars: &[1], pace: Pace::Lockstep, ..pbft(&[]) };
-    holds("pbft, a liar", model, 30_000);
+    let model = ModelSpec { byzantine_nodes: &[1], timing: Pace::Lockstep, ..pbft(&[]) };
+    assert_safe("pbft, a liar", model, 30_000);
 }
 
 /// One replica is down throughout, and another crashes and restarts with its disk intact. Explores
@@ -120,7 +136,7 @@ fn pbft_tolerates_arbitrary_messages_from_the_primary() {
 #[test]
 fn pbft_tolerates_a_restart() {
     let limits = Limits { crashes: 1, ..NO_FAULTS };
-    holds("pbft, a restart", Checked { absent: &[4], limits, ..pbft(&[]) }, 13_000);
+    assert_safe("pbft, a restart", ModelSpec { absent: &[4], limits, ..pbft(&[]) }, 13_000);
 }
 
 /// One replica is down throughout, one message is lost, and three view timers fire when no message
@@ -128,23 +144,28 @@ fn pbft_tolerates_a_restart() {
 #[test]
 fn pbft_view_change_preserves_decisions() {
     let limits = Limits { timeouts: 3, crashes: 0, losses: 1 };
-    let model = Checked { absent: &[4], pace: Pace::Patient, limits, ..pbft(&[]) };
-    holds("pbft, view changes", Checked { comes_to: PBFT_LATER, ..model }, 30_000);
+    let model = ModelSpec { absent: &[4], timing: Pace::Patient, limits, ..pbft(&[]) };
+    assert_safe("pbft, view changes", ModelSpec { must_reach: PBFT_LATER, ..model }, 30_000);
 }
 
 #[test]
 fn pbft_is_unsafe_if_a_third_is_byzantine() {
     for property in ["one certificate a number", "agreement"] {
-        caught("pbft, two of four lie", pbft(TWO), Search::Far, property);
+        assert_violates(
+            "pbft, two of four lie",
+            pbft(TWO_EQUIVOCATORS),
+            Search::RandomWalk,
+            property,
+        );
     }
     let three = Pbft::new(3, PbftSpec::default());
-    let model = Checked {
+    let model = ModelSpec {
         protocol: three,
         nodes: 3,
-        calls: two_calls(OF_THREE, &[1], &[4]),
-        ..pbft(OF_THREE)
+        calls: two_calls(ONE_EQUIVOCATOR_OF_THREE, &[1], &[4]),
+        ..pbft(ONE_EQUIVOCATOR_OF_THREE)
     };
-    caught("pbft, one of three lies", model, Search::Near, "agreement");
+    assert_violates("pbft, one of three lies", model, Search::BreadthFirst, "agreement");
 }
 
 /// Returns whether a `HotStuff` replica has decided a block in a view after the first.
@@ -156,16 +177,16 @@ const HOTSTUFF_LATER: fn(&hotstuff::State) -> bool = |state| {
 /// Builds a `HotStuff` model with four replicas, in which a client sends to all of them. An
 /// equivocating leader is modelled as two instances, and each side of the split gets a request from
 /// a different client.
-fn hotstuff(faces: &'static [Face]) -> Checked<HotStuff> {
-    Checked {
-        calls: if faces.is_empty() {
+fn hotstuff(equivocators: &'static [Equivocator]) -> ModelSpec<HotStuff> {
+    ModelSpec {
+        calls: if equivocators.is_empty() {
             vec![(vec![1, 2, 3, 4], write(10))]
         } else {
-            two_calls(faces, &[1, 2], &[5, 3, 4])
+            two_calls(equivocators, &[1, 2], &[5, 3, 4])
         },
-        runs_out: |timer| *timer == hotstuff::Timer::View,
-        faces,
-        ..Checked::new(HotStuff::new(4, HotStuffSpec::default()), 4, &["agreement", "validity"])
+        may_fire: |timer| *timer == hotstuff::Timer::View,
+        equivocators,
+        ..ModelSpec::new(HotStuff::new(4, HotStuffSpec::default()), 4, &["agreement", "validity"])
     }
 }
 
@@ -174,11 +195,11 @@ fn hotstuff(faces: &'static [Face]) -> Checked<HotStuff> {
 #[test]
 fn hotstuff_view_change_preserves_decisions() {
     let limits = Limits { timeouts: 2, ..NO_FAULTS };
-    let model = Checked { absent: &[4], ..hotstuff(&[]) };
-    let views = Checked { limits, comes_to: HOTSTUFF_LATER, ..model.clone() };
-    holds("hotstuff, a replica down", views, 30_000);
+    let model = ModelSpec { absent: &[4], ..hotstuff(&[]) };
+    let views = ModelSpec { limits, must_reach: HOTSTUFF_LATER, ..model.clone() };
+    assert_safe("hotstuff, a replica down", views, 30_000);
     let limits = Limits { timeouts: 1, crashes: 1, losses: 0 };
-    holds("hotstuff, a restart", Checked { limits, ..model }, 25_000);
+    assert_safe("hotstuff, a restart", ModelSpec { limits, ..model }, 25_000);
 }
 
 /// With messages delivered in synchronous rounds, the first leader either equivocates across all
@@ -187,17 +208,24 @@ fn hotstuff_view_change_preserves_decisions() {
 #[test]
 #[ignore = "a long sweep"]
 fn hotstuff_tolerates_a_byzantine_leader() {
-    let rounds = Checked { pace: Pace::Lockstep, comes_to: HOTSTUFF_LATER, ..hotstuff(ONE) };
+    let rounds = ModelSpec {
+        timing: Pace::Lockstep,
+        must_reach: HOTSTUFF_LATER,
+        ..hotstuff(ONE_EQUIVOCATOR)
+    };
     let limits = Limits { timeouts: 3, crashes: 0, losses: 2 };
-    holds("hotstuff, two faces", Checked { limits, ..rounds }, 900_000);
-    let rounds = Checked { pace: Pace::Lockstep, liars: &[1], ..hotstuff(&[]) };
-    holds("hotstuff, a liar", rounds, 14_000);
+    assert_safe("hotstuff, two faces", ModelSpec { limits, ..rounds }, 900_000);
+    let rounds = ModelSpec { timing: Pace::Lockstep, byzantine_nodes: &[1], ..hotstuff(&[]) };
+    assert_safe("hotstuff, a liar", rounds, 14_000);
 }
 
 #[test]
 fn hotstuff_is_unsafe_if_a_third_is_byzantine() {
-    let model = Checked { calls: two_calls(TWO, &[1, 2, 3], &[5, 6, 4]), ..hotstuff(TWO) };
-    caught("hotstuff, two of four lie", model, Search::Far, "agreement");
+    let model = ModelSpec {
+        calls: two_calls(TWO_EQUIVOCATORS, &[1, 2, 3], &[5, 6, 4]),
+        ..hotstuff(TWO_EQUIVOCATORS)
+    };
+    assert_violates("hotstuff, two of four lie", model, Search::RandomWalk, "agreement");
 }
 
 /// Erasing the replicas' locks must violate agreement, with the same numbers of timeouts and lost
@@ -205,11 +233,12 @@ fn hotstuff_is_unsafe_if_a_third_is_byzantine() {
 #[test]
 fn hotstuff_without_locks_decides_twice() {
     let limits = Limits { timeouts: 3, crashes: 0, losses: 2 };
-    let forgoes = |state: &mut hotstuff::State| {
+    let erase_state = |state: &mut hotstuff::State| {
         (state.promise.locked, state.promise.prepared) = (None, None);
     };
-    let model = Checked { forgoes, limits, pace: Pace::Lockstep, ..hotstuff(ONE) };
-    caught("hotstuff, no locks", model, Search::Near, "agreement");
+    let model =
+        ModelSpec { erase_state, limits, timing: Pace::Lockstep, ..hotstuff(ONE_EQUIVOCATOR) };
+    assert_violates("hotstuff, no locks", model, Search::BreadthFirst, "agreement");
 }
 
 /// Whether a validator has decided in a round after the first.
@@ -219,16 +248,16 @@ const TENDERMINT_LATER: fn(&tendermint::State) -> bool =
 /// Builds a Tendermint model with four validators, in which a client sends to all of them. An
 /// equivocating proposer is modelled as two instances, and each side of the split gets a request
 /// from a different client.
-fn tendermint(faces: &'static [Face]) -> Checked<Tendermint> {
-    Checked {
-        calls: if faces.is_empty() {
+fn tendermint(equivocators: &'static [Equivocator]) -> ModelSpec<Tendermint> {
+    ModelSpec {
+        calls: if equivocators.is_empty() {
             vec![(vec![1, 2, 3, 4], write(10))]
         } else {
-            two_calls(faces, &[1, 2], &[5, 3, 4])
+            two_calls(equivocators, &[1, 2], &[5, 3, 4])
         },
-        runs_out: |timer| *timer != tendermint::Timer::Resend,
-        faces,
-        ..Checked::new(
+        may_fire: |timer| *timer != tendermint::Timer::Resend,
+        equivocators,
+        ..ModelSpec::new(
             Tendermint::new(4, TendermintSpec::default()),
             4,
             // For accountability, the model checks only that no honest node is accused. The rest of
@@ -242,19 +271,23 @@ fn tendermint(faces: &'static [Face]) -> Checked<Tendermint> {
 /// Explores every message order.
 #[test]
 fn tendermint_is_safe_across_rounds() {
-    let model = Checked { absent: &[4], comes_to: TENDERMINT_LATER, ..tendermint(&[]) };
+    let model = ModelSpec { absent: &[4], must_reach: TENDERMINT_LATER, ..tendermint(&[]) };
     let limits = Limits { timeouts: 6, ..NO_FAULTS };
-    holds("tendermint, a validator down", Checked { limits, ..model.clone() }, 18_000);
+    assert_safe("tendermint, a validator down", ModelSpec { limits, ..model.clone() }, 18_000);
     let limits = Limits { timeouts: 3, crashes: 1, losses: 0 };
-    holds("tendermint, a restart", Checked { limits, ..model }, 180_000);
+    assert_safe("tendermint, a restart", ModelSpec { limits, ..model }, 180_000);
 }
 
 /// Explores every message order in Tendermint's first round, with an equivocating proposer and no
 /// timeouts.
 #[test]
 fn tendermint_tolerates_an_equivocating_proposer() {
-    let calls = two_calls(ONE, &[1], &[5]);
-    holds("tendermint, two faces", Checked { calls, ..tendermint(ONE) }, 200_000);
+    let calls = two_calls(ONE_EQUIVOCATOR, &[1], &[5]);
+    assert_safe(
+        "tendermint, two faces",
+        ModelSpec { calls, ..tendermint(ONE_EQUIVOCATOR) },
+        200_000,
+    );
 }
 
 /// Explores all Tendermint rounds reachable with six timeouts and two lost messages, delivering
@@ -263,9 +296,13 @@ fn tendermint_tolerates_an_equivocating_proposer() {
 #[ignore = "a long sweep"]
 fn tendermint_tolerates_equivocation_across_rounds() {
     let limits = Limits { timeouts: 6, crashes: 0, losses: 2 };
-    let rounds =
-        Checked { pace: Pace::Lockstep, limits, comes_to: TENDERMINT_LATER, ..tendermint(ONE) };
-    holds("tendermint, two faces in rounds", rounds, 400_000);
+    let rounds = ModelSpec {
+        timing: Pace::Lockstep,
+        limits,
+        must_reach: TENDERMINT_LATER,
+        ..tendermint(ONE_EQUIVOCATOR)
+    };
+    assert_safe("tendermint, two faces in rounds", rounds, 400_000);
 }
 
 /// Explores Tendermint's first round, delivering messages in lockstep. Each message from the
@@ -273,14 +310,17 @@ fn tendermint_tolerates_equivocation_across_rounds() {
 #[test]
 #[ignore = "a long sweep"]
 fn tendermint_tolerates_arbitrary_messages_from_the_proposer() {
-    let rounds = Checked { pace: Pace::Lockstep, liars: &[1], ..tendermint(&[]) };
-    holds("tendermint, a liar", rounds, 300_000);
+    let rounds = ModelSpec { timing: Pace::Lockstep, byzantine_nodes: &[1], ..tendermint(&[]) };
+    assert_safe("tendermint, a liar", rounds, 300_000);
 }
 
 #[test]
 fn tendermint_is_unsafe_if_a_third_is_byzantine() {
-    let model = Checked { calls: two_calls(TWO, &[1, 2, 3], &[5, 6, 4]), ..tendermint(TWO) };
-    caught("tendermint, two of four lie", model, Search::Far, "agreement");
+    let model = ModelSpec {
+        calls: two_calls(TWO_EQUIVOCATORS, &[1, 2, 3], &[5, 6, 4]),
+        ..tendermint(TWO_EQUIVOCATORS)
+    };
+    assert_violates("tendermint, two of four lie", model, Search::RandomWalk, "agreement");
 }
 
 /// Erasing the validators' locks must violate safety, with the same numbers of timeouts and lost
@@ -289,11 +329,16 @@ fn tendermint_is_unsafe_if_a_third_is_byzantine() {
 #[ignore = "a long sweep"]
 fn tendermint_without_locks_decides_twice() {
     let limits = Limits { timeouts: 6, crashes: 0, losses: 2 };
-    let forgoes = |state: &mut tendermint::State| {
+    let erase_state = |state: &mut tendermint::State| {
         (state.promise.locked, state.promise.valid) = (None, None);
     };
     for property in ["agreement", "accountability"] {
-        let model = Checked { forgoes, limits, pace: Pace::Lockstep, ..tendermint(ONE) };
-        caught("tendermint, no locks", model, Search::Near, property);
+        let model = ModelSpec {
+            erase_state,
+            limits,
+            timing: Pace::Lockstep,
+            ..tendermint(ONE_EQUIVOCATOR)
+        };
+        assert_violates("tendermint, no locks", model, Search::BreadthFirst, property);
     }
 }

@@ -4,8 +4,8 @@ use faultlab::protocols::common::transactions::{Phase, Prepared};
 use faultlab::protocols::three_phase_commit::{self, ThreePhaseCommit, ThreePhaseCommitSpec};
 use faultlab::protocols::two_phase_commit::{self, TwoPhaseCommit, TwoPhaseCommitSpec};
 
-use crate::model::{Checked, Limits, Pace};
-use crate::{Search, caught, holds, write};
+use crate::model::{Limits, ModelSpec, Pace};
+use crate::{Search, assert_safe, assert_violates, write};
 
 const PROPERTIES: &[&str] = &["AC1 agreement", "AC2 no reversal", "AC3 unanimity"];
 /// The atomic commitment properties including AC4 (no needless abort). AC4 is checked only in
@@ -14,11 +14,11 @@ const WITHOUT_FAULTS: &[&str] =
     &["AC1 agreement", "AC2 no reversal", "AC3 unanimity", "AC4 no needless abort"];
 
 /// Builds a two-phase commit model with a coordinator, two participants and one transaction.
-fn two_phases(spec: TwoPhaseCommitSpec) -> Checked<TwoPhaseCommit> {
-    Checked {
+fn two_phase_model(spec: TwoPhaseCommitSpec) -> ModelSpec<TwoPhaseCommit> {
+    ModelSpec {
         calls: vec![(vec![1], write(10))],
         limits: Limits { timeouts: 2, crashes: 1, losses: 0 },
-        ..Checked::new(TwoPhaseCommit::new(3, spec), 3, PROPERTIES)
+        ..ModelSpec::new(TwoPhaseCommit::new(3, spec), 3, PROPERTIES)
     }
 }
 
@@ -30,10 +30,10 @@ fn refused() -> TwoPhaseCommitSpec {
 /// Explores every order of messages, any two timeouts, and one crash or one lost message.
 #[test]
 fn two_phase_commit_is_atomic() {
-    let model = two_phases(TwoPhaseCommitSpec::default());
-    holds("2pc", model.clone(), 130_000);
+    let model = two_phase_model(TwoPhaseCommitSpec::default());
+    assert_safe("2pc", model.clone(), 130_000);
     let limits = Limits { timeouts: 2, crashes: 0, losses: 1 };
-    holds("2pc, a lost message", Checked { limits, ..model }, 15_000);
+    assert_safe("2pc, a lost message", ModelSpec { limits, ..model }, 15_000);
 }
 
 /// Two transactions conflict on one key, so either participant may have to vote NO on either.
@@ -41,24 +41,35 @@ fn two_phase_commit_is_atomic() {
 fn two_phase_commit_is_atomic_with_conflicting_transactions() {
     let calls = vec![(vec![1], write(10)), (vec![1], write(20))];
     let limits = Limits { timeouts: 1, ..Limits::default() };
-    let two = two_phases(TwoPhaseCommitSpec::default());
-    holds("2pc, two", Checked { calls, limits, judged: WITHOUT_FAULTS.to_vec(), ..two }, 60_000);
+    let two = two_phase_model(TwoPhaseCommitSpec::default());
+    assert_safe(
+        "2pc, two",
+        ModelSpec { calls, limits, properties: WITHOUT_FAULTS.to_vec(), ..two },
+        60_000,
+    );
 }
 
 #[test]
 fn two_phase_commit_is_unsafe_if_a_log_is_lost() {
     for property in ["AC1 agreement", "AC2 no reversal"] {
-        let model = Checked { forgets: true, ..two_phases(TwoPhaseCommitSpec::default()) };
-        caught("2pc, lost log", model, Search::Near, property);
+        let model =
+            ModelSpec { wipes_disk: true, ..two_phase_model(TwoPhaseCommitSpec::default()) };
+        assert_violates("2pc, lost log", model, Search::BreadthFirst, property);
     }
 }
 
 #[test]
 fn two_phase_commit_is_unsafe_with_a_byzantine_coordinator_or_heuristics() {
-    let byzantine = Checked { liars: &[1], ..two_phases(TwoPhaseCommitSpec::default()) };
-    caught("2pc, a liar", byzantine, Search::Near, "AC1 agreement");
+    let byzantine =
+        ModelSpec { byzantine_nodes: &[1], ..two_phase_model(TwoPhaseCommitSpec::default()) };
+    assert_violates("2pc, a liar", byzantine, Search::BreadthFirst, "AC1 agreement");
     let guesses = TwoPhaseCommitSpec { heuristic: true, heuristic_asks: 1, ..refused() };
-    caught("2pc, a guess", two_phases(guesses), Search::Near, "AC1 agreement");
+    assert_violates(
+        "2pc, a guess",
+        two_phase_model(guesses),
+        Search::BreadthFirst,
+        "AC1 agreement",
+    );
 }
 
 #[test]
@@ -68,26 +79,27 @@ fn two_phase_coordinator_that_misreads_votes_is_detected() {
             *yes = true;
         }
     };
-    let model = Checked { hears: takes_no_for_yes, ..two_phases(refused()) };
-    caught("2pc, NO is YES", model, Search::Near, "AC3 unanimity");
+    let model = ModelSpec { alter_message: takes_no_for_yes, ..two_phase_model(refused()) };
+    assert_violates("2pc, NO is YES", model, Search::BreadthFirst, "AC3 unanimity");
     let takes_yes_for_no = |msg: &mut _| {
         if let two_phase_commit::Message::Vote(_, yes) = msg {
             *yes = false;
         }
     };
-    let calm = Checked { limits: Limits::default(), ..two_phases(TwoPhaseCommitSpec::default()) };
-    let model = Checked { hears: takes_yes_for_no, ..calm };
-    caught("2pc, YES is NO", model, Search::Near, "AC4 no needless abort");
+    let calm =
+        ModelSpec { limits: Limits::default(), ..two_phase_model(TwoPhaseCommitSpec::default()) };
+    let model = ModelSpec { alter_message: takes_yes_for_no, ..calm };
+    assert_violates("2pc, YES is NO", model, Search::BreadthFirst, "AC4 no needless abort");
 }
 
 /// Builds a three-phase commit model with a coordinator, two participants and one transaction.
 /// Message delays are bounded, so a timeout implies that a node has crashed.
-fn three_phases() -> Checked<ThreePhaseCommit> {
-    Checked {
+fn three_phase_model() -> ModelSpec<ThreePhaseCommit> {
+    ModelSpec {
         calls: vec![(vec![1], write(10))],
         limits: Limits { timeouts: 3, crashes: 2, losses: 0 },
-        pace: Pace::Patient,
-        ..Checked::new(ThreePhaseCommit::new(3, ThreePhaseCommitSpec::default()), 3, PROPERTIES)
+        timing: Pace::Patient,
+        ..ModelSpec::new(ThreePhaseCommit::new(3, ThreePhaseCommitSpec::default()), 3, PROPERTIES)
     }
 }
 
@@ -96,10 +108,11 @@ fn three_phases() -> Checked<ThreePhaseCommit> {
 #[test]
 #[ignore = "a long sweep"]
 fn three_phase_commit_is_atomic() {
-    holds("3pc", three_phases(), 300_000);
+    assert_safe("3pc", three_phase_model(), 300_000);
     let four = ThreePhaseCommit::new(4, ThreePhaseCommitSpec::default());
-    let rounds = Checked { protocol: four, nodes: 4, pace: Pace::Lockstep, ..three_phases() };
-    holds("3pc, four in rounds", rounds, 400_000);
+    let rounds =
+        ModelSpec { protocol: four, nodes: 4, timing: Pace::Lockstep, ..three_phase_model() };
+    assert_safe("3pc, four in rounds", rounds, 400_000);
 }
 
 /// Two transactions conflict on one key. A participant rejects whichever arrives second.
@@ -107,9 +120,9 @@ fn three_phase_commit_is_atomic() {
 fn three_phase_commit_is_atomic_with_conflicting_transactions() {
     let calls = vec![(vec![1], write(10)), (vec![1], write(20))];
     let limits = Limits { timeouts: 2, ..Limits::default() };
-    holds(
+    assert_safe(
         "3pc, two",
-        Checked { calls, limits, judged: WITHOUT_FAULTS.to_vec(), ..three_phases() },
+        ModelSpec { calls, limits, properties: WITHOUT_FAULTS.to_vec(), ..three_phase_model() },
         3_000,
     );
 }
@@ -118,11 +131,11 @@ fn three_phase_commit_is_atomic_with_conflicting_transactions() {
 #[test]
 fn three_phase_commit_is_unsafe_with_late_or_lost_messages() {
     let limits = Limits { timeouts: 2, crashes: 0, losses: 0 };
-    let late = Checked { pace: Pace::Any, limits, ..three_phases() };
-    caught("3pc, late messages", late, Search::Near, "AC1 agreement");
+    let late = ModelSpec { timing: Pace::Asynchronous, limits, ..three_phase_model() };
+    assert_violates("3pc, late messages", late, Search::BreadthFirst, "AC1 agreement");
     let limits = Limits { timeouts: 3, crashes: 0, losses: 4 };
-    let lost = Checked { limits, ..three_phases() };
-    caught("3pc, lost messages", lost, Search::Near, "AC1 agreement");
+    let lost = ModelSpec { limits, ..three_phase_model() };
+    assert_violates("3pc, lost messages", lost, Search::BreadthFirst, "AC1 agreement");
 }
 
 /// If participants forget their pre-commit state, a new coordinator finds none that knows that all
@@ -130,20 +143,20 @@ fn three_phase_commit_is_unsafe_with_late_or_lost_messages() {
 /// are those for which the unmodified protocol is safe.
 #[test]
 fn three_phase_commit_is_unsafe_if_precommit_is_forgotten() {
-    let forgoes = |state: &mut three_phase_commit::State| {
+    let erase_state = |state: &mut three_phase_commit::State| {
         let prepared = &state.records.prepared;
         let voted = prepared.iter().map(|(t, p)| (*t, Prepared { phase: Phase::Voted, ..*p }));
         state.records.prepared = voted.collect();
     };
-    let model = Checked { forgoes, ..three_phases() };
-    caught("3pc, no third phase", model, Search::Near, "AC1 agreement");
+    let model = ModelSpec { erase_state, ..three_phase_model() };
+    assert_violates("3pc, no third phase", model, Search::BreadthFirst, "AC1 agreement");
 }
 
 #[test]
 fn participant_that_loses_its_log_reverses_its_decision() {
     let limits = Limits { timeouts: 2, crashes: 1, losses: 1 };
-    let model = Checked { forgets: true, limits, ..three_phases() };
-    caught("3pc, lost log", model, Search::Near, "AC2 no reversal");
+    let model = ModelSpec { wipes_disk: true, limits, ..three_phase_model() };
+    assert_violates("3pc, lost log", model, Search::BreadthFirst, "AC2 no reversal");
 }
 
 #[test]
@@ -154,12 +167,12 @@ fn three_phase_coordinator_that_misreads_votes_is_detected() {
         }
     };
     let calls = vec![(vec![1], write(10)), (vec![1], write(20))];
-    let model = Checked {
+    let model = ModelSpec {
         calls,
-        hears: takes_no_for_yes,
+        alter_message: takes_no_for_yes,
         limits: Limits { timeouts: 1, ..Limits::default() },
-        pace: Pace::Any,
-        ..three_phases()
+        timing: Pace::Asynchronous,
+        ..three_phase_model()
     };
-    caught("3pc, NO is YES", model, Search::Near, "AC3 unanimity");
+    assert_violates("3pc, NO is YES", model, Search::BreadthFirst, "AC3 unanimity");
 }

@@ -3,16 +3,16 @@
 use faultlab::protocols::paxos::multi::{MultiPaxos, MultiPaxosSpec};
 use faultlab::protocols::paxos::single::{Paxos, PaxosSpec};
 
-use crate::model::{Checked, Limits, Pace};
-use crate::{Search, caught, holds, write};
+use crate::model::{Limits, ModelSpec, Pace};
+use crate::{Search, assert_safe, assert_violates, write};
 
 const PROPERTIES: &[&str] = &["agreement", "validity"];
 
 /// Builds a Paxos model in which two proposers each propose a different value.
-fn paxos(nodes: u16, spec: PaxosSpec) -> Checked<Paxos> {
-    Checked {
+fn paxos(nodes: u16, spec: PaxosSpec) -> ModelSpec<Paxos> {
+    ModelSpec {
         calls: vec![(vec![1], write(10)), (vec![2], write(20))],
-        ..Checked::new(Paxos::new(nodes, spec), nodes, PROPERTIES)
+        ..ModelSpec::new(Paxos::new(nodes, spec), nodes, PROPERTIES)
     }
 }
 
@@ -20,9 +20,9 @@ fn paxos(nodes: u16, spec: PaxosSpec) -> Checked<Paxos> {
 /// timer fires, so each proposer proposes once.
 #[test]
 fn two_proposers_choose_one_value() {
-    holds("paxos, three", paxos(3, PaxosSpec::default()), 130_000);
+    assert_safe("paxos, three", paxos(3, PaxosSpec::default()), 130_000);
     let limits = Limits { losses: 1, ..Limits::default() };
-    holds("paxos, two", Checked { limits, ..paxos(2, PaxosSpec::default()) }, 160);
+    assert_safe("paxos, two", ModelSpec { limits, ..paxos(2, PaxosSpec::default()) }, 160);
 }
 
 #[test]
@@ -33,27 +33,27 @@ fn paxos_with_disjoint_quorums_chooses_two_values() {
         disjoint_quorums: true,
         ..PaxosSpec::default()
     };
-    caught("paxos, disjoint quorums", paxos(2, apart), Search::Near, "agreement");
+    assert_violates("paxos, disjoint quorums", paxos(2, apart), Search::BreadthFirst, "agreement");
 }
 
 #[test]
 fn paxos_is_unsafe_with_an_amnesiac_or_byzantine_acceptor() {
     let limits = Limits { crashes: 1, ..Limits::default() };
     let three = paxos(3, PaxosSpec::default());
-    let forgets = Checked { forgets: true, limits, ..three.clone() };
-    caught("paxos, amnesia", forgets, Search::Near, "agreement");
+    let forgets = ModelSpec { wipes_disk: true, limits, ..three.clone() };
+    assert_violates("paxos, amnesia", forgets, Search::BreadthFirst, "agreement");
     for property in PROPERTIES {
-        let byzantine = Checked { liars: &[3], ..three.clone() };
-        caught("paxos, a liar", byzantine, Search::Near, property);
+        let byzantine = ModelSpec { byzantine_nodes: &[3], ..three.clone() };
+        assert_violates("paxos, a liar", byzantine, Search::BreadthFirst, property);
     }
 }
 
 /// Builds a Multi-Paxos model with two clients, each of which sends its request to every node.
-fn multi(nodes: u16, spec: MultiPaxosSpec) -> Checked<MultiPaxos> {
+fn multi(nodes: u16, spec: MultiPaxosSpec) -> ModelSpec<MultiPaxos> {
     let all: Vec<u16> = (1..=nodes).collect();
-    Checked {
+    ModelSpec {
         calls: vec![(all.clone(), write(10)), (all, write(20))],
-        ..Checked::new(MultiPaxos::new(nodes, spec), nodes, PROPERTIES)
+        ..ModelSpec::new(MultiPaxos::new(nodes, spec), nodes, PROPERTIES)
     }
 }
 
@@ -61,18 +61,22 @@ fn multi(nodes: u16, spec: MultiPaxosSpec) -> Checked<MultiPaxos> {
 #[test]
 fn multi_paxos_is_safe_with_two_nodes() {
     let limits = Limits { timeouts: 2, crashes: 1, losses: 0 };
-    holds("multi-paxos, two", Checked { limits, ..multi(2, MultiPaxosSpec::default()) }, 200_000);
+    assert_safe(
+        "multi-paxos, two",
+        ModelSpec { limits, ..multi(2, MultiPaxosSpec::default()) },
+        200_000,
+    );
 }
 
 /// Explores three nodes in synchronous rounds with one lost message, and either three timeouts or
 /// two timeouts and a crash.
 #[test]
 fn multi_paxos_is_safe_with_three_nodes() {
-    let rounds = Checked { pace: Pace::Lockstep, ..multi(3, MultiPaxosSpec::default()) };
+    let rounds = ModelSpec { timing: Pace::Lockstep, ..multi(3, MultiPaxosSpec::default()) };
     let limits = Limits { timeouts: 3, crashes: 0, losses: 1 };
-    holds("multi-paxos, three", Checked { limits, ..rounds.clone() }, 70_000);
+    assert_safe("multi-paxos, three", ModelSpec { limits, ..rounds.clone() }, 70_000);
     let limits = Limits { timeouts: 2, crashes: 1, losses: 1 };
-    holds("multi-paxos, three and a crash", Checked { limits, ..rounds }, 280_000);
+    assert_safe("multi-paxos, three and a crash", ModelSpec { limits, ..rounds }, 280_000);
 }
 
 /// Wiping the disk on a crash must violate agreement, with the same exploration bounds for which
@@ -80,9 +84,9 @@ fn multi_paxos_is_safe_with_three_nodes() {
 #[test]
 fn multi_paxos_is_unsafe_with_amnesia() {
     let limits = Limits { timeouts: 2, crashes: 1, losses: 1 };
-    let rounds = Checked { pace: Pace::Lockstep, ..multi(3, MultiPaxosSpec::default()) };
-    let forgets = Checked { forgets: true, limits, ..rounds };
-    caught("multi-paxos, amnesia", forgets, Search::Near, "agreement");
+    let rounds = ModelSpec { timing: Pace::Lockstep, ..multi(3, MultiPaxosSpec::default()) };
+    let forgets = ModelSpec { wipes_disk: true, limits, ..rounds };
+    assert_violates("multi-paxos, amnesia", forgets, Search::BreadthFirst, "agreement");
 }
 
 #[test]
@@ -94,6 +98,6 @@ fn multi_paxos_logs_diverge_with_disjoint_quorums() {
         ..MultiPaxosSpec::default()
     };
     let limits = Limits { timeouts: 2, ..Limits::default() };
-    let model = Checked { limits, ..multi(2, apart) };
-    caught("multi-paxos, disjoint quorums", model, Search::Near, "agreement");
+    let model = ModelSpec { limits, ..multi(2, apart) };
+    assert_violates("multi-paxos, disjoint quorums", model, Search::BreadthFirst, "agreement");
 }

@@ -20,7 +20,7 @@ use std::hash::Hash;
 use std::time::Instant;
 
 use faultlab::sim::{Enumerable, Op};
-use model::{ANSWERED, Checked, Exploration, Move, SAFE, SHOWN, World};
+use model::{ANSWERED, Exploration, ModelSpec, Move, REACHED, SAFE, World};
 use stateright::{Checker, HasDiscoveries, Model, Path, UniformChooser};
 
 /// Maximum number of state transitions to explore. A model that exceeds it needs smaller bounds.
@@ -29,19 +29,19 @@ const STEPS_MAX: usize = 3_000_000;
 /// Explores all reachable states and asserts that they are safe. To rule out a vacuous model, also
 /// asserts that a client gets a response in some state, that some node satisfies `must_reach`, and
 /// that there are at least `states_min` states.
-fn holds<P: Enumerable + Eq + Hash>(name: &str, model: Checked<P>, states_min: usize) {
+fn assert_safe<P: Enumerable + Eq + Hash>(name: &str, model: ModelSpec<P>, states_min: usize) {
     let began = Instant::now();
     let explored = Exploration::of(model).checker().target_state_count(STEPS_MAX);
     let checker = explored.spawn_bfs().join();
     let (states, steps) = (checker.unique_state_count(), checker.state_count());
     println!("{name}: {states} states, {steps} steps, {:.1?}", began.elapsed());
     if let Some(path) = checker.discovery(SAFE) {
-        let broken = path.last_state().judge.broken().join(", ");
+        let broken = path.last_state().oracles.violated().join(", ");
         panic!("{name} breaks {broken}: {:#?}", path.into_actions());
     }
     assert!(steps < STEPS_MAX, "{name}: there is more than was looked at");
     assert!(checker.discovery(ANSWERED).is_some(), "{name}: nobody is ever answered");
-    assert!(checker.discovery(SHOWN).is_some(), "{name}: no node comes to what it should");
+    assert!(checker.discovery(REACHED).is_some(), "{name}: no node comes to what it should");
     assert!(states >= states_min, "{name}: {states} states are too few");
 }
 
@@ -49,26 +49,26 @@ fn holds<P: Enumerable + Eq + Hash>(name: &str, model: Checked<P>, states_min: u
 #[derive(Clone, Copy)]
 enum Search {
     /// Breadth-first search, which finds the shortest counterexample.
-    Near,
+    BreadthFirst,
     /// Random walks with a fixed seed, which quickly find long counterexamples.
-    Far,
+    RandomWalk,
 }
 
 /// Asserts that some reachable state violates `property`.
-fn caught<P: Enumerable + Eq + Hash>(
+fn assert_violates<P: Enumerable + Eq + Hash>(
     name: &str,
-    model: Checked<P>,
+    model: ModelSpec<P>,
     search: Search,
     property: &'static str,
 ) {
     let began = Instant::now();
-    let explored = Exploration::of(Checked { judged: vec![property], ..model })
+    let explored = Exploration::of(ModelSpec { properties: vec![property], ..model })
         .checker()
         .finish_when(HasDiscoveries::AnyFailures)
         .target_state_count(STEPS_MAX);
     let (states, path) = match search {
-        Search::Near => search_result(&explored.spawn_bfs().join()),
-        Search::Far => search_result(&explored.spawn_simulation(1, UniformChooser).join()),
+        Search::BreadthFirst => search_result(&explored.spawn_bfs().join()),
+        Search::RandomWalk => search_result(&explored.spawn_simulation(1, UniformChooser).join()),
     };
     let path = path.unwrap_or_else(|| panic!("{name}: nothing is wrong in {states} states"));
     let moves = path.into_actions().len();

@@ -34,7 +34,7 @@ pub struct Limits {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Pace {
     /// Asynchronous: messages arrive and timers fire at any time.
-    Any,
+    Asynchronous,
     /// Messages arrive in any order, but timers fire only when none is in flight. This models
     /// bounded delays with longer timeouts.
     Patient,
@@ -50,9 +50,9 @@ pub enum Pace {
 /// Equivocating nodes collude: their first instances talk to each other, and so do their second
 /// ones.
 #[derive(Clone, Copy, Debug)]
-pub struct Face {
+pub struct Equivocator {
     /// The equivocating node.
-    pub of: u16,
+    pub node: u16,
     /// The peers that communicate with the equivocating node's second instance instead of its
     /// first.
     pub seen_by: &'static [u16],
@@ -60,7 +60,7 @@ pub struct Face {
 
 /// A protocol, its client requests, and the bounds of the exploration.
 #[derive(Clone, Debug)]
-pub struct Checked<P: Protocol> {
+pub struct ModelSpec<P: Protocol> {
     pub protocol: P,
     pub nodes: u16,
     /// The client requests, each with the numbers of the nodes that it is sent to. Request k comes
@@ -68,101 +68,106 @@ pub struct Checked<P: Protocol> {
     pub calls: Vec<(Vec<u16>, Op)>,
     pub limits: Limits,
     /// The properties that must hold in every state.
-    pub judged: Vec<&'static str>,
+    pub properties: Vec<&'static str>,
     /// Whether a crash also wipes the disk (amnesia).
-    pub forgets: bool,
-    pub pace: Pace,
+    pub wipes_disk: bool,
+    pub timing: Pace,
     /// Selects the timers that may fire.
-    pub runs_out: fn(&P::Timer) -> bool,
+    pub may_fire: fn(&P::Timer) -> bool,
     /// Nodes that are down throughout.
     pub absent: &'static [u16],
     /// Nodes that equivocate.
-    pub faces: &'static [Face],
+    pub equivocators: &'static [Equivocator],
     /// Byzantine nodes. Each of their messages may arrive unchanged, as any forgery from
     /// `Protocol::forge`, or not at all, independently for each receiver.
-    pub liars: &'static [u16],
+    pub byzantine_nodes: &'static [u16],
     /// A condition that some node must satisfy in some run, which shows that the model is large
     /// enough to cover the behaviour under test.
-    pub comes_to: fn(&P::State) -> bool,
+    pub must_reach: fn(&P::State) -> bool,
     /// Alters each received message, to create a broken variant of the protocol.
-    pub hears: fn(&mut P::Msg),
+    pub alter_message: fn(&mut P::Msg),
     /// Erases part of a node's state after each event, to create a broken variant of the protocol.
-    pub forgoes: fn(&mut P::State),
+    pub erase_state: fn(&mut P::State),
 }
 
-impl<P: Enumerable + Hash> Checked<P> {
+impl<P: Enumerable + Hash> ModelSpec<P> {
     /// Creates a model with no requests and no faults, in which every kind of timer may fire.
-    pub fn new(protocol: P, nodes: u16, judged: &[&'static str]) -> Checked<P> {
-        Checked {
+    pub fn new(protocol: P, nodes: u16, properties: &[&'static str]) -> ModelSpec<P> {
+        ModelSpec {
             protocol,
             nodes,
             calls: Vec::new(),
             limits: Limits::default(),
-            judged: judged.to_vec(),
-            forgets: false,
-            pace: Pace::Any,
-            runs_out: |_| true,
+            properties: properties.to_vec(),
+            wipes_disk: false,
+            timing: Pace::Asynchronous,
+            may_fire: |_| true,
             absent: &[],
-            faces: &[],
-            liars: &[],
-            comes_to: |_| true,
-            hears: |_| (),
-            forgoes: |_| (),
+            equivocators: &[],
+            byzantine_nodes: &[],
+            must_reach: |_| true,
+            alter_message: |_| (),
+            erase_state: |_| (),
         }
     }
 
     /// Returns the node number for an instance number. They differ only for the second instance of
     /// an equivocating node.
-    fn name(&self, body: u16) -> u16 {
-        if body <= self.nodes { body } else { self.faces[usize::from(body - self.nodes) - 1].of }
+    fn node_of(&self, instance: u16) -> u16 {
+        if instance <= self.nodes {
+            instance
+        } else {
+            self.equivocators[usize::from(instance - self.nodes) - 1].node
+        }
     }
 
-    fn face(&self, name: u16) -> Option<(u16, &Face)> {
-        (self.nodes + 1..).zip(self.faces).find(|(_, face)| face.of == name)
+    fn equivocator(&self, name: u16) -> Option<(u16, &Equivocator)> {
+        (self.nodes + 1..).zip(self.equivocators).find(|(_, equivocator)| equivocator.node == name)
     }
 
-    fn lies(&self, name: u16) -> bool {
-        self.liars.contains(&name) || self.face(name).is_some()
+    fn is_byzantine(&self, name: u16) -> bool {
+        self.byzantine_nodes.contains(&name) || self.equivocator(name).is_some()
     }
 
     /// Returns the instance of node `to` that receives a message (an equivocating node has two).
     /// Returns `None` if the receiver is permanently down, or communicates only with the sender's
     /// other instance.
     fn route(&self, from: u16, to: u16) -> Option<u16> {
-        let name = self.name(from);
-        let (ours, theirs) = (self.face(name), self.face(to));
+        let name = self.node_of(from);
+        let (ours, theirs) = (self.equivocator(name), self.equivocator(to));
         let second = from > self.nodes;
         let share = ours.is_some() && theirs.is_some();
         let shown = ours.filter(|_| !share).is_none_or(|(_, f)| f.seen_by.contains(&to) == second);
         if !shown || self.absent.contains(&to) {
             return None;
         }
-        let meets =
-            theirs.filter(|(_, face)| if share { second } else { face.seen_by.contains(&name) });
-        Some(meets.map_or(to, |(body, _)| body))
+        let meets = theirs.filter(
+            |(_, equivocator)| if share { second } else { equivocator.seen_by.contains(&name) },
+        );
+        Some(meets.map_or(to, |(instance, _)| instance))
     }
 
     /// Returns the forgeries that may replace a message.
     fn forged(&self, world: &World<P>, flight: &Flight<P>) -> BTreeSet<Shared<P::Msg>> {
         let (from, to, msg) = flight;
         let Some(state) = &world.member(*from).state else { return BTreeSet::new() };
-        let with: Vec<Address> = self.liars.iter().copied().map(Address::Node).collect();
+        let with: Vec<Address> = self.byzantine_nodes.iter().copied().map(Address::Node).collect();
         let says = [LieKind::Contrary, LieKind::Value, LieKind::Denial];
-        let told = says.into_iter().filter_map(|untruth| {
-            let byzantine = ByzantineSigner::new(Address::Node(*from), untruth, with.clone());
+        let forgeries = says.into_iter().filter_map(|kind| {
+            let byzantine = ByzantineSigner::new(Address::Node(*from), kind, with.clone());
             self.protocol.forge(state, msg, Address::Node(*to), &byzantine)
         });
-        told.map(Shared::new).filter(|lie| lie != msg).collect()
+        forgeries.map(Shared::new).filter(|lie| lie != msg).collect()
     }
 
     /// Adds the possible actions for a message: deliver it, deliver a forgery, or drop it.
-    fn fates(&self, world: &World<P>, flight: &Flight<P>, moves: &mut Vec<Move<P>>) {
-        let lies = self.liars.contains(&flight.0);
+    fn add_message_actions(&self, world: &World<P>, flight: &Flight<P>, moves: &mut Vec<Move<P>>) {
+        let lies = self.byzantine_nodes.contains(&flight.0);
         // A crashed sender may have crashed before it sent this message to every receiver.
         let stopped = world.member(flight.0).state.is_none();
         if lies {
-            let told = self.forged(world, flight).into_iter();
-            moves.extend(told.map(|lie| Move::Lie(flight.clone(), lie)));
+            let forgeries = self.forged(world, flight).into_iter();
+            moves.extend(forgeries.map(|lie| Move::Forge(flight.clone(), lie)));
         }
         if lies || stopped || world.used[1] < self.limits.losses {
             moves.push(Move::Lose(flight.clone()));
@@ -183,20 +188,20 @@ pub struct World<P: Protocol> {
     /// Messages sent in the current round, to be delivered in the next. Used only with lockstep
     /// timing.
     next: Vec<Flight<P>>,
-    pub judge: Judge,
+    pub oracles: Judge,
     /// Whether a client's write has been acknowledged.
     pub answered: bool,
-    asked: u8,
+    requests_sent: u8,
     used: [u8; 3],
 }
 
 impl<P: Protocol + Hash> World<P> {
-    fn member(&self, body: u16) -> &Shared<Member<P>> {
-        &self.members[usize::from(body) - 1]
+    fn member(&self, instance: u16) -> &Shared<Member<P>> {
+        &self.members[usize::from(instance) - 1]
     }
 
-    fn put(&mut self, body: u16, member: Member<P>) {
-        self.members[usize::from(body) - 1] = Shared::new(member);
+    fn put(&mut self, instance: u16, member: Member<P>) {
+        self.members[usize::from(instance) - 1] = Shared::new(member);
     }
 
     fn take(&mut self, flight: &Flight<P>) {
@@ -218,10 +223,10 @@ impl<P: Protocol + Hash> World<P> {
 pub enum Move<P: Protocol> {
     Deliver(Flight<P>),
     /// Delivers a forgery instead of the message.
-    Lie(Flight<P>, Shared<P::Msg>),
+    Forge(Flight<P>, Shared<P::Msg>),
     Lose(Flight<P>),
     Timeout(u16, P::Timer),
-    Ask,
+    Request,
     Crash(u16),
     Boot(u16),
 }
@@ -232,11 +237,11 @@ type DeliveryKey = (u16, u64, u16, u64);
 /// A model being explored. Nodes and oracles are deterministic, so each of their transitions is
 /// computed once and cached for all global states in which it occurs.
 pub struct Exploration<P: Protocol> {
-    checked: Checked<P>,
-    turns: Mutex<BTreeMap<DeliveryKey, Option<Arc<Turn<P>>>>>,
+    checked: ModelSpec<P>,
+    transitions: Mutex<BTreeMap<DeliveryKey, Option<Arc<Turn<P>>>>>,
     /// Cached state transitions of the property checkers, keyed by the digests of their state and
     /// of the observed events.
-    hearings: Mutex<BTreeMap<(u64, u64), Judge>>,
+    oracle_transitions: Mutex<BTreeMap<(u64, u64), Judge>>,
 }
 
 /// The `expect` message for locking a cache. The mutexes cannot be poisoned, because a panic ends
@@ -244,79 +249,80 @@ pub struct Exploration<P: Protocol> {
 const NO_PANIC: &str = "a panic ends the exploration";
 
 impl<P: Enumerable + Hash> Exploration<P> {
-    pub fn of(checked: Checked<P>) -> Exploration<P> {
-        Exploration { checked, turns: Mutex::default(), hearings: Mutex::default() }
+    pub fn of(checked: ModelSpec<P>) -> Exploration<P> {
+        Exploration { checked, transitions: Mutex::default(), oracle_transitions: Mutex::default() }
     }
 
     fn deliver(&self, world: &mut World<P>, flight: &Flight<P>, says: &Shared<P::Msg>) {
         world.take(flight);
-        let (from, to) = (self.checked.name(flight.0), flight.1);
+        let (from, to) = (self.checked.node_of(flight.0), flight.1);
         let member = world.member(to);
-        let occasion = (to, member.digest(), from, says.digest());
-        let known = self.turns.lock().expect(NO_PANIC).get(&occasion).cloned();
-        let turn = known.unwrap_or_else(|| {
+        let key = (to, member.digest(), from, says.digest());
+        let cached = self.transitions.lock().expect(NO_PANIC).get(&key).cloned();
+        let transition = cached.unwrap_or_else(|| {
             let mut msg = (**says).clone();
-            (self.checked.hears)(&mut msg);
+            (self.checked.alter_message)(&mut msg);
             let event = Event::Deliver { from: Address::Node(from), msg };
-            let turn = Turn::step(&self.checked, self.checked.name(to), member, event);
-            let turn = turn.map(Arc::new);
-            let mut turns = self.turns.lock().expect(NO_PANIC);
-            turns.insert(occasion, turn.clone());
-            turn
+            let transition = Turn::step(&self.checked, self.checked.node_of(to), member, event);
+            let transition = transition.map(Arc::new);
+            let mut turns = self.transitions.lock().expect(NO_PANIC);
+            turns.insert(key, transition.clone());
+            transition
         });
-        if let Some(turn) = turn {
-            self.apply_turn(world, to, &turn);
+        if let Some(transition) = transition {
+            self.apply_transition(world, to, &transition);
         }
     }
 
-    fn step(&self, world: &mut World<P>, body: u16, event: Event<P>) {
-        let name = self.checked.name(body);
-        if let Some(turn) = Turn::step(&self.checked, name, world.member(body), event) {
-            self.apply_turn(world, body, &turn);
+    fn step(&self, world: &mut World<P>, instance: u16, event: Event<P>) {
+        let name = self.checked.node_of(instance);
+        if let Some(transition) = Turn::step(&self.checked, name, world.member(instance), event) {
+            self.apply_transition(world, instance, &transition);
         }
     }
 
-    fn boot(&self, world: &mut World<P>, body: u16) {
-        let turn = Turn::boot(&self.checked, self.checked.name(body), world.member(body));
-        self.apply_turn(world, body, &turn);
+    fn boot(&self, world: &mut World<P>, instance: u16) {
+        let transition =
+            Turn::boot(&self.checked, self.checked.node_of(instance), world.member(instance));
+        self.apply_transition(world, instance, &transition);
     }
 
-    fn apply_turn(&self, world: &mut World<P>, body: u16, turn: &Turn<P>) {
-        world.members[usize::from(body) - 1] = turn.member.clone();
+    fn apply_transition(&self, world: &mut World<P>, instance: u16, transition: &Turn<P>) {
+        world.members[usize::from(instance) - 1] = transition.member.clone();
         let to = |(to, msg): &(u16, Shared<P::Msg>)| {
-            self.checked.route(body, *to).map(|to| (body, to, msg.clone()))
+            self.checked.route(instance, *to).map(|to| (instance, to, msg.clone()))
         };
-        let rounds = self.checked.pace == Pace::Lockstep;
+        let rounds = self.checked.timing == Pace::Lockstep;
         let sent = if rounds { &mut world.next } else { &mut world.flights };
-        sent.extend(turn.sent.iter().filter_map(to));
+        sent.extend(transition.sent.iter().filter_map(to));
         sent.sort_unstable();
-        world.answered |= turn.answered;
-        self.hear(world, &turn.said);
+        world.answered |= transition.answered;
+        self.observe(world, &transition.events);
     }
 
-    fn hear(&self, world: &mut World<P>, said: &Shared<Vec<Said>>) {
-        if said.is_empty() {
+    fn observe(&self, world: &mut World<P>, events: &Shared<Vec<Said>>) {
+        if events.is_empty() {
             return;
         }
-        let occasion = (world.judge.memory(), said.digest());
-        let known = self.hearings.lock().expect(NO_PANIC).get(&occasion).cloned();
-        world.judge = known.unwrap_or_else(|| {
-            let mut judge = world.judge.clone();
-            judge.hear(said);
-            self.hearings.lock().expect(NO_PANIC).insert(occasion, judge.clone());
+        let key = (world.oracles.digest(), events.digest());
+        let cached = self.oracle_transitions.lock().expect(NO_PANIC).get(&key).cloned();
+        world.oracles = cached.unwrap_or_else(|| {
+            let mut judge = world.oracles.clone();
+            judge.observe(events);
+            self.oracle_transitions.lock().expect(NO_PANIC).insert(key, judge.clone());
             judge
         });
     }
 
     fn submit_request(&self, world: &mut World<P>) {
-        let (bodies, op) = self.checked.calls[usize::from(world.asked)].clone();
-        world.asked += 1;
-        let client = Address::Client(u16::from(world.asked));
+        let (instances, op) = self.checked.calls[usize::from(world.requests_sent)].clone();
+        world.requests_sent += 1;
+        let client = Address::Client(u16::from(world.requests_sent));
         let call = CallId { client, serial: 1, attempt: 1 };
         let called = EventKind::Client(ClientReport::Called { call, op });
-        self.hear(world, &Shared::new(vec![(Some(client), called)]));
-        for body in bodies {
-            self.step(world, body, Event::Request { call, op });
+        self.observe(world, &Shared::new(vec![(Some(client), called)]));
+        for instance in instances {
+            self.step(world, instance, Event::Request { call, op });
         }
     }
 }
@@ -327,29 +333,31 @@ impl<P: Enumerable + Eq + Hash> Model for Exploration<P> {
 
     fn init_states(&self) -> Vec<World<P>> {
         let checked = &self.checked;
-        let bodies = checked.nodes + checked.faces.len() as u16;
+        let instances = checked.nodes + checked.equivocators.len() as u16;
         let byzantine_nodes =
-            (1..=checked.nodes).filter(|name| checked.lies(*name)).map(Address::Node);
+            (1..=checked.nodes).filter(|name| checked.is_byzantine(*name)).map(Address::Node);
         let mut world = World {
-            members: (0..bodies).map(|_| Shared::new(Member::blank())).collect(),
+            members: (0..instances).map(|_| Shared::new(Member::blank())).collect(),
             flights: Vec::new(),
             next: Vec::new(),
-            judge: Judge::new(checked.nodes, &checked.judged, byzantine_nodes.collect()),
+            oracles: Judge::new(checked.nodes, &checked.properties, byzantine_nodes.collect()),
             answered: false,
-            asked: 0,
+            requests_sent: 0,
             used: [0; 3],
         };
-        let up = (1..=bodies).filter(|body| !checked.absent.contains(body));
-        up.for_each(|body| self.boot(&mut world, body));
+        let up = (1..=instances).filter(|instance| !checked.absent.contains(instance));
+        up.for_each(|instance| self.boot(&mut world, instance));
         world.advance_round();
         vec![world]
     }
 
     fn actions(&self, world: &World<P>, moves: &mut Vec<Move<P>>) {
         let (checked, limits) = (&self.checked, &self.checked.limits);
-        let rounds = checked.pace == Pace::Lockstep;
-        if usize::from(world.asked) < checked.calls.len() && (world.flights.is_empty() || !rounds) {
-            moves.push(Move::Ask);
+        let rounds = checked.timing == Pace::Lockstep;
+        if usize::from(world.requests_sent) < checked.calls.len()
+            && (world.flights.is_empty() || !rounds)
+        {
+            moves.push(Move::Request);
         }
         let first = world.flights.iter().map(|(_, to, _)| *to).min().filter(|_| rounds);
         let heard =
@@ -358,23 +366,23 @@ impl<P: Enumerable + Eq + Hash> Model for Exploration<P> {
         for flight in heard {
             // Identical messages are interchangeable, so consider only one of them.
             if before.replace(flight) != Some(flight) {
-                checked.fates(world, flight, moves);
+                checked.add_message_actions(world, flight, moves);
             }
         }
-        let silent = checked.pace == Pace::Any || world.flights.is_empty();
-        for (body, member) in (1..).zip(&world.members) {
+        let silent = checked.timing == Pace::Asynchronous || world.flights.is_empty();
+        for (instance, member) in (1..).zip(&world.members) {
             if member.state.is_none() {
-                if !checked.absent.contains(&body) {
-                    moves.push(Move::Boot(body));
+                if !checked.absent.contains(&instance) {
+                    moves.push(Move::Boot(instance));
                 }
                 continue;
             }
             if silent && world.used[0] < limits.timeouts {
-                let due = member.armed.iter().filter(|timer| (checked.runs_out)(timer));
-                moves.extend(due.map(|timer| Move::Timeout(body, timer.clone())));
+                let due = member.armed.iter().filter(|timer| (checked.may_fire)(timer));
+                moves.extend(due.map(|timer| Move::Timeout(instance, timer.clone())));
             }
-            if world.used[2] < limits.crashes && !checked.lies(checked.name(body)) {
-                moves.push(Move::Crash(body));
+            if world.used[2] < limits.crashes && !checked.is_byzantine(checked.node_of(instance)) {
+                moves.push(Move::Crash(instance));
             }
         }
     }
@@ -383,27 +391,27 @@ impl<P: Enumerable + Eq + Hash> Model for Exploration<P> {
         let mut world = last.clone();
         match action {
             Move::Deliver(flight) => self.deliver(&mut world, &flight, &flight.2),
-            Move::Lie(flight, lie) => self.deliver(&mut world, &flight, &lie),
+            Move::Forge(flight, lie) => self.deliver(&mut world, &flight, &lie),
             Move::Lose(flight) => {
                 world.take(&flight);
                 let stopped = world.member(flight.0).state.is_none();
-                let free = stopped || self.checked.liars.contains(&flight.0);
+                let free = stopped || self.checked.byzantine_nodes.contains(&flight.0);
                 world.used[1] += u8::from(!free);
             }
-            Move::Timeout(body, timer) => {
-                let mut member = (**world.member(body)).clone();
+            Move::Timeout(instance, timer) => {
+                let mut member = (**world.member(instance)).clone();
                 member.armed.remove(&timer);
-                world.put(body, member);
+                world.put(instance, member);
                 world.used[0] += 1;
-                self.step(&mut world, body, Event::Timeout(timer));
+                self.step(&mut world, instance, Event::Timeout(timer));
             }
-            Move::Ask => self.submit_request(&mut world),
-            Move::Crash(body) => {
-                let left = world.member(body).crashed(self.checked.forgets);
-                world.put(body, left);
+            Move::Request => self.submit_request(&mut world),
+            Move::Crash(instance) => {
+                let left = world.member(instance).crashed(self.checked.wipes_disk);
+                world.put(instance, left);
                 world.used[2] += 1;
             }
-            Move::Boot(body) => self.boot(&mut world, body),
+            Move::Boot(instance) => self.boot(&mut world, instance),
         }
         world.advance_round();
         Some(world)
@@ -411,11 +419,11 @@ impl<P: Enumerable + Eq + Hash> Model for Exploration<P> {
 
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
-            Property::always(SAFE, |_, world: &World<P>| world.judge.broken().is_empty()),
+            Property::always(SAFE, |_, world: &World<P>| world.oracles.violated().is_empty()),
             Property::sometimes(ANSWERED, |_, world: &World<P>| world.answered),
-            Property::sometimes(SHOWN, |model: &Self, world: &World<P>| {
+            Property::sometimes(REACHED, |model: &Self, world: &World<P>| {
                 let mut states = world.members.iter().filter_map(|member| member.state.as_ref());
-                states.any(model.checked.comes_to)
+                states.any(model.checked.must_reach)
             }),
         ]
     }
@@ -427,4 +435,4 @@ pub const SAFE: &str = "every safety property holds";
 pub const ANSWERED: &str = "a client is answered";
 /// Name of the property that some node satisfies the model's `must_reach` condition, which rules
 /// out vacuous models.
-pub const SHOWN: &str = "a node comes to what it should";
+pub const REACHED: &str = "a node comes to what it should";

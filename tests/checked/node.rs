@@ -9,8 +9,8 @@ use faultlab::sim::{
 };
 
 use crate::digest::Shared;
-use crate::model::Checked;
-use crate::oracle_state::{Said, bears_on};
+use crate::model::ModelSpec;
+use crate::oracle_state::{Said, is_relevant};
 
 /// A node's volatile state (if it is running), disk and armed timers.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -27,8 +27,8 @@ impl<P: Protocol> Member<P> {
     }
 
     /// Returns the node's state after a crash. If `wipes_disk` is set, the disk is lost too.
-    pub fn crashed(&self, forgets: bool) -> Member<P> {
-        let disk = self.disk.clone().filter(|_| !forgets);
+    pub fn crashed(&self, wipes_disk: bool) -> Member<P> {
+        let disk = self.disk.clone().filter(|_| !wipes_disk);
         Member { disk, ..Member::blank() }
     }
 }
@@ -39,14 +39,14 @@ pub struct Turn<P: Protocol> {
     pub member: Shared<Member<P>>,
     pub sent: Vec<(u16, Shared<P::Msg>)>,
     /// The emitted events that are relevant to an oracle.
-    pub said: Shared<Vec<Said>>,
+    pub events: Shared<Vec<Said>>,
     /// Whether the node acknowledged a client's write.
     pub answered: bool,
 }
 
 impl<P: Protocol + Hash> Turn<P> {
     /// Starts node number `name` from the disk of `member`.
-    pub fn boot(checked: &Checked<P>, name: u16, member: &Member<P>) -> Turn<P> {
+    pub fn boot(checked: &ModelSpec<P>, name: u16, member: &Member<P>) -> Turn<P> {
         let mut out = outbox(name);
         let mut member = member.clone();
         let me = Address::Node(name);
@@ -57,7 +57,7 @@ impl<P: Protocol + Hash> Turn<P> {
     /// Passes an event to node number `name`, whose state is `member`. Returns `None` if the node
     /// is down.
     pub fn step(
-        checked: &Checked<P>,
+        checked: &ModelSpec<P>,
         name: u16,
         member: &Member<P>,
         event: Event<P>,
@@ -70,12 +70,12 @@ impl<P: Protocol + Hash> Turn<P> {
     /// Applies the effects that a node produced for one event. Disk writes complete at once, so the
     /// effects of their completion events are applied too.
     fn apply_effects(
-        checked: &Checked<P>,
+        checked: &ModelSpec<P>,
         name: u16,
         mut member: Member<P>,
         mut out: Outbox<P>,
     ) -> Turn<P> {
-        let (mut sent, mut said, mut answered) = (Vec::new(), Vec::new(), false);
+        let (mut sent, mut events, mut answered) = (Vec::new(), Vec::new(), false);
         loop {
             let mut saves = 0;
             for effect in out.drain() {
@@ -95,8 +95,8 @@ impl<P: Protocol + Hash> Turn<P> {
                     Effect::Disarm(timer) => {
                         member.armed.remove(&timer);
                     }
-                    Effect::Note(note) if bears_on(&checked.judged, &note) => {
-                        said.push((Some(Address::Node(name)), EventKind::Noted(note)));
+                    Effect::Note(note) if is_relevant(&checked.properties, &note) => {
+                        events.push((Some(Address::Node(name)), EventKind::Noted(note)));
                     }
                     Effect::Note(_) => {}
                 }
@@ -104,12 +104,12 @@ impl<P: Protocol + Hash> Turn<P> {
             let Some(state) = member.state.as_mut().filter(|_| saves > 0) else { break };
             out = step(checked, name, state, Event::Saved(WriteId(saves)));
         }
-        Turn { member: Shared::new(member), sent, said: Shared::new(said), answered }
+        Turn { member: Shared::new(member), sent, events: Shared::new(events), answered }
     }
 }
 
 fn step<P: Protocol>(
-    checked: &Checked<P>,
+    checked: &ModelSpec<P>,
     name: u16,
     state: &mut P::State,
     event: Event<P>,
@@ -119,7 +119,7 @@ fn step<P: Protocol>(
         out.receive_request(call, op);
     }
     checked.protocol.step(state, event, &mut out);
-    (checked.forgoes)(state);
+    (checked.erase_state)(state);
     out
 }
 

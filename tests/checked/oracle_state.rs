@@ -24,17 +24,17 @@ pub type Said = (Option<Address>, EventKind);
 /// The state and verdicts of the oracles after the events so far.
 #[derive(Clone, Debug)]
 pub struct Judge {
-    panel: Arc<OracleSet>,
+    oracles: Arc<OracleSet>,
     /// Digest of the oracles' state.
-    memory: u64,
+    digest: u64,
     /// The violated properties.
-    broken: Vec<&'static str>,
+    violated: Vec<&'static str>,
 }
 
 impl PartialEq for Judge {
     /// Compares digests, because oracles do not implement `PartialEq`.
     fn eq(&self, other: &Judge) -> bool {
-        self.memory == other.memory
+        self.digest == other.digest
     }
 }
 
@@ -42,60 +42,60 @@ impl Eq for Judge {}
 
 impl Hash for Judge {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        self.memory.hash(state);
+        self.digest.hash(state);
     }
 }
 
 impl Judge {
     /// Creates the oracles that check `properties`. They ignore events reported by the nodes in
     /// `byzantine_nodes`.
-    pub fn new(nodes: u16, judged: &[&str], byzantine_nodes: Vec<Address>) -> Judge {
-        for property in judged {
+    pub fn new(nodes: u16, properties: &[&str], byzantine_nodes: Vec<Address>) -> Judge {
+        for property in properties {
             assert!(find(property).is_some(), "`{property}` is no property");
         }
-        let panel = Arc::new(OracleSet::new(&Bounds::default(), nodes, judged));
-        let mut judge = Judge { panel, memory: 0, broken: Vec::new() };
+        let oracles = Arc::new(OracleSet::new(&Bounds::default(), nodes, properties));
+        let mut judge = Judge { oracles, digest: 0, violated: Vec::new() };
         if !byzantine_nodes.is_empty() {
             let lie = Lie::Tell { says: LieKind::Contrary, to: None };
             let primitive =
                 Arc::new(FaultPrimitive::Lie { node: NodeSelector::Only(byzantine_nodes), lie });
-            judge.hear(&[(None, EventKind::Pulled { fault: FaultId(1), lever: primitive })]);
+            judge.observe(&[(None, EventKind::Pulled { fault: FaultId(1), lever: primitive })]);
         }
         judge
     }
 
     /// Feeds events to the oracles in order. A model has neither time nor event IDs, and the
     /// checked properties do not depend on them.
-    pub fn hear(&mut self, said: &[Said]) {
-        let panel = Arc::make_mut(&mut self.panel);
-        for (who, what) in said {
+    pub fn observe(&mut self, events: &[Said]) {
+        let oracles = Arc::make_mut(&mut self.oracles);
+        for (who, what) in events {
             let (at, id) = (Instant::ZERO, EventId(0));
             let (who, what) = (*who, what.clone());
             let record = Record { at, id, who, because: Causes::new(), what };
-            panel.observe(&record, &mut Vec::new());
+            oracles.observe(&record, &mut Vec::new());
         }
-        let verdicts = panel.verdicts(Instant::ZERO);
+        let verdicts = oracles.verdicts(Instant::ZERO);
         let broken = verdicts.iter().filter(|verdict| verdict.state == Verdict::Violated);
-        self.broken = broken.map(|verdict| verdict.property).collect();
+        self.violated = broken.map(|verdict| verdict.property).collect();
         let mut digest = Digest::default();
-        write!(digest, "{panel:?}").expect("a digest takes any text");
-        self.memory = digest.finish();
+        write!(digest, "{oracles:?}").expect("a digest takes any text");
+        self.digest = digest.finish();
     }
 
     /// Returns a digest of the oracles' state.
-    pub const fn memory(&self) -> u64 {
-        self.memory
+    pub const fn digest(&self) -> u64 {
+        self.digest
     }
 
     /// Returns the violated properties.
-    pub fn broken(&self) -> &[&'static str] {
-        &self.broken
+    pub fn violated(&self) -> &[&'static str] {
+        &self.violated
     }
 }
 
 /// Returns whether an event is relevant to one of the properties. Other events would only split
 /// states that no oracle distinguishes. Role changes are relevant to every oracle.
-pub fn bears_on(judged: &[&str], note: &ProtocolEvent) -> bool {
+pub fn is_relevant(properties: &[&str], note: &ProtocolEvent) -> bool {
     let by = match note {
         ProtocolEvent::Role { .. } => return true,
         ProtocolEvent::Decided { .. } => Subscriptions::DECISIONS,
@@ -107,5 +107,5 @@ pub fn bears_on(judged: &[&str], note: &ProtocolEvent) -> bool {
         ProtocolEvent::Accuses { .. } => Subscriptions::EVIDENCE,
         _ => return false,
     };
-    judged.iter().any(|property| find(property).is_some_and(|kind| kind.hears.meets(by)))
+    properties.iter().any(|property| find(property).is_some_and(|kind| kind.hears.meets(by)))
 }

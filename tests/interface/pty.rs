@@ -21,7 +21,7 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 struct Shared {
     emulator: vt100::Parser,
-    heard: Instant,
+    last_output: Instant,
 }
 
 /// A program in a pseudo-terminal.
@@ -78,8 +78,8 @@ impl Pty {
         let writer = pair.master.take_writer().expect("a writer");
         let (rows, cols) = size(at.0, at.1);
         let emulator = vt100::Parser::new(rows, cols, 0);
-        let shared = Arc::new(Mutex::new(Shared { emulator, heard: Instant::now() }));
-        let heard_by = shared.clone();
+        let shared = Arc::new(Mutex::new(Shared { emulator, last_output: Instant::now() }));
+        let reader_shared = shared.clone();
         let closing = Arc::new(AtomicBool::new(false));
         let is_closing = closing.clone();
         let reader = std::thread::spawn(move || {
@@ -87,9 +87,9 @@ impl Pty {
             while !is_closing.load(Ordering::Relaxed)
                 && let Ok(count @ 1..) = reader.read(&mut bytes)
             {
-                let mut shared = heard_by.lock().expect("no test panics with the lock");
+                let mut shared = reader_shared.lock().expect("no test panics with the lock");
                 shared.emulator.process(&bytes[..count]);
-                shared.heard = Instant::now();
+                shared.last_output = Instant::now();
             }
         });
         Pty { shared, window: Some((pair.master, writer)), reader: Some(reader), closing, child }
@@ -134,9 +134,9 @@ impl Pty {
     /// Waits until the screen satisfies `condition`. `what` describes the condition in the timeout
     /// message.
     #[track_caller]
-    pub fn wait(&self, what: &str, is_so: impl Fn(&vt100::Screen) -> bool) {
+    pub fn wait(&self, what: &str, condition: impl Fn(&vt100::Screen) -> bool) {
         let begun = Instant::now();
-        while !self.with_shared(|shared| is_so(shared.emulator.screen())) {
+        while !self.with_shared(|shared| condition(shared.emulator.screen())) {
             assert!(
                 begun.elapsed() < WAIT_TIMEOUT,
                 "waited for {what}; the screen:\n{}",
@@ -173,7 +173,7 @@ impl Pty {
     /// Waits until the program has written nothing for a while.
     pub fn settle(&self) {
         let quiet = Duration::from_millis(60);
-        while self.with_shared(|shared| shared.heard.elapsed()) < quiet {
+        while self.with_shared(|shared| shared.last_output.elapsed()) < quiet {
             std::thread::sleep(Duration::from_millis(5));
         }
     }
@@ -187,8 +187,10 @@ impl Pty {
                 // Drain the remaining output, with a timeout: there is no EOF if another process
                 // still has the terminal open.
                 let ended = Instant::now();
-                let hears = |reader: &JoinHandle<()>| !reader.is_finished();
-                while self.reader.as_ref().is_some_and(hears) && ended.elapsed() < DRAIN_TIMEOUT {
+                let is_reading = |reader: &JoinHandle<()>| !reader.is_finished();
+                while self.reader.as_ref().is_some_and(is_reading)
+                    && ended.elapsed() < DRAIN_TIMEOUT
+                {
                     std::thread::sleep(Duration::from_millis(2));
                 }
                 self.settle();
@@ -206,7 +208,7 @@ impl Pty {
     /// Asserts that all terminal modes have been restored, including bracketed paste.
     #[track_caller]
     pub fn assert_restored(&self) {
-        self.assert_given_back();
+        self.assert_screen_restored();
         assert!(
             !self.with_shared(|shared| shared.emulator.screen().bracketed_paste()),
             "paste is given back"
@@ -215,7 +217,7 @@ impl Pty {
 
     /// Asserts that the screen, cursor and mouse modes have been restored.
     #[track_caller]
-    pub fn assert_given_back(&self) {
+    pub fn assert_screen_restored(&self) {
         let (alternate, hidden, mouse) = self.with_shared(|shared| {
             let screen = shared.emulator.screen();
             (screen.alternate_screen(), screen.hide_cursor(), screen.mouse_protocol_mode())

@@ -9,7 +9,7 @@ mod shelf;
 
 use std::cell::{Cell, RefCell};
 
-use page::{Asks, Page};
+use page::{Page, Request};
 
 thread_local! {
     /// The shared buffer. It holds the latest request, and then the response to it.
@@ -53,13 +53,13 @@ pub extern "C" fn broke() -> usize {
 /// length.
 #[unsafe(no_mangle)]
 pub extern "C" fn ask() -> usize {
-    let asked = BUFFER.with_borrow(|text| serde_json::from_slice::<Asks>(text));
-    let answer = PAGE.with_borrow_mut(|page| match (asked, &mut *page) {
-        (Ok(Asks::Open(opened)), _) => {
+    let request = BUFFER.with_borrow(|text| serde_json::from_slice::<Request>(text));
+    let answer = PAGE.with_borrow_mut(|page| match (request, &mut *page) {
+        (Ok(Request::Open(opened)), _) => {
             std::panic::set_hook(Box::new(|info| PANIC_MESSAGE_LEN.set(put(&info.to_string()))));
             page.insert(Page::open(opened)).draw()
         }
-        (Ok(asked), Some(page)) => page.take(asked),
+        (Ok(request), Some(page)) => page.handle(request),
         (Ok(_), None) => "\"the page is not open yet\"".to_owned(),
         (Err(error), _) => serde_json::to_string(&error.to_string()).unwrap_or_default(),
     });

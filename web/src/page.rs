@@ -21,20 +21,20 @@ use super::shelf;
 
 /// Compute budget per frame in milliseconds, small enough that a key takes effect in the next
 /// frame.
-const WORK_MAX: f64 = 8.0;
+const FRAME_BUDGET_MS: f64 = 8.0;
 /// Compute budget per frame in milliseconds while the simulation is paused and only an analysis is
 /// running.
-const ANALYSIS_MAX: f64 = 24.0;
+const ANALYSIS_BUDGET_MS: f64 = 24.0;
 /// Maximum real time in milliseconds that one frame catches up on, for example after the tab was
 /// hidden.
-const FRAME_MAX: f64 = 100.0;
+const CATCH_UP_MAX_MS: f64 = 100.0;
 /// Maximum screen size in columns and rows.
 const SIZE_MAX: (u16, u16) = (400, 200);
 
 /// A request from the JavaScript side.
 #[derive(Deserialize)]
-pub enum Asks {
-    Open(Opened),
+pub enum Request {
+    Open(StartupOptions),
     Key {
         name: String,
         shift: bool,
@@ -68,7 +68,7 @@ pub enum Asks {
 /// Startup parameters from the browser: the URL fragment (`word`), stored progress (`kept`), the
 /// date, size and theme, and the reduced-motion preference (`calm`).
 #[derive(Deserialize)]
-pub struct Opened {
+pub struct StartupOptions {
     word: String,
     kept: Option<String>,
     today: u32,
@@ -103,60 +103,62 @@ struct Changes {
     word: Option<String>,
     keep: Option<String>,
     /// The error from opening a link or file.
-    wrong: Option<String>,
+    error: Option<String>,
 }
 
 pub struct Page {
     state: State,
     rows: Vec<String>,
     buttons: Vec<Button>,
-    wrong: Option<String>,
+    error: Option<String>,
 }
 
 impl Page {
-    pub fn open(opened: Opened) -> Page {
+    pub fn open(opened: StartupOptions) -> Page {
         shelf::set_today(opened.today);
-        let damaged = opened.kept.and_then(|kept| shelf::take_in(&kept).err());
+        let damaged = opened.kept.and_then(|kept| shelf::merge_progress(&kept).err());
         let mut options = Options { notice: damaged, ..shelf::options() };
         options.reduced_motion = opened.calm;
         options.theme = opened.theme.unwrap_or(options.theme);
         let state = State::new(Start::Home, options).expect("no keymap of one's own");
-        let mut page = Page { state, rows: Vec::new(), buttons: Vec::new(), wrong: None };
+        let mut page = Page { state, rows: Vec::new(), buttons: Vec::new(), error: None };
         page.resize(opened.size.0, opened.size.1);
-        page.follow(&opened.word);
+        page.open_fragment(&opened.word);
         page
     }
 
     /// Handles a request and returns the screen changes as JSON.
-    pub fn take(&mut self, asked: Asks) -> String {
-        match asked {
-            Asks::Open(_) => {}
-            Asks::Key { name, shift } => {
+    pub fn handle(&mut self, request: Request) -> String {
+        match request {
+            Request::Open(_) => {}
+            Request::Key { name, shift } => {
                 // Pass on only Shift, because the browser itself handles keys with other modifiers.
                 let held = Held { shift, ..Held::NONE };
                 self.input(code(&name).map(|code| Key { code, held }));
             }
-            Asks::Button(key) => self.input(Button::pressed(&key)),
-            Asks::Press(x, y) => self.input(Some(Event::Mouse(Mouse::Press, Position::new(x, y)))),
-            Asks::Wheel { up, at: (x, y) } => {
+            Request::Button(key) => self.input(Button::pressed(&key)),
+            Request::Press(x, y) => {
+                self.input(Some(Event::Mouse(Mouse::Press, Position::new(x, y))))
+            }
+            Request::Wheel { up, at: (x, y) } => {
                 let does = if up { Mouse::ScrollUp } else { Mouse::ScrollDown };
                 self.input(Some(Event::Mouse(does, Position::new(x, y))));
             }
-            Asks::Paste(text) => self.input(Some(Event::Paste(text))),
-            Asks::Resize(columns, rows) => self.resize(columns, rows),
-            Asks::Word(word) => self.follow(&word),
-            Asks::File { name, text } => self.read(&name, text),
-            Asks::Decode { name, bytes } => {
+            Request::Paste(text) => self.input(Some(Event::Paste(text))),
+            Request::Resize(columns, rows) => self.resize(columns, rows),
+            Request::Word(fragment) => self.open_fragment(&fragment),
+            Request::File { name, text } => self.open_file(&name, text),
+            Request::Decode { name, bytes } => {
                 let text = decode(&name, &bytes).map_err(|report| report.to_string());
                 return serde_json::to_string(&text).unwrap_or_default();
             }
-            Asks::Kept(text) => {
+            Request::Kept(text) => {
                 // Ignore invalid progress data, because the window that stored it has already
                 // reported the error.
-                let _ = shelf::take_in(&text);
+                let _ = shelf::merge_progress(&text);
                 self.state.home.listed = None;
             }
-            Asks::Frame(passed) => self.tick(passed),
+            Request::Frame(passed) => self.tick(passed),
         }
         self.draw()
     }
@@ -186,17 +188,17 @@ impl Page {
     }
 
     /// Opens the replay token, lesson or scenario in the URL fragment.
-    fn follow(&mut self, word: &str) {
-        let start = match LESSONS.iter().find(|(name, _)| *name == word) {
-            _ if word.is_empty() => return,
+    fn open_fragment(&mut self, fragment: &str) {
+        let start = match LESSONS.iter().find(|(name, _)| *name == fragment) {
+            _ if fragment.is_empty() => return,
             Some((name, _)) => Ok(Start::Lesson((*name).to_owned())),
-            None => builtin_entries::named(word),
+            None => builtin_entries::named(fragment),
         };
         self.start(start, "Cannot open this link");
     }
 
     /// Opens a file supplied by the user.
-    fn read(&mut self, name: &str, text: String) {
+    fn open_file(&mut self, name: &str, text: String) {
         let start = if is_talk(&text) {
             Err("talks need a terminal: run `faultlab present FILE`".to_owned())
         } else if is_lesson(&text) {
@@ -208,16 +210,16 @@ impl Page {
             })
         } else {
             let given = RunSource::read(name, &text).and_then(|given| Start::of(given, None));
-            given.map_err(|refusal| refusal.to_string())
+            given.map_err(|error| error.to_string())
         };
         self.start(start, name);
     }
 
     fn start(&mut self, start: Result<Start, String>, what: &str) {
-        self.wrong = None;
+        self.error = None;
         match start {
             Ok(start) => self.state.open(start),
-            Err(why) => self.wrong = Some(format!("{what}: {why}")),
+            Err(why) => self.error = Some(format!("{what}: {why}")),
         }
     }
 
@@ -226,8 +228,8 @@ impl Page {
             return;
         }
         let began = super::browser::now();
-        let work = if self.state.only_asks() { ANALYSIS_MAX } else { WORK_MAX };
-        let real = passed.clamp(0.0, FRAME_MAX) * 1_000.0;
+        let work = if self.state.only_asks() { ANALYSIS_BUDGET_MS } else { FRAME_BUDGET_MS };
+        let real = passed.clamp(0.0, CATCH_UP_MAX_MS) * 1_000.0;
         app::tick(&mut self.state, real as u64, &mut || super::browser::now() - began >= work);
     }
 
@@ -265,8 +267,8 @@ impl Page {
                 buttons.iter().map(|button| (button.key.clone(), button.does.clone())).collect()
             }),
             word: shared,
-            keep: shelf::to_keep(),
-            wrong: self.wrong.clone(),
+            keep: shelf::take_unsaved_progress(),
+            wrong: self.error.clone(),
         };
         (self.rows, self.buttons) = (rows, buttons);
         serde_json::to_string(&changes).unwrap_or_default()

@@ -42,12 +42,12 @@ pub(super) enum Omission {
 /// Reference values for judging a rerun: the amount of harm (such as failed requests) with all
 /// faults and with none.
 #[derive(Clone, Copy, Debug)]
-struct Scale {
+struct HarmScale {
     whole: u64,
     background: u64,
 }
 
-impl Scale {
+impl HarmScale {
     fn persists(self, size: u64) -> bool {
         let (left, of) = (size.saturating_sub(self.background), self.whole - self.background);
         left > 0 && (left + NOISE) * 100 >= of * PERSISTS_PERCENT
@@ -81,7 +81,7 @@ pub(super) fn causes(
     if background > 0 && whole.saturating_sub(background) <= NOISE.max(whole / 5) {
         return Ok(Some(Causes::new()));
     }
-    let scale = Scale { whole, background };
+    let scale = HarmScale { whole, background };
     // The trace usually points to every cause, so try to rule out all other faults at once instead
     // of testing them one by one.
     let named: BTreeSet<FaultId> = proposed.iter().copied().collect();
@@ -130,11 +130,11 @@ mod tests {
         let both = [FaultId(1), FaultId(2)];
         let size = |omission: &Omission| {
             Some(match omission {
-                Omission::Faults(gone) => {
-                    harm(!gone.contains(&both[0]), !gone.contains(&both[1]), false)
+                Omission::Faults(omitted) => {
+                    harm(!omitted.contains(&both[0]), !omitted.contains(&both[1]), false)
                 }
-                Omission::Retargeted(gone) | Omission::Reseeded(gone, _) => {
-                    harm(*gone != both[0], *gone != both[1], true)
+                Omission::Retargeted(omitted) | Omission::Reseeded(omitted, _) => {
+                    harm(*omitted != both[0], *omitted != both[1], true)
                 }
             })
         };

@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::causes::conditions::{Focus, Watcher};
-use crate::causes::containment::{self, Stopped, node_placement};
+use crate::causes::conditions::{ConditionDetector, Focus};
+use crate::causes::containment::{self, ContainmentEvent, node_placement};
 use crate::causes::counterfactual::pin_targets;
 use crate::causes::counterfactual::rerun::GRACE;
 use crate::causes::trace::backward_slice::Slice;
@@ -22,36 +22,36 @@ use crate::sim::{
 #[derive(Debug)]
 pub(crate) struct Measurements {
     pub harm: HarmLog,
-    pub watcher: Option<Watcher>,
+    pub detector: Option<ConditionDetector>,
 }
 
 impl Measurements {
     /// Creates empty measurements. Harm to clients is always measured. Abnormal conditions are
     /// logged only if `focus` gives the requests and nodes of the failure.
     pub fn new(scenario: &Scenario, is_custom: bool, focus: Option<Focus>) -> Measurements {
-        let watcher = focus.map(|focus| Watcher::new(scenario, is_custom, focus));
-        Measurements { harm: scenario.harm_log(), watcher }
+        let detector = focus.map(|focus| ConditionDetector::new(scenario, is_custom, focus));
+        Measurements { harm: scenario.harm_log(), detector }
     }
 
     /// Measures a session's run from the trace records that it has not discarded.
     pub fn of_session(session: &Session, focus: Focus) -> Measurements {
         let is_custom = session.custom_protocol().is_some();
-        let mut readings = Measurements::new(session.scenario(), is_custom, Some(focus));
+        let mut measurements = Measurements::new(session.scenario(), is_custom, Some(focus));
         let (first, next) = Memory::reach(session);
         let signals: Vec<Signal> = session.signals().cloned().collect();
         let mut later = &signals[signals.partition_point(|signal| signal.event() < first)..];
         for record in (first.0..next.0).map_while(|id| session.record(EventId(id))) {
             let own = later.iter().take_while(|signal| signal.event() <= record.id).count();
-            readings.observe(record, &later[..own]);
+            measurements.observe(record, &later[..own]);
             later = &later[own..];
         }
-        readings.harm.close(session.clock(), &session.verdicts());
-        readings
+        measurements.harm.close(session.clock(), &session.verdicts());
+        measurements
     }
 
     pub fn observe(&mut self, record: &Record, signals: &[Signal]) {
         self.harm.observe(record, signals);
-        if let Some(watcher) = &mut self.watcher {
+        if let Some(watcher) = &mut self.detector {
             watcher.observe(record, signals);
         }
     }
@@ -59,8 +59,8 @@ impl Measurements {
 
 /// Everything that the original run (as opposed to a rerun) shows about the finding under analysis.
 #[derive(Debug)]
-pub(super) struct Case {
-    pub readings: Measurements,
+pub(super) struct OriginalRun {
+    pub measurements: Measurements,
     /// The run's inputs, with each fault's target (such as "the leader") replaced by the nodes that
     /// it actually affected.
     pub journal: Vec<TimedInput>,
@@ -69,18 +69,18 @@ pub(super) struct Case {
     pub onsets: BTreeMap<FaultId, (Instant, EventId)>,
     /// The nodes that each fault affected.
     pub targets: BTreeMap<FaultId, BTreeSet<Address>>,
-    pub stopped: Vec<Stopped>,
+    pub containments: Vec<ContainmentEvent>,
     /// Number of times each mechanism contained an error, up to shortly after the finding.
     pub contained: BTreeMap<&'static str, u32>,
 }
 
-impl Case {
+impl OriginalRun {
     pub fn read(
         memory: &dyn Memory,
         (scenario, inputs): (&Scenario, &[TimedInput]),
         finding: &Finding,
-        readings: Measurements,
-    ) -> Case {
+        measurements: Measurements,
+    ) -> OriginalRun {
         let index = Index::read(memory, memory.reach().1, &scenario.network);
         let mut slice = Slice::cut(memory, &index, finding);
         for proposal in &mut slice.proposals {
@@ -98,14 +98,19 @@ impl Case {
         let suspects: Vec<FaultId> = slice.proposals.iter().map(|it| it.fault).collect();
         let begin = index.levers.iter().find(|(_, fault)| suspects.contains(fault));
         let begin = begin.map_or(finding.event, |(id, _)| *id);
-        let conditions = readings.watcher.iter().flat_map(|watcher| &watcher.log.conditions);
+        let conditions = measurements.detector.iter().flat_map(|watcher| &watcher.log.conditions);
         let errors = conditions.filter(|it| it.finding.is_some() && slice.holds(it.event));
         let (errors, end) = (errors.collect::<Vec<_>>(), finding.at + containment::LOOK_AHEAD);
-        let mut stopped = containment::find(memory, &index, (&suspects, begin), &errors, end);
-        stopped.extend(node_placement::spared(memory, &index, (&suspects, inputs), scenario.nodes));
+        let mut containments = containment::find(memory, &index, (&suspects, begin), &errors, end);
+        containments.extend(node_placement::contained_by_placement(
+            memory,
+            &index,
+            (&suspects, inputs),
+            scenario.nodes,
+        ));
         let journal = pin_targets::pin(inputs, &pulled);
         let contained = contained(memory, finding.at + GRACE);
-        Case { readings, journal, slice, onsets, targets, stopped, contained }
+        OriginalRun { measurements, journal, slice, onsets, targets, containments, contained }
     }
 
     /// Lists the faults that were applied at or before `cutoff`.

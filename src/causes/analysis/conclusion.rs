@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::collect_evidence::Case;
+use super::collect_evidence::OriginalRun;
 use super::{CauseAnalysis, Rerun, Verdict};
 use crate::causes::chain::{Chain, Confirmed, Named};
 use crate::causes::conditions::kind::Explains;
@@ -26,7 +26,7 @@ impl CauseAnalysis {
     /// Returns the fault → error → failure chain, based on the reruns completed so far.
     pub fn chain(&self) -> Chain {
         let (finding, failures) = (self.finding.clone(), self.failures.clone());
-        let Some(case) = &self.case else {
+        let Some(original) = &self.original else {
             let (faults, errors, containment) = Default::default();
             return Chain {
                 path: vec![finding.event],
@@ -37,11 +37,11 @@ impl CauseAnalysis {
                 containment,
             };
         };
-        let faults = self.named(case);
+        let faults = self.blamed_faults(original);
         Chain {
-            errors: self.errors(case).into_iter().map(|(error, _)| error).collect(),
-            containment: self.containment(case),
-            path: shorten_path::of(&finding, &faults, &case.slice.proposals),
+            errors: self.errors(original).into_iter().map(|(error, _)| error).collect(),
+            containment: self.containment(original),
+            path: shorten_path::best_path(&finding, &faults, &original.slice.proposals),
             finding,
             failures,
             faults,
@@ -51,13 +51,18 @@ impl CauseAnalysis {
     /// Returns the time at which each error in the causal chain cleared, or `None` for an error
     /// that lasted to the end of the run.
     pub fn ends(&self) -> Vec<Option<Instant>> {
-        self.case.iter().flat_map(|case| self.errors(case)).map(|(_, until)| until).collect()
+        self.original
+            .iter()
+            .flat_map(|original| self.errors(original))
+            .map(|(_, until)| until)
+            .collect()
     }
 
     /// Returns the failures that also occur without the faults that this analysis found, and so
     /// need a separate analysis. Call this once the analysis is complete.
     pub fn rest(&self) -> Option<Episode> {
-        let (here, there) = (&self.case.as_ref()?.readings, &self.results.get(&Rerun::Baseline)?.1);
+        let (here, there) =
+            (&self.original.as_ref()?.measurements, &self.results.get(&Rerun::Baseline)?.1);
         let remains = |failure: &&Finding| {
             let Some(harm) = Harm::of(failure).filter(|harm| harm.is_counted()) else {
                 return false;
@@ -71,25 +76,25 @@ impl CauseAnalysis {
                 && (is_later
                     || there.harm.size(harm, around) * 2 >= here.harm.size(harm, around).max(1))
         };
-        episodes::of_failures(self.failures.iter().filter(remains).collect())
+        episodes::from_findings(self.failures.iter().filter(remains).collect())
     }
 
     /// Returns whether `failure` is presumably an after-effect of the failures already explained,
     /// because no new fault began in between.
     fn is_aftermath(&self, failure: &Finding) -> bool {
-        let mut onsets = self.case.iter().flat_map(|case| case.onsets.values());
+        let mut onsets = self.original.iter().flat_map(|original| original.onsets.values());
         !onsets.any(|(at, _)| *at > self.target.cutoff && *at <= failure.at)
     }
 
     /// Returns the faults to report as causes: those confirmed by reruns, or else the strongest
     /// candidates from the trace.
-    pub(super) fn named(&self, case: &Case) -> Vec<Named> {
-        let surest = case.slice.proposals.iter().map(|proposal| proposal.strength).max();
-        let named = case.onsets.iter().filter_map(|(fault, (_, effect))| {
-            let proposal = case.slice.proposals.iter().find(|it| it.fault == *fault);
+    pub(super) fn blamed_faults(&self, original: &OriginalRun) -> Vec<Named> {
+        let strongest = original.slice.proposals.iter().map(|proposal| proposal.strength).max();
+        let named = original.onsets.iter().filter_map(|(fault, (_, effect))| {
+            let proposal = original.slice.proposals.iter().find(|it| it.fault == *fault);
             let strength = proposal.map(|proposal| proposal.strength);
             let confirmed = match &self.verdict {
-                Verdict::Open => (strength? == surest?).then_some(Confirmed::Proposed),
+                Verdict::Open => (strength? == strongest?).then_some(Confirmed::Proposed),
                 Verdict::Untestable => {
                     (strength? == Strength::Strong).then_some(Confirmed::Unconfirmed)
                 }
@@ -98,28 +103,30 @@ impl CauseAnalysis {
             Some(Named { fault: *fault, via: proposal.map_or(*effect, |it| it.via), confirmed })
         });
         let mut named: Vec<Named> = named.collect();
-        if named.iter().any(|named| self.about.contains(&named.fault)) {
-            named.retain(|named| self.about.contains(&named.fault));
+        if named.iter().any(|named| self.preferred_faults.contains(&named.fault)) {
+            named.retain(|named| self.preferred_faults.contains(&named.fault));
         }
         named
     }
 
     /// Returns the intermediate errors between the faults and the finding, each with the time at
     /// which it cleared, if it did.
-    fn errors(&self, case: &Case) -> Vec<(Finding, Option<Instant>)> {
-        let Some(watcher) = &case.readings.watcher else { return Vec::new() };
+    fn errors(&self, original: &OriginalRun) -> Vec<(Finding, Option<Instant>)> {
+        let Some(watcher) = &original.measurements.detector else { return Vec::new() };
         let (finding, harm) = (&self.finding, self.target.harm);
-        let faults: BTreeSet<FaultId> = self.named(case).iter().map(|named| named.fault).collect();
-        let targets = faults.iter().filter_map(|fault| case.targets.get(fault));
+        let faults: BTreeSet<FaultId> =
+            self.blamed_faults(original).iter().map(|named| named.fault).collect();
+        let targets = faults.iter().filter_map(|fault| original.targets.get(fault));
         let targets = targets.flatten().copied().collect();
-        let onsets = faults.iter().filter_map(|fault| case.onsets.get(fault));
+        let onsets = faults.iter().filter_map(|fault| original.onsets.get(fault));
         let onset = onsets.map(|(at, _)| *at).min();
         let outage = harm.filter(|harm| harm.is_counted());
-        let outage = outage.and_then(|harm| case.readings.harm.span(harm, self.target.window));
+        let outage =
+            outage.and_then(|harm| original.measurements.harm.span(harm, self.target.window));
         let recent = (Instant(finding.at.0.saturating_sub(LOOK_BACK.0)), finding.at);
         let (begin, end) = outage.unwrap_or(recent);
-        let is_inherent = case.onsets.is_empty() && self.scenario.services().is_some();
-        let past = (onset.unwrap_or(if is_inherent { Instant::ZERO } else { begin }), end);
+        let is_inherent = original.onsets.is_empty() && self.scenario.services().is_some();
+        let lead_up = (onset.unwrap_or(if is_inherent { Instant::ZERO } else { begin }), end);
         let is_itself = |condition: &Condition| {
             condition.finding.as_ref().is_some_and(|it| it.property == finding.property)
         };
@@ -129,25 +136,28 @@ impl CauseAnalysis {
                 Some(_) => Explains::Liveness,
                 None => Explains::Both,
             },
-            past,
-            period: outage.unwrap_or(past),
+            lead_up,
+            period: outage.unwrap_or(lead_up),
             is_single: harm.is_none_or(|harm| !harm.is_outage()),
             causes: (onset.is_some() || matches!(self.verdict, Verdict::Causes(_)))
                 .then_some((&faults, &targets)),
             focus: &self.focus,
-            is_ancestor: &|event| case.slice.holds(event),
+            is_ancestor: &|event| original.slice.holds(event),
             is_itself: &is_itself,
         };
-        let baseline = self.results.get(&Rerun::Baseline).and_then(|(_, it)| it.watcher.as_ref());
+        let baseline = self.results.get(&Rerun::Baseline).and_then(|(_, it)| it.detector.as_ref());
         let narrator = Narrator::new(&self.scenario, self.custom.is_some());
         let group = |node| narrator.service(node);
         let steps = select::steps(&watcher.log, baseline.map(|it| &it.log), &failure, &group);
         let dated = |step: &select::Step<'_>| {
             // Date each error no earlier than its fault, so that the cause is listed first. A
             // delayed message may have been sent before the fault that delayed it.
-            let onset = step.first().fact.fault.and_then(|fault| case.onsets.get(&fault));
+            let onset = step.first().fact.fault.and_then(|fault| original.onsets.get(&fault));
             let error = narrator.error(step);
-            (Finding { at: error.at.max(onset.map_or(past.0, |it| it.0)), ..error }, step.until())
+            (
+                Finding { at: error.at.max(onset.map_or(lead_up.0, |it| it.0)), ..error },
+                step.until(),
+            )
         };
         let mut errors: Vec<_> = steps.iter().map(dated).collect();
         errors.sort_by_key(|(error, _)| error.at);

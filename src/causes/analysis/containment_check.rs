@@ -2,10 +2,10 @@
 //! checks with reruns whether they prevented failures.
 
 use super::blame::NOISE;
-use super::collect_evidence::Case;
+use super::collect_evidence::OriginalRun;
 use super::{CauseAnalysis, Rerun};
 use crate::causes::chain::Containment;
-use crate::causes::containment::{self, Stopped};
+use crate::causes::containment::{self, ContainmentEvent};
 use crate::mechanisms;
 use crate::oracles::harm::{Harm, HarmLog};
 
@@ -34,58 +34,72 @@ impl CauseAnalysis {
     /// mechanism that fires more than half as often without the faults as with them.
     pub fn is_of_every_day(&self) -> bool {
         let by = self.finding.property;
-        let here = self.case.as_ref().and_then(|case| case.contained.get(by)).copied().unwrap_or(0);
+        let here = self
+            .original
+            .as_ref()
+            .and_then(|original| original.contained.get(by))
+            .copied()
+            .unwrap_or(0);
         is_built_in(by) && self.routine_count(by) * 2 > here
     }
 
     /// Returns the mechanisms that contained effects of the faults reported as causes.
-    pub(super) fn containers(&self, case: &Case) -> Vec<Stopped> {
-        let (named, harm) = (self.named(case), Harm::of(&self.finding));
+    pub(super) fn credited_mechanisms(&self, original: &OriginalRun) -> Vec<ContainmentEvent> {
+        let (named, harm) = (self.blamed_faults(original), Harm::of(&self.finding));
         // Credit no mechanism if safety was violated. In an outage, credit only mechanisms that a
         // rerun can disable and so test.
-        let is_creditable = |stopped: &Stopped| match harm {
+        let is_creditable = |stopped: &ContainmentEvent| match harm {
             None => {
-                let by = stopped.what.by;
+                let by = stopped.containment.by;
                 by == self.finding.property || !is_built_in(by) || self.routine_count(by) == 0
             }
             Some(Harm::Unsafe(_)) => false,
-            Some(Harm::Slow) => stopped.test().is_some() || stopped.what.by == containment::QUORUM,
-            Some(_) => stopped.test().is_some(),
+            Some(Harm::Slow) => {
+                stopped.confirming_rerun().is_some()
+                    || stopped.containment.by == containment::QUORUM
+            }
+            Some(_) => stopped.confirming_rerun().is_some(),
         };
-        let is_ours = |stopped: &&Stopped| {
-            let is_caused = |it: &Stopped| named.iter().any(|n| it.faults.contains(&n.fault));
+        let is_ours = |stopped: &&ContainmentEvent| {
+            let is_caused =
+                |it: &ContainmentEvent| named.iter().any(|n| it.faults.contains(&n.fault));
             !named.is_empty()
                 && is_creditable(stopped)
                 && (stopped.faults.is_empty() || is_caused(stopped))
         };
-        let mut all = containment::together(case.stopped.iter().filter(is_ours));
+        let mut all = containment::merge_by_mechanism(original.containments.iter().filter(is_ours));
         // If the finding is itself an instance of a mechanism containing an error, report that
         // instance instead of the mechanism's earliest one.
         for stopped in &mut all {
-            let own = (stopped.what.by, self.finding.event);
-            if let Some(own) = case.stopped.iter().find(|it| (it.what.by, it.what.at) == own) {
-                stopped.what = own.what.clone();
+            let own = (stopped.containment.by, self.finding.event);
+            if let Some(own) = original
+                .containments
+                .iter()
+                .find(|it| (it.containment.by, it.containment.at) == own)
+            {
+                stopped.containment = own.containment.clone();
             }
         }
         all
     }
 
-    pub(super) fn containment(&self, case: &Case) -> Vec<Containment> {
+    pub(super) fn containment(&self, original: &OriginalRun) -> Vec<Containment> {
         let until = (self.finding.at + containment::LOOK_AHEAD).min(self.end);
-        let judged = self.containers(case).into_iter().filter_map(|stopped| {
-            let rerun = stopped.test().and_then(|it| self.results.get(&Rerun::Containment(it)));
+        let judged = self.credited_mechanisms(original).into_iter().filter_map(|stopped| {
+            let rerun =
+                stopped.confirming_rerun().and_then(|it| self.results.get(&Rerun::Containment(it)));
             let confirmed = rerun.map(|(_, rerun)| {
-                is_worse(&rerun.harm, &case.readings.harm, self.target.harm.is_some())
+                is_worse(&rerun.harm, &original.measurements.harm, self.target.harm.is_some())
             });
             if stopped.is_presumed() && confirmed != Some(true) {
                 return None;
             }
-            let Stopped { what, times, .. } = stopped;
+            let ContainmentEvent { containment, times, .. } = stopped;
             let text = match times {
-                1 => what.text,
-                times => format!("{} ({times} times in all, up to t = {until})", what.text),
+                1 => containment.text,
+                times => format!("{} ({times} times in all, up to t = {until})", containment.text),
             };
-            Some(Containment { text, confirmed, ..what })
+            Some(Containment { text, confirmed, ..containment })
         });
         judged.collect()
     }

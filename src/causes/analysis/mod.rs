@@ -15,8 +15,8 @@ mod target;
 use std::collections::{BTreeMap, BTreeSet};
 
 use blame::Omission;
-use collect_evidence::{Case, Measurements};
-use target::Target;
+use collect_evidence::{Measurements, OriginalRun};
+use target::FailureWindow;
 
 use super::chain::Chain;
 use super::conditions::Focus;
@@ -24,7 +24,7 @@ use super::containment::LOOK_AHEAD;
 use super::counterfactual::necessary_faults::{self, Causes, Suspect, Unknown};
 use super::counterfactual::pin_targets;
 use super::counterfactual::rerun::{Answer, Question, Retrial, Shows, Sought};
-use super::counterfactual::sliced_run::SlicedRun;
+use super::counterfactual::sliced_run::IncrementalRun;
 use super::episodes::Episode;
 use super::trace::backward_slice::Strength;
 use super::trace::index::{Memory, Recalled, evidence};
@@ -71,12 +71,12 @@ enum Verdict {
 
 /// A replay in progress that regenerates the trace records that the session has discarded.
 #[derive(Debug)]
-struct Recall {
-    run: SlicedRun,
+struct TraceReplay {
+    run: IncrementalRun,
     records: Recalled,
     /// The measurements of the second replay pass. `None` during the first pass, whose records
     /// determine which requests and nodes to measure.
-    readings: Option<Measurements>,
+    measurements: Option<Measurements>,
 }
 
 /// An incremental root-cause analysis of one finding.
@@ -89,18 +89,18 @@ pub struct CauseAnalysis {
     end: Instant,
     finding: Finding,
     failures: Vec<Finding>,
-    target: Target,
+    target: FailureWindow,
     focus: Focus,
     sought: Sought,
     /// If any of these faults turns out to be a cause, the explanation names only causes from this
     /// set.
-    about: BTreeSet<FaultId>,
+    preferred_faults: BTreeSet<FaultId>,
     /// Whether this analysis covers failures that an earlier one left unexplained. If so, failed
     /// requests are not counted when measuring slow or partial responses, since they are already
     /// explained.
-    is_rest: bool,
-    recall: Option<Box<Recall>>,
-    case: Option<Case>,
+    is_remainder: bool,
+    trace_replay: Option<Box<TraceReplay>>,
+    original: Option<OriginalRun>,
     results: BTreeMap<Rerun, (Answer, Measurements)>,
     running: Option<Box<(Rerun, Retrial, Measurements)>>,
     verdict: Verdict,
@@ -116,14 +116,17 @@ impl CauseAnalysis {
     /// Starts an analysis of a fault whose effects a mechanism contained. Other faults that were
     /// active at the time are left out of the explanation.
     pub fn of_contained(session: &Session, held: &Episode) -> CauseAnalysis {
-        CauseAnalysis { about: held.faults.clone(), ..CauseAnalysis::new(session, &held.finding) }
+        CauseAnalysis {
+            preferred_faults: held.faults.clone(),
+            ..CauseAnalysis::new(session, &held.finding)
+        }
     }
 
     /// Starts an analysis of the failures that an earlier analysis left unexplained, as returned by
     /// `CauseAnalysis::rest`.
     pub fn of_rest(session: &Session, rest: &Episode) -> CauseAnalysis {
         let mut analysis = CauseAnalysis::of_episode(session, &rest.finding, &rest.also);
-        analysis.is_rest = true;
+        analysis.is_remainder = true;
         analysis
     }
 
@@ -136,7 +139,7 @@ impl CauseAnalysis {
         failures.sort_by_key(|failure| failure.event);
         failures.dedup();
         let end = session.clock().max(finding.at);
-        let target = Target::new(session, finding, also, end);
+        let target = FailureWindow::new(session, finding, also, end);
         let mut analysis = CauseAnalysis {
             scenario: session.scenario().clone(),
             custom: session.custom_protocol().cloned(),
@@ -148,30 +151,31 @@ impl CauseAnalysis {
             sought: Sought::new(finding, session.signals()),
             target,
             focus: Focus::of(&session.evidence(finding)),
-            about: BTreeSet::new(),
-            is_rest: false,
-            recall: None,
-            case: None,
+            preferred_faults: BTreeSet::new(),
+            is_remainder: false,
+            trace_replay: None,
+            original: None,
             results: BTreeMap::new(),
             running: None,
             verdict: Verdict::Open,
             complete: false,
         };
         if session.memory_begins() == EventId(0) {
-            let readings = Measurements::of_session(session, analysis.focus.clone());
-            analysis.open_case(session, readings);
+            let measurements = Measurements::of_session(session, analysis.focus.clone());
+            analysis.read_original(session, measurements);
         } else {
-            let run = SlicedRun::new(analysis.replay(), end.min(finding.at + LOOK_AHEAD));
+            let run = IncrementalRun::new(analysis.replay(), end.min(finding.at + LOOK_AHEAD));
             let records = Recalled::default();
-            analysis.recall = Some(Box::new(Recall { run, records, readings: None }));
+            analysis.trace_replay =
+                Some(Box::new(TraceReplay { run, records, measurements: None }));
         }
         analysis
     }
 
-    fn open_case(&mut self, memory: &dyn Memory, readings: Measurements) {
-        self.target.narrow(&readings.harm, self.end);
+    fn read_original(&mut self, memory: &dyn Memory, measurements: Measurements) {
+        self.target.narrow(&measurements.harm, self.end);
         let run = (&self.scenario, &self.inputs[..]);
-        self.case = Some(Case::read(memory, run, &self.finding, readings));
+        self.original = Some(OriginalRun::read(memory, run, &self.finding, measurements));
     }
 
     fn replay(&self) -> Trial {
@@ -179,7 +183,7 @@ impl CauseAnalysis {
         Trial::with_protocol(&self.scenario, custom, self.seed, self.inputs.clone(), keep)
     }
 
-    fn readings(&self, with_conditions: bool) -> Measurements {
+    fn new_measurements(&self, with_conditions: bool) -> Measurements {
         let focus = with_conditions.then(|| self.focus.clone());
         Measurements::new(&self.scenario, self.custom.is_some(), focus)
     }
@@ -188,8 +192,8 @@ impl CauseAnalysis {
     pub fn work(&mut self, events_max: u64) -> Progress {
         let mut left = events_max;
         while left > 0 && !self.complete {
-            let spent = match self.recall.take() {
-                Some(recall) => self.recall(recall, left),
+            let spent = match self.trace_replay.take() {
+                Some(recall) => self.trace_replay(recall, left),
                 None => self.rerun(left),
             };
             left = left.saturating_sub(spent.max(1));
@@ -204,10 +208,11 @@ impl CauseAnalysis {
     }
 
     pub fn progress(&self) -> Progress {
-        let done = self.results.len() as u32 + u32::from(self.case.is_some());
+        let done = self.results.len() as u32 + u32::from(self.original.is_some());
         // Estimate one run per candidate fault, plus four: the original, one with all faults, one
         // with none, and one without the confirmed causes.
-        let planned = self.case.as_ref().map_or(5, |case| 4 + case.slice.proposals.len() as u32);
+        let planned =
+            self.original.as_ref().map_or(5, |original| 4 + original.slice.proposals.len() as u32);
         Progress { done, of: if self.complete { done } else { planned.max(done + 1) } }
     }
 
@@ -221,26 +226,27 @@ impl CauseAnalysis {
     /// Advances the replay that regenerates discarded trace records, and returns the number of
     /// events simulated. A first pass collects the records around the finding, and a second
     /// measures the run.
-    fn recall(&mut self, mut recall: Box<Recall>, events_max: u64) -> u64 {
-        let Recall { run, records, readings } = &mut *recall;
-        let (spent, is_done) = run.work(events_max, self.end, |record, signals| match readings {
-            Some(readings) => readings.observe(record, signals),
-            None => records.push(record),
-        });
-        match recall.readings.take_if(|_| is_done) {
-            Some(mut readings) => {
-                readings.harm.close(self.end, &recall.run.trial.panel().verdicts(self.end));
-                self.open_case(&recall.records, readings);
+    fn trace_replay(&mut self, mut recall: Box<TraceReplay>, events_max: u64) -> u64 {
+        let TraceReplay { run, records, measurements } = &mut *recall;
+        let (spent, is_done) =
+            run.work(events_max, self.end, |record, signals| match measurements {
+                Some(measurements) => measurements.observe(record, signals),
+                None => records.push(record),
+            });
+        match recall.measurements.take_if(|_| is_done) {
+            Some(mut measurements) => {
+                measurements.harm.close(self.end, &recall.run.trial.panel().verdicts(self.end));
+                self.read_original(&recall.records, measurements);
                 return spent;
             }
             None if is_done => {
                 self.focus = Focus::of(&evidence(&recall.records, &self.finding));
-                recall.readings = Some(self.readings(true));
-                recall.run = SlicedRun::new(self.replay(), self.end);
+                recall.measurements = Some(self.new_measurements(true));
+                recall.run = IncrementalRun::new(self.replay(), self.end);
             }
             None => {}
         }
-        self.recall = Some(recall);
+        self.trace_replay = Some(recall);
         spent
     }
 
@@ -248,21 +254,21 @@ impl CauseAnalysis {
     fn rerun(&mut self, events_max: u64) -> u64 {
         let running = self.running.take().or_else(|| {
             let rerun = self.next_rerun()?;
-            let (retrial, readings) =
-                (self.start(&rerun)?, self.readings(rerun == Rerun::Baseline));
-            Some(Box::new((rerun, retrial, readings)))
+            let (retrial, measurements) =
+                (self.start(&rerun)?, self.new_measurements(rerun == Rerun::Baseline));
+            Some(Box::new((rerun, retrial, measurements)))
         });
         let Some(mut running) = running else {
             self.complete = true;
             return 1;
         };
-        let (_, retrial, readings) = &mut *running;
+        let (_, retrial, measurements) = &mut *running;
         let (spent, answer) =
-            retrial.watch(events_max, |it, signals| readings.observe(it, signals));
+            retrial.watch(events_max, |it, signals| measurements.observe(it, signals));
         if let Some(answer) = answer {
-            let (rerun, Retrial { run, .. }, mut readings) = *running;
-            readings.harm.close(run.until, &run.trial.panel().verdicts(run.until));
-            self.results.insert(rerun, (answer, readings));
+            let (rerun, Retrial { run, .. }, mut measurements) = *running;
+            measurements.harm.close(run.until, &run.trial.panel().verdicts(run.until));
+            self.results.insert(rerun, (answer, measurements));
         } else {
             self.running = Some(running);
         }
@@ -270,35 +276,35 @@ impl CauseAnalysis {
     }
 
     fn start(&self, rerun: &Rerun) -> Option<Retrial> {
-        let case = self.case.as_ref()?;
+        let original = self.original.as_ref()?;
         // Omit faults that began after the failure: they cannot have caused it, but could cause a
         // similar failure in the rerun.
-        let in_time = case.faults_until(self.target.cutoff);
+        let in_time = original.faults_until(self.target.cutoff);
         let timely = |journal| pin_targets::without(journal, |fault| !in_time.contains(&fault));
         let (journal, question) = match rerun {
-            Rerun::Blame(Omission::Faults(gone)) => {
-                (timely(&case.journal), Question::Without(gone.clone()))
+            Rerun::Blame(Omission::Faults(omitted)) => {
+                (timely(&original.journal), Question::Without(omitted.clone()))
             }
-            Rerun::Blame(Omission::Retargeted(gone)) => {
-                (timely(&self.inputs), Question::AsWritten(*gone))
+            Rerun::Blame(Omission::Retargeted(omitted)) => {
+                (timely(&self.inputs), Question::AsWritten(*omitted))
             }
-            Rerun::Blame(Omission::Reseeded(gone, _)) => {
-                (timely(&case.journal), Question::Without([*gone].into()))
+            Rerun::Blame(Omission::Reseeded(omitted, _)) => {
+                (timely(&original.journal), Question::Without([*omitted].into()))
             }
             Rerun::Baseline => {
-                let causes = self.named(case).into_iter().map(|named| named.fault);
-                (timely(&case.journal), Question::Without(causes.collect()))
+                let causes = self.blamed_faults(original).into_iter().map(|named| named.fault);
+                (timely(&original.journal), Question::Without(causes.collect()))
             }
-            Rerun::Containment(question) => (case.journal.clone(), question.clone()),
+            Rerun::Containment(question) => (original.journal.clone(), question.clone()),
         };
-        let begun = case.onsets.values().map(|(at, _)| *at).min().unwrap_or_default();
+        let begun = original.onsets.values().map(|(at, _)| *at).min().unwrap_or_default();
         let run = (&self.scenario, self.custom.as_ref(), self.seed);
         let sought =
             self.sought.clone().until(self.target.until).with_messages(*rerun == Rerun::Baseline);
         let mut retrial =
             Retrial::with_protocol(run, &journal, (&sought, begun, self.end), &question);
-        if let Rerun::Blame(Omission::Reseeded(gone, seed)) = rerun {
-            retrial.run.reseed = case.onsets.get(gone).map(|(at, _)| (*at, *seed));
+        if let Rerun::Blame(Omission::Reseeded(omitted, seed)) = rerun {
+            retrial.run.reseed = original.onsets.get(omitted).map(|(at, _)| (*at, *seed));
         }
         Some(retrial)
     }
@@ -306,26 +312,29 @@ impl CauseAnalysis {
     /// Returns the next rerun needed, or `None` if there are no more.
     fn next_rerun(&mut self) -> Option<Rerun> {
         if matches!(self.verdict, Verdict::Open) {
-            self.verdict = match self.decide(self.case.as_ref()?) {
+            self.verdict = match self.decide(self.original.as_ref()?) {
                 Ok(causes) => causes.map_or(Verdict::Untestable, Verdict::Causes),
                 Err(omission) => return Some(Rerun::Blame(omission)),
             };
         }
-        let case = self.case.as_ref()?;
-        let baseline = (!self.named(case).is_empty()).then_some(Rerun::Baseline);
-        let tests = self.containers(case).into_iter().filter_map(|stopped| stopped.test());
+        let original = self.original.as_ref()?;
+        let baseline = (!self.blamed_faults(original).is_empty()).then_some(Rerun::Baseline);
+        let tests = self
+            .credited_mechanisms(original)
+            .into_iter()
+            .filter_map(|stopped| stopped.confirming_rerun());
         let mut wanted = baseline.into_iter().chain(tests.map(Rerun::Containment));
         wanted.find(|rerun| !self.results.contains_key(rerun))
     }
 
-    fn decide(&self, case: &Case) -> Result<Option<Causes>, Omission> {
+    fn decide(&self, original: &OriginalRun) -> Result<Option<Causes>, Omission> {
         let result = |omission: &Omission| self.results.get(&Rerun::Blame(omission.clone()));
-        let all = case.faults_until(self.target.cutoff);
-        let proposals = case.slice.proposals.iter().filter(|it| all.contains(&it.fault));
+        let all = original.faults_until(self.target.cutoff);
+        let proposals = original.slice.proposals.iter().filter(|it| all.contains(&it.fault));
         if let Some(harm) = self.target.harm {
             let size = |it: &Omission| {
                 let (log, window) = (&result(it)?.1.harm, self.target.window);
-                let is_lesser = self.is_rest && harm.is_counted() && harm != Harm::Failed;
+                let is_lesser = self.is_remainder && harm.is_counted() && harm != Harm::Failed;
                 Some(
                     log.size(harm, window)
                         - if is_lesser { log.size(Harm::Failed, window) } else { 0 },
@@ -336,9 +345,9 @@ impl CauseAnalysis {
         // An internal error has no client-visible harm to measure, so check instead whether each
         // rerun reproduces the error.
         let proposed: Vec<Suspect> = proposals.rev().map(|it| (it.fault, it.strength)).collect();
-        let shows = |gone: &BTreeSet<FaultId>| {
-            let answer = result(&Omission::Faults(gone.clone()));
-            answer.map(|(answer, _)| answer.shows).ok_or_else(|| Unknown(gone.clone()))
+        let shows = |omitted: &BTreeSet<FaultId>| {
+            let answer = result(&Omission::Faults(omitted.clone()));
+            answer.map(|(answer, _)| answer.shows).ok_or_else(|| Unknown(omitted.clone()))
         };
         let decide = |suspects: &[Suspect]| {
             necessary_faults::decide(suspects, shows).map_err(|it| Omission::Faults(it.0))

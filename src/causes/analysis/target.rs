@@ -8,7 +8,7 @@ use crate::oracles::{Finding, Signal, Subject};
 use crate::sim::Instant;
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Target {
+pub(crate) struct FailureWindow {
     /// The kind of client-visible harm, such as failed requests, by which reruns are compared.
     /// `None` if the finding is an internal error.
     pub harm: Option<Harm>,
@@ -20,12 +20,17 @@ pub(crate) struct Target {
     pub until: Instant,
 }
 
-impl Target {
+impl FailureWindow {
     /// Determines the kind of harm and the time window of the failure that consists of `finding`
     /// and the related findings in `also`.
-    pub fn new(session: &Session, finding: &Finding, also: &[Finding], end: Instant) -> Target {
+    pub fn new(
+        session: &Session,
+        finding: &Finding,
+        also: &[Finding],
+        end: Instant,
+    ) -> FailureWindow {
         let before = |at: Instant| Instant(at.0.saturating_sub(GRACE.0));
-        let (harm, cutoff) = (Target::measure(finding, also), finding.at);
+        let (harm, cutoff) = (FailureWindow::measure(finding, also), finding.at);
         match harm {
             Some(counted) if counted.is_counted() => {
                 let same = also.iter().filter(|other| Harm::of(other) == harm);
@@ -33,7 +38,7 @@ impl Target {
                 let join = |all: (Instant, Instant), one: (Instant, Instant)| {
                     (all.0.min(one.0), all.1.max(one.1))
                 };
-                Target::around(counted, extents.fold((cutoff, cutoff), join), end)
+                FailureWindow::around(counted, extents.fold((cutoff, cutoff), join), end)
             }
             // A violation of the same property matches whatever its subject or time, so search the
             // whole run except for earlier violations, which are explained separately.
@@ -41,17 +46,20 @@ impl Target {
                 let raised = session.signals().filter_map(Signal::raised);
                 let earlier = raised.filter(|it| Harm::of(it) == harm && it.at < before(cutoff));
                 let since = earlier.last().map_or(Instant::ZERO, |last| last.at + GRACE);
-                Target { harm, window: (since, end), cutoff, until: end }
+                FailureWindow { harm, window: (since, end), cutoff, until: end }
             }
-            None => {
-                Target { harm, window: (before(cutoff), cutoff), cutoff, until: cutoff + GRACE }
-            }
+            None => FailureWindow {
+                harm,
+                window: (before(cutoff), cutoff),
+                cutoff,
+                until: cutoff + GRACE,
+            },
         }
     }
 
-    fn around(harm: Harm, (first, last): (Instant, Instant), end: Instant) -> Target {
+    fn around(harm: Harm, (first, last): (Instant, Instant), end: Instant) -> FailureWindow {
         let (since, until) = (Instant(first.0.saturating_sub(GRACE.0)), (last + GRACE).min(end));
-        Target { harm: Some(harm), window: (since, until), cutoff: last, until }
+        FailureWindow { harm: Some(harm), window: (since, until), cutoff: last, until }
     }
 
     /// Chooses the kind of harm by which to compare reruns. If only one or two requests failed
@@ -71,7 +79,7 @@ impl Target {
         let harm = self.harm.filter(|harm| harm.is_counted());
         if let Some((harm, ends)) = harm.and_then(|it| Some((it, original.ends(it, self.window)?)))
         {
-            *self = Target::around(harm, ends, end);
+            *self = FailureWindow::around(harm, ends, end);
         }
     }
 }

@@ -53,7 +53,7 @@ pub(crate) struct Cluster {
     primitives: BTreeMap<EventId, (FaultId, Arc<FaultPrimitive>)>,
     stopped: BTreeMap<Address, ProcessState>,
     /// The most severe impairment of each impaired node.
-    troubles: BTreeMap<Address, Impairment>,
+    worst_impairments: BTreeMap<Address, Impairment>,
     pub all_impairments: BTreeSet<(Impairment, Address)>,
     roles: BTreeMap<Address, (Role, u64)>,
     /// The node that became leader (or proposer, primary or coordinator) in the highest epoch, even
@@ -75,7 +75,7 @@ impl Cluster {
             configurations: Configurations::default(),
             primitives: BTreeMap::new(),
             stopped: BTreeMap::new(),
-            troubles: BTreeMap::new(),
+            worst_impairments: BTreeMap::new(),
             all_impairments: BTreeSet::new(),
             roles: BTreeMap::new(),
             leader: None,
@@ -92,11 +92,11 @@ impl Cluster {
             (EventKind::Pulled { fault, lever }, _) => {
                 self.last_fault = Some(record.at);
                 self.primitives.insert(record.id, (*fault, Arc::clone(lever)));
-                self.diagnose();
+                self.update_impairments();
             }
             (EventKind::Healed(healed), _) => {
                 self.primitives.retain(|_, (fault, _)| fault != healed);
-                self.diagnose();
+                self.update_impairments();
             }
             (EventKind::Life(state), Some(who)) => {
                 self.stopped.insert(who, *state);
@@ -105,7 +105,7 @@ impl Cluster {
                     self.roles.remove(&who);
                     self.overloaded.remove(&who);
                 }
-                self.diagnose();
+                self.update_impairments();
             }
             (EventKind::Fired { timer }, Some(who)) => {
                 self.triggers.insert(who, Trigger::Timer(timer));
@@ -138,7 +138,7 @@ impl Cluster {
     }
 
     /// Recomputes each node's impairments from the process states and the active faults.
-    fn diagnose(&mut self) {
+    fn update_impairments(&mut self) {
         let stopped = self.stopped.iter().map(|(who, state)| {
             (*who, if *state == ProcessState::Down { Impairment::Down } else { Impairment::Paused })
         });
@@ -158,7 +158,7 @@ impl Cluster {
         }
         all.extend(targets.into_iter().filter_map(|who| Some((who, self.isolation(who)?))));
         self.all_impairments = all.into_iter().map(|(who, impairment)| (impairment, who)).collect();
-        self.troubles = self.all_impairments.iter().rev().map(|it| (it.1, it.0)).collect();
+        self.worst_impairments = self.all_impairments.iter().rev().map(|it| (it.1, it.0)).collect();
         self.has_changed = true;
     }
 
@@ -198,8 +198,8 @@ impl Cluster {
         !self.is_cut(one, other) && !self.is_cut(other, one)
     }
 
-    pub fn trouble(&self, node: Address) -> Option<Impairment> {
-        self.troubles.get(&node).copied()
+    pub fn impairment(&self, node: Address) -> Option<Impairment> {
+        self.worst_impairments.get(&node).copied()
     }
 
     pub fn role(&self, node: Address) -> Option<(Role, u64)> {
@@ -218,7 +218,7 @@ impl Cluster {
     /// Returns the fault that causes the most severe impairment of `node`. Returns `None` if that
     /// impairment is a crash, a pause or a partition.
     pub fn fault_at(&self, node: Address) -> Option<FaultId> {
-        let impairment = self.trouble(node)?;
+        let impairment = self.impairment(node)?;
         let mut own =
             self.primitives.values().filter(|(_, it)| impairment_of(it) == Some(impairment));
         own.find(|(_, it)| it.held().is_some_and(|held| held.contains(&node))).map(|it| it.0)
@@ -240,7 +240,7 @@ impl Cluster {
     /// Returns the voters and the quorum size in the configuration that `node` uses.
     pub fn quorum(&self, node: Address) -> Option<(Vec<Address>, usize)> {
         let fixed = self.protocol.quorum.as_ref()?;
-        Some(match self.configurations.of(node) {
+        Some(match self.configurations.used_by(node) {
             Some(members) => (members.iter().copied().collect(), members.len() / 2 + 1),
             None => fixed.clone(),
         })
@@ -248,7 +248,7 @@ impl Cluster {
 
     /// Lists the running voters with which `node` can exchange messages, including itself.
     pub fn reachable(&self, node: Address, voters: &[Address]) -> Vec<Address> {
-        let runs = |who: Address| !self.trouble(who).is_some_and(Impairment::is_stopped);
+        let runs = |who: Address| !self.impairment(who).is_some_and(Impairment::is_stopped);
         let reached = |who: &Address| runs(node) && runs(*who) && self.are_linked(node, *who);
         voters.iter().copied().filter(reached).collect()
     }

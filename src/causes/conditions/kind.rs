@@ -16,15 +16,15 @@ use crate::sim::{
 pub(crate) enum Kind {
     /// An error that an oracle reported: the violated property, and the error's relevance to
     /// explanations.
-    Reported(&'static str, Profile),
+    Reported(&'static str, Relevance),
 
     /// No node can exchange messages with a quorum. `reachable` is the largest group of voters that
     /// can still communicate.
     QuorumLost {
-        able: Vec<Address>,
+        reachable: Vec<Address>,
         of: usize,
         needed: usize,
-        out: Vec<(Impairment, Address)>,
+        unavailable: Vec<(Impairment, Address)>,
     },
     /// A quorum can communicate, but only if it includes a slow or faulty node.
     ImpairedQuorum {
@@ -57,7 +57,7 @@ pub(crate) enum Kind {
     /// A node that others depend on, such as the leader or the lock service, is impaired.
     RoleImpaired {
         role: Role,
-        trouble: Impairment,
+        impairment: Impairment,
     },
     /// The node has crashed, and the protocol reacts only after a lease or failure-detection
     /// timeout expires.
@@ -93,7 +93,7 @@ pub(crate) enum Kind {
     RoundFailed {
         is_view: bool,
         role: Role,
-        trouble: Option<Impairment>,
+        impairment: Option<Impairment>,
         timeout: Span,
     },
 
@@ -126,7 +126,7 @@ pub(crate) enum Kind {
     /// Requests to the node from a client or another service time out. `is_final` means that they
     /// are not retried.
     Timeouts {
-        trouble: Option<Impairment>,
+        impairment: Option<Impairment>,
         is_cut: bool,
         timeout: Span,
         by_client: bool,
@@ -134,7 +134,7 @@ pub(crate) enum Kind {
     },
     /// The node responds to a caller much more slowly than it did before the first fault.
     SlowResponses {
-        trouble: Option<Impairment>,
+        impairment: Option<Impairment>,
         normal: Span,
     },
     /// A call to the node times out after `outer`, while the node is still waiting for its own call
@@ -146,7 +146,7 @@ pub(crate) enum Kind {
     /// The node finishes a request long after its caller has timed out.
     WastedWork,
     /// All of the node's workers are blocked on outgoing calls, most of them to one dependency.
-    WorkersWait {
+    WorkersBlocked {
         workers: u32,
     },
     /// Calls to the node fail for a reason other than a timeout. `is_origin` is false if the node
@@ -162,7 +162,7 @@ pub(crate) enum Kind {
     /// sends it a disproportionate share of the traffic.
     AttractsTraffic,
     /// The node skips an optional dependency, or uses a fallback in its place.
-    Skipped,
+    DependencySkipped,
     /// A service instance is restarted, is added by the autoscaler, or is still starting up.
     Instance(InstanceEvent),
     /// The request rate rises well above `normal`, the requests per second before the first fault.
@@ -232,7 +232,7 @@ pub(crate) enum Kind {
     },
     /// The node reports a protocol-specific event that no other variant covers. Holds the event's
     /// two numeric arguments.
-    Remark([u64; 2]),
+    OtherEvent([u64; 2]),
 }
 
 /// The class of failure (safety, liveness or both) that an abnormal condition can explain.
@@ -255,10 +255,10 @@ pub(crate) enum Importance {
     Minor,
 }
 
-pub(crate) type Profile = (Explains, Importance);
+pub(crate) type Relevance = (Explains, Importance);
 
 /// The relevance of a condition that is a key cause of slow or failed requests.
-const OUTAGE: Profile = (Explains::Liveness, Importance::Key);
+const OUTAGE: Relevance = (Explains::Liveness, Importance::Key);
 
 const fn failure_id(why: CallFailure) -> &'static str {
     match why {
@@ -270,7 +270,7 @@ const fn failure_id(why: CallFailure) -> &'static str {
     }
 }
 
-const fn describe_instance(event: InstanceEvent) -> (&'static str, Profile) {
+const fn describe_instance(event: InstanceEvent) -> (&'static str, Relevance) {
     match event {
         InstanceEvent::Restarted(ProbeFailure::Starting) => ("crash loop", OUTAGE),
         InstanceEvent::Restarted(_) => ("liveness restart", OUTAGE),
@@ -283,7 +283,7 @@ impl Kind {
     /// Returns the condition's ID in JSON output (which must stay stable), the failures that it can
     /// explain, and its importance.
     #[rustfmt::skip]
-    pub const fn describe(&self) -> (&'static str, Profile) {
+    pub const fn describe(&self) -> (&'static str, Relevance) {
         use Explains::{Both, Liveness, Safety};
         use Importance::{Key, Minor, Supporting};
         match self {
@@ -317,23 +317,23 @@ impl Kind {
             Kind::Falsified(_) => ("false word", (Both, Key)),
             Kind::Equivocation { .. } => ("disagreement", (Both, Key)),
             Kind::BitFlip(_) => ("bit flip", (Both, Key)),
-            Kind::Timeouts { trouble: None, is_cut: false, .. }
+            Kind::Timeouts { impairment: None, is_cut: false, .. }
             | Kind::Timeouts { by_client: true, .. } => ("asked in vain", (Liveness, Supporting)),
             Kind::Timeouts { .. } => ("asked in vain", OUTAGE),
-            Kind::SlowResponses { trouble: None, .. } => ("slow answer", (Liveness, Supporting)),
+            Kind::SlowResponses { impairment: None, .. } => ("slow answer", (Liveness, Supporting)),
             Kind::SlowResponses { .. } => ("slow answer", OUTAGE),
             Kind::CallsFail { is_origin: false, .. } => ("error responses", (Liveness, Minor)),
             Kind::CallsFail { why, .. } => (failure_id(*why), OUTAGE),
             Kind::Queueing => ("queueing", OUTAGE),
             Kind::AttractsTraffic => ("traffic black hole", OUTAGE),
-            Kind::Skipped => ("missing dependency", OUTAGE),
+            Kind::DependencySkipped => ("missing dependency", OUTAGE),
             Kind::Instance(event) => describe_instance(*event),
             Kind::LoadRise { .. } => ("load rise", OUTAGE),
             Kind::Retries => ("retries", OUTAGE),
             Kind::StillWaiting { .. } => ("still waiting", (Liveness, Supporting)),
             Kind::WastedWork => ("wasted work", OUTAGE),
             Kind::BreakerOpens => ("breaker open", (Liveness, Supporting)),
-            Kind::WorkersWait { .. } => ("workers wait", OUTAGE),
+            Kind::WorkersBlocked { .. } => ("workers wait", OUTAGE),
             Kind::InRotation(_) => ("in rotation", OUTAGE),
             Kind::OutOfRotation(_) => ("out of rotation", OUTAGE),
             Kind::DiskFull => ("disk full", OUTAGE),
@@ -349,7 +349,7 @@ impl Kind {
             Kind::VotesNo => ("votes no", (Liveness, Minor)),
             Kind::Outcome { .. } => ("transaction outcome", (Both, Key)),
             Kind::WithoutCoordinator { .. } => ("decided alone", (Safety, Key)),
-            Kind::Remark(..) => ("protocol event", (Both, Supporting)),
+            Kind::OtherEvent(..) => ("protocol event", (Both, Supporting)),
         }
     }
 
@@ -394,13 +394,13 @@ impl Kind {
             | Kind::AwaitingDetection
             | Kind::InRotation(_)
             | Kind::AttractsTraffic
-            | Kind::Timeouts { trouble: Some(_), is_cut: false, .. }
+            | Kind::Timeouts { impairment: Some(_), is_cut: false, .. }
             | Kind::Falsified(_)
             | Kind::Equivocation { .. }
             | Kind::BitFlip(_)
             | Kind::DiskFull
             | Kind::DiskLoss
-            | Kind::SlowResponses { trouble: Some(_), .. } => is_other(node),
+            | Kind::SlowResponses { impairment: Some(_), .. } => is_other(node),
             _ => false,
         }
     }

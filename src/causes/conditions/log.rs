@@ -8,7 +8,7 @@ use crate::oracles::Finding;
 use crate::sim::{Address, EventId, FaultId, Instant, Record, Span};
 
 /// Occurrences of the same event that are at most this far apart are merged into one log entry.
-const PAUSE_MAX: Span = Span::secs(2);
+const MERGE_GAP_MAX: Span = Span::secs(2);
 /// Maximum number of conditions in a log, which bounds its memory. Later ones are ignored.
 const CONDITIONS_MAX: usize = 100_000;
 
@@ -122,7 +122,7 @@ impl ConditionLog {
 
     /// Updates a detection rule's ongoing states in `open` to be exactly `facts`: logs the start of
     /// the new ones and the end of those no longer listed.
-    pub fn hold(&mut self, open: &mut OpenStates, facts: Vec<Fact>, record: &Record) {
+    pub fn set_open_states(&mut self, open: &mut OpenStates, facts: Vec<Fact>, record: &Record) {
         for (_, index) in open.extract_if(.., |fact, _| !facts.contains(fact)) {
             self.close(index, record.at);
         }
@@ -142,7 +142,7 @@ impl ConditionLog {
     /// delay, of which the log keeps the maximum.
     pub fn measure(&mut self, fact: Fact, record: &Record, since: Instant, size: u64) {
         let is_recent = |index: &usize| {
-            self.conditions[*index].until.is_some_and(|last| since.since(last) <= PAUSE_MAX)
+            self.conditions[*index].until.is_some_and(|last| since.since(last) <= MERGE_GAP_MAX)
         };
         let index = self.latest.get(&fact).copied().filter(is_recent).or_else(|| {
             let index = self.open(fact.clone(), record)?;

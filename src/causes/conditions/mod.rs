@@ -1,6 +1,6 @@
 //! Conditions: typed, abnormal states of the cluster, such as a lost quorum or an expired lease.
 //!
-//! A [`Watcher`] passes each trace record to the [`rules`], which write conditions to a log. A rule
+//! A [`ConditionDetector`] passes each trace record to the [`rules`], which write conditions to a log. A rule
 //! states only what it observed. Whether a condition explains a failure is decided by [`select`],
 //! which compares the log with that of a rerun without the faults.
 
@@ -64,19 +64,19 @@ pub(crate) struct Observation<'a> {
 /// Runs the detection rules over a full trace and logs the abnormal conditions that they find. It
 /// keeps no trace records.
 #[derive(Debug)]
-pub(crate) struct Watcher {
+pub(crate) struct ConditionDetector {
     cluster: Cluster,
     focus: Focus,
     rules: Vec<Box<dyn Rule>>,
     pub log: ConditionLog,
 }
 
-impl Watcher {
+impl ConditionDetector {
     /// Creates a detector of abnormal conditions for a run of `scenario`. If `is_custom`, a
     /// user-supplied protocol replaces the scenario's, so its quorum size and other characteristics
     /// are unknown.
-    pub fn new(scenario: &Scenario, is_custom: bool, focus: Focus) -> Watcher {
-        Watcher {
+    pub fn new(scenario: &Scenario, is_custom: bool, focus: Focus) -> ConditionDetector {
+        ConditionDetector {
             cluster: Cluster::new(scenario, is_custom),
             focus,
             rules: rules::all(scenario),

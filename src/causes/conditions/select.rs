@@ -36,7 +36,7 @@ pub(crate) struct Failure<'a> {
     /// condition can explain.
     pub class: Explains,
     /// The time from the first fault to the end of the failure.
-    pub past: (Instant, Instant),
+    pub lead_up: (Instant, Instant),
     /// The period during which requests failed or were slow. For other kinds of failure, the same
     /// as `lead_up`.
     pub period: (Instant, Instant),
@@ -60,7 +60,7 @@ pub(crate) struct Step<'a> {
     pub conditions: Vec<&'a Condition>,
     /// Whether this step of the explanation involves the same nodes as the failure, or is one of
     /// the failure's causal ancestors.
-    is_close: bool,
+    is_related: bool,
     weight: u64,
 }
 
@@ -117,14 +117,17 @@ pub(crate) fn steps<'a>(
     failure: &Failure<'_>,
     group: &dyn Fn(Address) -> Option<usize>,
 ) -> Vec<Step<'a>> {
-    let (here, there) = (totals(log, failure.past), baseline.map(|log| totals(log, failure.past)));
+    let (here, there) =
+        (totals(log, failure.lead_up), baseline.map(|log| totals(log, failure.lead_up)));
     let is_caused = |condition: &Condition| {
         let key = key(condition);
         let without = there.as_ref().and_then(|there| there.get(&key)).copied().unwrap_or(0);
         condition.fact.kind.is_evidence() || here[&key] > without * EXCESS_MIN
     };
     let mut groups: BTreeMap<_, Vec<&Condition>> = BTreeMap::new();
-    for condition in log.conditions.iter().filter(|it| failure.admits(it) && is_caused(it)) {
+    for condition in
+        log.conditions.iter().filter(|it| failure.can_be_explained_by(it) && is_caused(it))
+    {
         let fact = &condition.fact;
         let label = matches!(fact.kind, Kind::Reported(..)).then_some(fact.label);
         let units = (fact.node.and_then(group), fact.peer.and_then(group));
@@ -148,9 +151,9 @@ fn choose(ranked: Vec<Step<'_>>, is_single: bool) -> Vec<Step<'_>> {
         let label = if matches!(fact.kind, Kind::Reported(..)) { fact.label } else { "" };
         let (count, best) = seen.entry((fact.kind.id(), label)).or_insert((0, step.weight));
         let is_dwarfed = step.weight * DOMINANCE < *best && !fact.kind.is_evidence();
-        let is_aside =
-            is_single && !step.is_close && (*count > 0 || step.importance() > Importance::Key);
-        if *count < STEPS_PER_KIND_MAX && !is_dwarfed && !is_aside {
+        let is_tangential =
+            is_single && !step.is_related && (*count > 0 || step.importance() > Importance::Key);
+        if *count < STEPS_PER_KIND_MAX && !is_dwarfed && !is_tangential {
             // Rank a repeated kind of condition one level lower, so that other kinds come first.
             let rank = match step.importance() {
                 Importance::Minor => 3,
@@ -193,28 +196,28 @@ fn totals(
 impl Failure<'_> {
     /// Returns whether a condition precedes the failure and can explain this class of failure
     /// (safety or liveness).
-    fn admits(&self, condition: &Condition) -> bool {
+    fn can_be_explained_by(&self, condition: &Condition) -> bool {
         let kind = &condition.fact.kind;
         let (_, (explains, _)) = kind.describe();
         let fits = explains == self.class || [explains, self.class].contains(&Explains::Both);
         // Skip a condition about one request if many requests failed, and a state of zero duration.
-        let is_anecdote = kind.is_evidence() && !self.is_single;
+        let is_one_of_many = kind.is_evidence() && !self.is_single;
         let is_empty = condition.count == 0 && condition.until == Some(condition.since);
         let place = (condition.fact.node, condition.fact.peer);
         // Skip conditions that predate the first causing fault or that stem from another fault.
         let is_unrelated = self.causes.is_some_and(|causes| {
-            !causes.0.is_empty() && condition.observed < self.past.0
+            !causes.0.is_empty() && condition.observed < self.lead_up.0
                 || condition.fact.fault.is_some_and(|fault| !causes.0.contains(&fault))
                 || kind.is_of_other_fault(place, causes)
         });
         fits && !is_unrelated
-            && !is_anecdote
+            && !is_one_of_many
             && !is_empty
-            && condition.weight(self.past) > 0
+            && condition.weight(self.lead_up) > 0
             && !(self.is_itself)(condition)
     }
 
-    fn is_close(&self, condition: &Condition) -> bool {
+    fn is_related(&self, condition: &Condition) -> bool {
         let nodes = [condition.fact.node, condition.fact.peer];
         nodes == [None, None]
             || condition.fact.kind.is_evidence()
@@ -226,11 +229,11 @@ impl Failure<'_> {
     fn step<'a>(&self, mut conditions: Vec<&'a Condition>) -> Step<'a> {
         conditions.sort_by_key(|condition| {
             let is_ancestor = self.is_single && (self.is_ancestor)(condition.event);
-            let is_close = self.is_single && self.is_close(condition);
+            let is_close = self.is_single && self.is_related(condition);
             Reverse((is_close, is_ancestor, condition.weight(self.period)))
         });
         let weights = conditions.iter().map(|condition| condition.weight(self.period));
-        Step { is_close: self.is_close(conditions[0]), weight: weights.sum(), conditions }
+        Step { is_related: self.is_related(conditions[0]), weight: weights.sum(), conditions }
     }
 
     /// Returns a sort key that puts the most relevant explanation steps first. Ties go to the
@@ -239,13 +242,13 @@ impl Failure<'_> {
         let since = step.first().since.0;
         let time = if self.is_single { u64::MAX - since } else { since };
         let is_state = step.main().count == 0;
-        let is_far = self.is_single && !step.is_close;
+        let is_far = self.is_single && !step.is_related;
         // In an outage, rank dropped and delayed messages lower, since they only restate the fault.
-        let is_echo = !self.is_single
+        let restates_fault = !self.is_single
             && matches!(step.main().fact.kind, Kind::Dropped(_) | Kind::Delayed { .. });
         (
             step.importance(),
-            is_far || is_echo,
+            is_far || restates_fault,
             step.weight == 0,
             !is_state,
             Reverse(step.weight),

@@ -33,41 +33,46 @@ pub(super) const QUORUM: &str = "quorum";
 /// does not show when the entry was proposed.
 const ROUND: Span = Span::millis(100);
 /// Name of the client's per-attempt timeout.
-pub(super) const TIMES_OUT: &str = ClientTimer::Patience { serial: 0 }.name();
+pub(super) const ATTEMPT_TIMER: &str = ClientTimer::Patience { serial: 0 }.name();
 /// Maximum number of faults tracked: one per bit of `FaultSet`.
 const FAULTS_MAX: usize = 64;
 
 /// An occasion on which a fault-tolerance mechanism contained an error, and the faults that caused
 /// the error.
 #[derive(Clone, Debug)]
-pub(super) struct Stopped {
-    pub what: Containment,
+pub(super) struct ContainmentEvent {
+    pub containment: Containment,
     /// The faults that caused the contained error. Empty if the trace links the event to no fault,
     /// and it was included only because it involves a node that had an error at the time.
     pub faults: Vec<FaultId>,
     /// Number of times that the mechanism contained such an error.
     pub times: u32,
     /// The fault that switched the mechanism on, if it was enabled by a fault during the run.
-    pub turned: Option<FaultId>,
+    pub enabled_by: Option<FaultId>,
 }
 
 /// Mechanisms that leave no trace event, and so are credited only if a rerun without them has more
 /// failures.
 const PRESUMED: [&str; 4] = ["backoff", "jitter", "anti-affinity", "staggered versions"];
 
-impl Stopped {
+impl ContainmentEvent {
     /// Creates a containment event with a single occurrence.
-    pub fn once(by: &'static str, at: EventId, text: String, faults: Vec<FaultId>) -> Stopped {
-        let what = Containment { by, at, text, confirmed: None };
-        Stopped { what, faults, times: 1, turned: None }
+    pub fn once(
+        by: &'static str,
+        at: EventId,
+        text: String,
+        faults: Vec<FaultId>,
+    ) -> ContainmentEvent {
+        let containment = Containment { by, at, text, confirmed: None };
+        ContainmentEvent { containment, faults, times: 1, enabled_by: None }
     }
 
     /// Returns the rerun that tests whether this mechanism prevented a failure, if there is one.
-    pub fn test(&self) -> Option<Question> {
-        if let Some(fault) = self.turned {
+    pub fn confirming_rerun(&self) -> Option<Question> {
+        if let Some(fault) = self.enabled_by {
             return Some(Question::Rest([fault].into()));
         }
-        match self.what.by {
+        match self.containment.by {
             "anti-affinity" | "staggered versions" => {
                 self.faults.first().map(|fault| Question::Majority(*fault))
             }
@@ -78,21 +83,25 @@ impl Stopped {
     /// Returns whether the mechanism leaves no trace event, and so is credited only if a rerun
     /// without it has more failures.
     pub fn is_presumed(&self) -> bool {
-        PRESUMED.contains(&self.what.by)
+        PRESUMED.contains(&self.containment.by)
     }
 }
 
 /// Merges the containment events of each mechanism into one, keeping the earliest and summing the
 /// counts.
-pub(super) fn together<'a>(stopped: impl Iterator<Item = &'a Stopped>) -> Vec<Stopped> {
-    let mut all: Vec<Stopped> = Vec::new();
+pub(super) fn merge_by_mechanism<'a>(
+    stopped: impl Iterator<Item = &'a ContainmentEvent>,
+) -> Vec<ContainmentEvent> {
+    let mut all: Vec<ContainmentEvent> = Vec::new();
     for stopped in stopped {
-        let same =
-            |held: &&mut Stopped| held.what.by == stopped.what.by && held.test() == stopped.test();
+        let same = |held: &&mut ContainmentEvent| {
+            held.containment.by == stopped.containment.by
+                && held.confirming_rerun() == stopped.confirming_rerun()
+        };
         match all.iter_mut().find(same) {
             Some(held) => {
                 let times = held.times + stopped.times;
-                if stopped.what.at < held.what.at {
+                if stopped.containment.at < held.containment.at {
                     *held = stopped.clone();
                 }
                 held.times = times;
@@ -112,7 +121,7 @@ struct Search<'a> {
     suspects: &'a [FaultId],
     /// For each node involved in an error, the start and end of the period in which that error
     /// lasts.
-    wrong: BTreeMap<Address, (Instant, Instant)>,
+    error_periods: BTreeMap<Address, (Instant, Instant)>,
     fault_set: BTreeMap<EventId, FaultSet>,
     /// The first entry committed in each log slot.
     decided: BTreeMap<u64, Slot>,
@@ -121,11 +130,11 @@ struct Search<'a> {
     /// Dropped requests by sender: the record, its time, the recipient and the faults responsible.
     dropped_requests: BTreeMap<Address, Vec<(EventId, Instant, Address, FaultSet)>>,
     /// Time of the last delivery for each (sender, recipient) pair.
-    heard: BTreeMap<(Address, Address), Instant>,
+    last_delivery: BTreeMap<(Address, Address), Instant>,
     /// For each request, the faults that made an attempt fail.
-    lost: BTreeMap<(Address, u32), FaultSet>,
+    failed_attempts: BTreeMap<(Address, u32), FaultSet>,
     /// For each node, the faults that made a monitor report it as unhealthy.
-    judged: BTreeMap<Address, FaultSet>,
+    marked_unhealthy: BTreeMap<Address, FaultSet>,
     /// For each client, the faults that opened its circuit breaker.
     tripped: BTreeMap<Address, FaultSet>,
     /// For each node, the faults that stopped it or dropped messages to it since it last stored
@@ -134,7 +143,7 @@ struct Search<'a> {
     /// For each node, the faults that skewed its clock.
     skewed: BTreeMap<Address, FaultSet>,
     /// For each client, the faults that made it time out.
-    waited: BTreeMap<Address, FaultSet>,
+    timed_out: BTreeMap<Address, FaultSet>,
     /// For each (monitor, node) pair, the faults that led clients to send the monitor reports about
     /// that node.
     reported: BTreeMap<(Address, u64), FaultSet>,
@@ -142,7 +151,7 @@ struct Search<'a> {
     overloaded: bool,
     /// The containment events found so far, keyed by mechanism name and by the faults whose effects
     /// were contained.
-    found: BTreeMap<(&'static str, FaultSet), Stopped>,
+    found: BTreeMap<(&'static str, FaultSet), ContainmentEvent>,
 }
 
 /// Finds the mechanisms that contained the effects of the candidate faults in `suspects`, searching
@@ -153,17 +162,17 @@ pub(super) fn find(
     (suspects, begin): (&[FaultId], EventId),
     errors: &[&Condition],
     end: Instant,
-) -> Vec<Stopped> {
+) -> Vec<ContainmentEvent> {
     let ours = index.levers.iter().rev().filter(|(_, fault)| suspects.contains(fault));
     let last = ours.filter_map(|(id, _)| memory.record(*id)).find(|record| record.at <= end);
     let over = last.map_or(Instant::ZERO, |record| record.at);
-    let mut wrong = BTreeMap::new();
+    let mut error_periods = BTreeMap::new();
     for Condition { fact, since: began, until, .. } in errors {
         // Extend the error's period by `GRACE`, so that recovery shortly after the error and the
         // fault have ended still counts as containment.
         let ended = until.map_or(Instant(u64::MAX), |until| until.max(over) + GRACE);
         for who in fact.node.into_iter().chain(fact.peer) {
-            let (since, until) = wrong.entry(who).or_insert((*began, ended));
+            let (since, until) = error_periods.entry(who).or_insert((*began, ended));
             (*since, *until) = ((*began).min(*since), ended.max(*until));
         }
     }
@@ -172,18 +181,18 @@ pub(super) fn find(
         memory,
         index,
         suspects,
-        wrong,
+        error_periods,
         fault_set: BTreeMap::new(),
         decided: BTreeMap::new(),
         appended: BTreeMap::new(),
         dropped_requests: BTreeMap::new(),
-        heard: BTreeMap::new(),
-        lost: BTreeMap::new(),
-        judged: BTreeMap::new(),
+        last_delivery: BTreeMap::new(),
+        failed_attempts: BTreeMap::new(),
+        marked_unhealthy: BTreeMap::new(),
         tripped: BTreeMap::new(),
         missed: BTreeMap::new(),
         skewed: BTreeMap::new(),
-        waited: BTreeMap::new(),
+        timed_out: BTreeMap::new(),
         reported: BTreeMap::new(),
         overloaded: false,
         found: BTreeMap::new(),
@@ -201,7 +210,7 @@ pub(super) fn find(
 
 impl Search<'_> {
     fn read(&mut self, record: &Record) {
-        let fault_set = self.descend(record);
+        let fault_set = self.causing_faults(record);
         if fault_set != 0 {
             self.fault_set.insert(record.id, fault_set);
         }
@@ -214,7 +223,7 @@ impl Search<'_> {
         }
         let Some(who) = record.who else { return };
         if let EventKind::Delivered { from, .. } = record.what {
-            self.heard.insert((from, who), record.at);
+            self.last_delivery.insert((from, who), record.at);
         }
         if fault_set != 0 && matches!(record.what, EventKind::Withheld { .. } | EventKind::Life(_))
         {
@@ -229,8 +238,8 @@ impl Search<'_> {
                 let dropped_requests = self.dropped_requests.entry(*from).or_default();
                 dropped_requests.push((record.id, record.at, who, fault_set));
             }
-            EventKind::Fired { timer } if *timer == TIMES_OUT && fault_set != 0 => {
-                *self.waited.entry(who).or_default() |= fault_set;
+            EventKind::Fired { timer } if *timer == ATTEMPT_TIMER && fault_set != 0 => {
+                *self.timed_out.entry(who).or_default() |= fault_set;
             }
             EventKind::Delivered { detail, .. } if fault_set != 0 && *detail.kind == REPORT => {
                 *self.reported.entry((who, detail.values[0])).or_default() |= fault_set;
@@ -250,7 +259,7 @@ impl Search<'_> {
                 self.decided(record, who, *slot);
             }
             EventKind::Noted(ProtocolEvent::Contained { by, from }) => {
-                self.by_rule(record, by, *from, fault_set);
+                self.on_contained(record, by, *from, fault_set);
             }
             EventKind::Client(note) => self.client(record, note, fault_set),
             _ => {}
@@ -259,7 +268,7 @@ impl Search<'_> {
 
     /// Returns the faults that `record` causally depends on, including through dropped messages.
     /// The event that started a timer is not followed, except for retry timers.
-    fn descend(&self, record: &Record) -> FaultSet {
+    fn causing_faults(&self, record: &Record) -> FaultSet {
         if let Some(fault) = self.index.levers.get(&record.id) {
             let place = self.suspects.iter().position(|suspect| suspect == fault);
             let direct_cause =
@@ -289,14 +298,20 @@ impl Search<'_> {
     }
 
     /// Handles a node's report that a mechanism contained an error.
-    fn by_rule(&mut self, record: &Record, by: &'static str, from: Address, fault_set: FaultSet) {
+    fn on_contained(
+        &mut self,
+        record: &Record,
+        by: &'static str,
+        from: Address,
+        fault_set: FaultSet,
+    ) {
         let Some(who) = record.who else { return };
         if self.won_anyway(record, from) {
             return;
         }
-        let fault_set = fault_set | self.behind(by, who, from);
+        let fault_set = fault_set | self.hidden_causes(by, who, from);
         let about = |who: &Address| {
-            let wrong = self.wrong.get(who);
+            let wrong = self.error_periods.get(who);
             wrong.is_some_and(|(since, until)| (*since..=*until).contains(&record.at))
         };
         if fault_set != 0 || about(&who) || about(&from) {
@@ -315,12 +330,12 @@ impl Search<'_> {
                 "catch-up" | "reconciliation" => {
                     format!("{who} fetched the updates that it had missed from {from}")
                 }
-                _ if self.is_silent(record, from) => {
+                _ if self.masks_crash(record, from) => {
                     format!("{who}: {} masked the crash of {from}", title(by))
                 }
                 _ => crate::lab::text::descriptions::contained(who, by, from, "stopped"),
             };
-            self.stopped(by, record.id, fault_set, text);
+            self.credit(by, record.id, fault_set, text);
         }
     }
 
@@ -343,7 +358,7 @@ impl Search<'_> {
 
     /// Returns whether the containment event `record` masked a crash of node `from`, as opposed to
     /// rejecting a message from that node.
-    fn is_silent(&self, record: &Record, from: Address) -> bool {
+    fn masks_crash(&self, record: &Record, from: Address) -> bool {
         let cause = record.because.first().and_then(|cause| self.memory.record(cause.id()));
         let spoke = |cause: &Record| match cause.what {
             EventKind::Delivered { from: sender, .. } => sender == from,
@@ -358,7 +373,7 @@ impl Search<'_> {
     }
 
     /// Returns the fault that enabled the mechanism `by` before the given record, if any.
-    fn turned(&self, by: &str, before: EventId) -> Option<FaultId> {
+    fn enabling_fault(&self, by: &str, before: EventId) -> Option<FaultId> {
         let wanted = crate::mechanisms::find(by)?.switch?;
         self.index.levers.range(..before).find_map(|(id, fault)| {
             let primitive = lever_of(self.memory.record(*id)?)?;
@@ -371,7 +386,7 @@ impl Search<'_> {
 
     /// Returns the faults behind a containment event that its causal parents do not reveal: updates
     /// missed while down, messages lost in a partition, or timestamps from a skewed clock.
-    fn behind(&self, by: &str, who: Address, from: Address) -> FaultSet {
+    fn hidden_causes(&self, by: &str, who: Address, from: Address) -> FaultSet {
         let known = match by {
             "catch-up" | "reconciliation" => self.missed.get(&who),
             "death certificate" => self.missed.get(&from),
@@ -386,12 +401,16 @@ impl Search<'_> {
         known.copied().unwrap_or(0)
     }
 
-    fn stopped(&mut self, by: &'static str, at: EventId, fault_set: FaultSet, text: String) {
+    fn credit(&mut self, by: &'static str, at: EventId, fault_set: FaultSet, text: String) {
         let suspects = self.suspects.iter().enumerate();
         let faults = suspects.filter(|(place, _)| fault_set >> place & 1 == 1).map(|(_, f)| *f);
         if !self.found.contains_key(&(by, fault_set)) {
-            let turned = self.turned(by, at);
-            let first = Stopped { turned, times: 0, ..Stopped::once(by, at, text, Vec::new()) };
+            let enabled_by = self.enabling_fault(by, at);
+            let first = ContainmentEvent {
+                enabled_by,
+                times: 0,
+                ..ContainmentEvent::once(by, at, text, Vec::new())
+            };
             self.found.insert((by, fault_set), first);
         }
         let Some(entry) = self.found.get_mut(&(by, fault_set)) else { return };
@@ -410,17 +429,17 @@ impl Search<'_> {
         // Treat this as a quorum decision only if a message from another node triggered it. A
         // decision triggered by a timeout or a client request did not come from counting votes.
         let told = record.because.first().and_then(|cause| self.memory.record(cause.id()));
-        let is_told = told.is_some_and(
+        let is_from_peer = told.is_some_and(
             |told| matches!(told.what, EventKind::Delivered { from, .. } if from.is_node()),
         );
-        let lately = is_told.then(|| Instant(record.at.0.saturating_sub(ROUND.0)));
+        let lately = is_from_peer.then(|| Instant(record.at.0.saturating_sub(ROUND.0)));
         let Some(since) = appended.or(lately) else { return };
         let Some(dropped_requests) = self.dropped_requests.get(&who) else { return };
         // Ignore an old dropped message if the peer has since received another message from this
         // node, because the peer may then have been part of the quorum.
         let round = Instant(record.at.0.saturating_sub(ROUND.0));
         let lacks = |(_, at, peer, _): &&(EventId, Instant, Address, FaultSet)| {
-            *at >= round || self.heard.get(&(who, *peer)).is_none_or(|heard| heard < at)
+            *at >= round || self.last_delivery.get(&(who, *peer)).is_none_or(|heard| heard < at)
         };
         let recent =
             dropped_requests.iter().rev().take_while(|(_, at, ..)| *at >= since).filter(lacks);
@@ -442,22 +461,28 @@ impl Search<'_> {
             let names: Vec<String> = peers.iter().map(Address::to_string).collect();
             let names = names.join(", ");
             let text = format!("{who} committed entry {slot} with a quorum that excluded {names}");
-            self.stopped(QUORUM, first, fault_set, text);
+            self.credit(QUORUM, first, fault_set, text);
         }
     }
 
     /// Handles a monitor marking a node as unhealthy, based on its own probes or on client reports.
-    fn judged(&mut self, record: &Record, node: Address, probe: &str, fault_set: FaultSet) {
+    fn marked_unhealthy(
+        &mut self,
+        record: &Record,
+        node: Address,
+        probe: &str,
+        fault_set: FaultSet,
+    ) {
         let Some(monitor) = record.who else { return };
         let told = node.node().and_then(|k| self.reported.get(&(monitor, u64::from(k))));
         let fault_set = fault_set | told.copied().unwrap_or(0);
         if fault_set == 0 {
             return;
         }
-        *self.judged.entry(node).or_default() |= fault_set;
+        *self.marked_unhealthy.entry(node).or_default() |= fault_set;
         if let Some(by) = monitoring::of_probe(probe) {
             let text = format!("{monitor} reported {node} as unhealthy ({})", title(by));
-            self.stopped(by, record.id, fault_set, text);
+            self.credit(by, record.id, fault_set, text);
         }
     }
 
@@ -465,18 +490,18 @@ impl Search<'_> {
     /// rerouted.
     fn client(&mut self, record: &Record, note: &ClientReport, fault_set: FaultSet) {
         if let ClientReport::Judged { node, healthy: false, by } = note {
-            self.judged(record, *node, by, fault_set);
+            self.marked_unhealthy(record, *node, by, fault_set);
         }
         let Some(key) = called(note) else { return };
         match note {
             ClientReport::Avoided { call, node, by } => {
                 let known = match *by {
-                    "ejection" => self.judged.get(node),
+                    "ejection" => self.marked_unhealthy.get(node),
                     _ => self.tripped.get(&call.client),
                 };
                 if let Some(fault_set) = known.copied() {
                     let text = format!("{} routed request {call} away from {node}", title(by));
-                    self.stopped(by, record.id, fault_set, text);
+                    self.credit(by, record.id, fault_set, text);
                 }
             }
             ClientReport::Circuit { call, state: Circuit::Open, .. } if fault_set != 0 => {
@@ -488,31 +513,31 @@ impl Search<'_> {
                     if *by == "circuit breaker" { fault_set | tripped } else { fault_set };
                 if fault_set != 0 {
                     let text = format!("the {} blocked an attempt at request {call}", title(by));
-                    self.stopped(by, record.id, fault_set, text);
+                    self.credit(by, record.id, fault_set, text);
                 }
             }
             ClientReport::Retried { call, .. } if fault_set != 0 => {
-                *self.lost.entry(key).or_default() |= fault_set;
+                *self.failed_attempts.entry(key).or_default() |= fault_set;
                 if self.overloaded {
                     let text = format!("the client backed off before retrying request {call}");
-                    self.stopped("backoff", record.id, fault_set, text);
+                    self.credit("backoff", record.id, fault_set, text);
                     let text = format!("request {call} was retried after a random delay");
-                    self.stopped("jitter", record.id, fault_set, text);
+                    self.credit("jitter", record.id, fault_set, text);
                 }
             }
             ClientReport::Returned { call, .. } => {
                 // Credit the retry only if a later attempt succeeded. A late response to the first
                 // attempt would have arrived without the retry.
-                let lost = self.lost.remove(&key).filter(|_| call.attempt > 1);
+                let lost = self.failed_attempts.remove(&key).filter(|_| call.attempt > 1);
                 if let Some(fault_set) = lost {
                     let attempt = call.attempt;
                     let text =
                         format!("request {call} was retried and succeeded on attempt {attempt}");
-                    self.stopped("retry", record.id, fault_set, text);
-                    let waited = self.waited.get(&call.client).map_or(0, |of| of & fault_set);
+                    self.credit("retry", record.id, fault_set, text);
+                    let waited = self.timed_out.get(&call.client).map_or(0, |of| of & fault_set);
                     if waited != 0 {
                         let text = format!("{} timed out on an unresponsive node", key.0);
-                        self.stopped("timeout", record.id, waited, text);
+                        self.credit("timeout", record.id, waited, text);
                     }
                 }
             }

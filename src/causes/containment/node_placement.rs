@@ -3,34 +3,34 @@
 //! Placement leaves no trace record. Responses to clients show that the other nodes kept serving,
 //! and a rerun in which the fault affects a majority shows that placement was the reason.
 
-use super::Stopped;
+use super::ContainmentEvent;
 use crate::causes::render::list;
 use crate::causes::trace::index::{Index, Memory};
 use crate::sim::{ClientReport, Domain, EventKind, FaultId, Input, NodeSelector, TimedInput};
 
 /// Returns a containment event for each candidate fault that was confined to one failure domain
 /// (such as a zone) holding a minority of the nodes, while the other nodes kept serving.
-pub(crate) fn spared(
+pub(crate) fn contained_by_placement(
     memory: &dyn Memory,
     index: &Index,
     (suspects, inputs): (&[FaultId], &[TimedInput]),
     nodes: u16,
-) -> Vec<Stopped> {
+) -> Vec<ContainmentEvent> {
     let targets = inputs.iter().filter_map(|placed| {
         let Input::Inject(fault, plan) = &placed.input else { return None };
         let (_, primitive) = plan.steps.first()?;
         let NodeSelector::Domain(domain, _) = primitive.groups().0 else { return None };
         suspects.contains(fault).then_some((*fault, *domain))
     });
-    targets.filter_map(|targets| spares(memory, index, targets, nodes)).collect()
+    targets.filter_map(|targets| placement_containment(memory, index, targets, nodes)).collect()
 }
 
-fn spares(
+fn placement_containment(
     memory: &dyn Memory,
     index: &Index,
     (fault, domain): (FaultId, Domain),
     nodes: u16,
-) -> Option<Stopped> {
+) -> Option<ContainmentEvent> {
     let pulled = memory.pulled().into_iter().find_map(|record| match &record.what {
         EventKind::Pulled { fault: of, lever: primitive } if *of == fault => {
             Some((record.id, primitive))
@@ -57,7 +57,7 @@ fn spares(
     };
     let (names, what) = (list(targets, "and"), domain.word());
     let text = format!("only {names} {did} that {what}, so the other nodes kept serving");
-    Some(Stopped::once(by, at, text, vec![fault]))
+    Some(ContainmentEvent::once(by, at, text, vec![fault]))
 }
 
 /// Returns the size of a majority of `nodes`.

@@ -6,7 +6,7 @@
 use std::fmt;
 
 use super::pin_targets;
-use super::remedy_candidates::{Nature, nature};
+use super::remedy_candidates::{SafetyEffect, safety_effect};
 #[doc(hidden)]
 pub use crate::compat::types::causes_counterfactual_variants::*;
 use crate::lab::parse::name_lookup;
@@ -54,14 +54,14 @@ impl RunVariant {
     pub fn all(session: &Session, asked: &[String]) -> Vec<RunVariant> {
         let faults = session.faults();
         let without = faults.iter().rev().take(FAULTS_MAX).map(|(fault, stage)| {
-            RunVariant::Without(fault.id, descriptions::at_stage(session, fault, *stage))
+            RunVariant::Without(fault.id, descriptions::with_status(session, fault, *stage))
         });
         let scenario = session.scenario();
         let mut changes = Change::all(scenario, &session.scene().switches);
         // After a safety violation, do not offer to disable a safety rule. That could avoid the
         // violation by chance, and would then look like a fix.
         if session.active_findings().iter().any(|finding| finding.violates_guarantee()) {
-            changes.retain(|change| nature(change) != Nature::Reckless);
+            changes.retain(|change| safety_effect(change) != SafetyEffect::RemovesSafetyRule);
         }
         let changes = asked.iter().cloned().map(Change::Setting).chain(changes);
         let incident = Incident::of(scenario).into_iter().flat_map(|incident| &incident.changes);

@@ -27,7 +27,7 @@ const BISECTIONS_MAX: u32 = 4;
 const LOOKBACK_MAX: Span = Span::secs(3);
 /// How long before the first fault the first sample is taken, unless that is more than
 /// `LOOKBACK_MAX` before the finding.
-const BEFORE: Span = Span::millis(100);
+const LEAD_TIME: Span = Span::millis(100);
 /// An interval between two sample times is not bisected if it is at most this long.
 const INTERVAL_MIN: Span = Span::millis(1);
 
@@ -67,7 +67,7 @@ impl FailureProbability {
         });
         let first = targets.map(|(fault, _)| fault.at).min().unwrap_or(found);
         let before = |at: Instant, span: Span| Instant(at.0.saturating_sub(span.0));
-        let begin = before(first, BEFORE).max(before(found, LOOKBACK_MAX));
+        let begin = before(first, LEAD_TIME).max(before(found, LOOKBACK_MAX));
         let sought = Sought::new(&chain.finding, session.signals());
         let journal = session.journal();
         let again = Question::Without(std::collections::BTreeSet::new());
@@ -87,18 +87,18 @@ impl FailureProbability {
     pub fn work(&mut self, events_max: u64) -> Progress {
         let mut left = events_max;
         while left > 0 {
-            let Some((place, mut future)) = self.running.take().or_else(|| self.next()) else {
+            let Some((index, mut rerun)) = self.running.take().or_else(|| self.next()) else {
                 break;
             };
-            let (spent, answer) = future.work(left);
+            let (spent, answer) = rerun.work(left);
             left = left.saturating_sub(spent.max(1));
             match answer {
                 Some(answer) => {
-                    let odds = &mut self.samples[place].odds;
+                    let odds = &mut self.samples[index].odds;
                     odds.of += 1;
                     odds.failed += u32::from(answer.shows > Shows::Nothing);
                 }
-                None => self.running = Some((place, future)),
+                None => self.running = Some((index, rerun)),
             }
         }
         self.progress()
@@ -111,13 +111,13 @@ impl FailureProbability {
 
     /// Returns the progress, counted in reruns.
     pub fn progress(&self) -> Progress {
-        let done = self.samples.iter().map(|moment| moment.odds.of).sum();
+        let done = self.samples.iter().map(|sample| sample.odds.of).sum();
         let more = if self.is_done() { 0 } else { BISECTIONS_MAX - self.refinements };
         Progress { done, of: (self.samples.len() as u32 + more) * FUTURES }
     }
 
     fn is_done(&self) -> bool {
-        let played = self.samples.iter().all(|moment| moment.odds.of == FUTURES);
+        let played = self.samples.iter().all(|sample| sample.odds.of == FUTURES);
         played && (self.refinements == BISECTIONS_MAX || self.rise().is_none())
     }
 
@@ -125,51 +125,51 @@ impl FailureProbability {
     /// complete, adds one in the middle of the interval where the failure probability rises most.
     fn next(&mut self) -> Option<(usize, Box<Retrial>)> {
         let open = |samples: &[Sample]| samples.iter().position(|m| m.odds.of < FUTURES);
-        let place = open(&self.samples).or_else(|| {
-            let place = self.rise().filter(|_| self.refinements < BISECTIONS_MAX)?;
-            let [before, after] = [place - 1, place].map(|k| self.samples[k].odds.at);
+        let index = open(&self.samples).or_else(|| {
+            let index = self.rise().filter(|_| self.refinements < BISECTIONS_MAX)?;
+            let [before, after] = [index - 1, index].map(|k| self.samples[k].odds.at);
             self.refinements += 1;
             let at = before + Span(after.since(before).0 / 2);
-            let mut run = self.samples[place - 1].run.clone();
+            let mut run = self.samples[index - 1].run.clone();
             run.play(at);
-            self.samples.insert(place, Sample { run, odds: Odds { at, of: 0, failed: 0 } });
-            Some(place)
+            self.samples.insert(index, Sample { run, odds: Odds { at, of: 0, failed: 0 } });
+            Some(index)
         })?;
-        let moment = &self.samples[place];
-        let salt = u64::from(moment.odds.of) + 1;
-        Some((place, Box::new(moment.run.other_future(salt))))
+        let sample = &self.samples[index];
+        let salt = u64::from(sample.odds.of) + 1;
+        Some((index, Box::new(sample.run.other_future(salt))))
     }
 
     /// Returns the index of the sample that ends the largest rise in failure probability, if the
     /// rise is at least one third and the interval is long enough to bisect.
     fn rise(&self) -> Option<usize> {
-        let (place, rise) = self.greatest()?;
-        let apart = self.samples[place].odds.at.since(self.samples[place - 1].odds.at);
-        (rise * 3 >= FUTURES && apart > INTERVAL_MIN).then_some(place)
+        let (index, rise) = self.largest_rise()?;
+        let apart = self.samples[index].odds.at.since(self.samples[index - 1].odds.at);
+        (rise * 3 >= FUTURES && apart > INTERVAL_MIN).then_some(index)
     }
 
-    fn greatest(&self) -> Option<(usize, u32)> {
+    fn largest_rise(&self) -> Option<(usize, u32)> {
         // Measure each rise to the lowest failure count from that sample on, so that a temporary
         // peak is not taken for the turning point.
-        let stays = |k: usize| self.samples[k..].iter().map(|moment| moment.odds.failed).min();
+        let stays = |k: usize| self.samples[k..].iter().map(|sample| sample.odds.failed).min();
         let rise = |k: usize| {
             let before = self.samples[k - 1].odds.failed;
             stays(k).unwrap_or(0).saturating_sub(before)
         };
         let rises = (1..self.samples.len()).map(|k| (k, rise(k)));
-        rises.max_by_key(|(place, rise)| (*rise, std::cmp::Reverse(*place)))
+        rises.max_by_key(|(index, rise)| (*rise, std::cmp::Reverse(*index)))
     }
 
     /// Returns the failure probability at each sample time, in time order.
     pub fn odds(&self) -> Vec<Odds> {
-        self.samples.iter().map(|moment| moment.odds).collect()
+        self.samples.iter().map(|sample| sample.odds).collect()
     }
 
     /// Returns the turning point: the sample time that ends the largest rise in failure
     /// probability. `None` if no rise reaches one third.
     pub fn moment(&self) -> Option<Instant> {
-        let (place, rise) = self.greatest()?;
-        (rise * 3 >= FUTURES).then(|| self.samples[place].odds.at)
+        let (index, rise) = self.largest_rise()?;
+        (rise * 3 >= FUTURES).then(|| self.samples[index].odds.at)
     }
 
     /// Renders the probabilities as a sparkline with one bar per sample.
@@ -184,9 +184,9 @@ impl FailureProbability {
     pub fn tell(&self, session: &Session, chain: &Chain) -> String {
         let odds = self.odds();
         let Some(first) = odds.first() else { return String::new() };
-        let rose = self.greatest().filter(|(_, rise)| rise * 3 >= FUTURES);
-        if let Some((place, _)) = rose {
-            let (before, after) = (odds[place - 1], odds[place]);
+        let rose = self.largest_rise().filter(|(_, rise)| rise * 3 >= FUTURES);
+        if let Some((index, _)) = rose {
+            let (before, after) = (odds[index - 1], odds[index]);
             let between = chain.path.iter().filter_map(|id| session.record(*id));
             let between = between.filter(|record| (before.at..=after.at).contains(&record.at));
             let terms = &session.scenario().protocol.entry().words;

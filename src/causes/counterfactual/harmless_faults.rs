@@ -23,15 +23,15 @@ const NAMED_MAX: usize = 4;
 /// Describes the effects of each fault that is not in `named`, the set of faults already blamed for
 /// a finding.
 pub fn harmless(session: &Session, named: &BTreeSet<FaultId>) -> Vec<(FaultId, String)> {
-    let quiet = session.faults().into_iter().filter(|(fault, _)| !named.contains(&fault.id));
-    let quiet: Vec<_> = quiet.map(|(fault, _)| fault).collect();
-    if quiet.is_empty() {
+    let unblamed = session.faults().into_iter().filter(|(fault, _)| !named.contains(&fault.id));
+    let unblamed: Vec<_> = unblamed.map(|(fault, _)| fault).collect();
+    if unblamed.is_empty() {
         return Vec::new();
     }
     let index = Index::read(session, session.next_record(), &session.scenario().network);
-    let touched = touched(session, &index);
+    let touched = affected_messages(session, &index);
     let pinned = pin_targets::pinned(session);
-    let say = |fault: &Fault| {
+    let describe = |fault: &Fault| {
         let label = faults::label(&fault.spec);
         match touched.get(&fault.id) {
             None if is_gray(&fault.spec) && is_idle(session, fault) => {
@@ -55,7 +55,7 @@ pub fn harmless(session: &Session, named: &BTreeSet<FaultId>) -> Vec<(FaultId, S
             }
         }
     };
-    quiet.iter().map(|fault| (fault.id, say(fault))).collect()
+    unblamed.iter().map(|fault| (fault.id, describe(fault))).collect()
 }
 
 /// Returns how many fewer failures a rerun without `fault` has, or 0 if the difference is within
@@ -94,11 +94,11 @@ fn is_idle(session: &Session, fault: &Fault) -> bool {
 
 /// For each node, the number of messages that a fault affected, and whether the node was down for
 /// all of them.
-type Touched = BTreeMap<Address, (u32, bool)>;
+type AffectedMessages = BTreeMap<Address, (u32, bool)>;
 
 /// Counts the messages that each fault affected, by recipient.
-fn touched(session: &Session, index: &Index) -> BTreeMap<FaultId, Touched> {
-    let mut all: BTreeMap<FaultId, Touched> = BTreeMap::new();
+fn affected_messages(session: &Session, index: &Index) -> BTreeMap<FaultId, AffectedMessages> {
+    let mut all: BTreeMap<FaultId, AffectedMessages> = BTreeMap::new();
     for record in session.newest_records() {
         let target = match record.what {
             EventKind::Sent { to, .. } => Some(to),
@@ -131,13 +131,13 @@ fn fault_behind(session: &Session, index: &Index, cause: EventId) -> Option<Faul
         };
         // A node may shut itself down in response to a fault, so also look for the fault among the
         // causes of the event that triggered the shutdown.
-        let said = || session.record(stop.because.first()?.id());
-        why(stop).or_else(|| said().and_then(why))
+        let trigger = || session.record(stop.because.first()?.id());
+        why(stop).or_else(|| trigger().and_then(why))
     })
 }
 
 /// Formats the affected messages, as in `12 messages to n4 (crashed)`.
-fn describe_affected(touched: &Touched) -> String {
+fn describe_affected(touched: &AffectedMessages) -> String {
     let all: u32 = touched.values().map(|(count, _)| count).sum();
     let mut names: Vec<String> = touched
         .iter()

@@ -40,17 +40,17 @@ pub fn decide(
     mut ask: impl FnMut(&BTreeSet<FaultId>) -> Result<Shows, Unknown>,
 ) -> Result<Option<Causes>, Unknown> {
     let mut causes = Causes::new();
-    let everyone: BTreeSet<FaultId> = suspects.iter().map(|(fault, _)| *fault).collect();
+    let candidates: BTreeSet<FaultId> = suspects.iter().map(|(fault, _)| *fault).collect();
     let whole = ask(&BTreeSet::new())?;
     if whole == Shows::Nothing {
         return Ok(None);
     }
     // If the finding occurs without any of the candidates, none is a cause.
-    if ask(&everyone)? >= whole {
+    if ask(&candidates)? >= whole {
         return Ok(Some(causes));
     }
     for (fault, strength) in suspects {
-        if ask(&BTreeSet::from([*fault]))? < enough(*strength, whole) {
+        if ask(&BTreeSet::from([*fault]))? < required_match(*strength, whole) {
             causes.insert(*fault, Confirmed::ButFor);
         }
     }
@@ -59,7 +59,7 @@ pub fn decide(
     let mut spent = BTreeSet::new();
     for _ in 0..SETS_MAX {
         let left = |fault: &&FaultId| !causes.contains_key(*fault);
-        let rest: BTreeSet<FaultId> = everyone.iter().filter(left).copied().collect();
+        let rest: BTreeSet<FaultId> = candidates.iter().filter(left).copied().collect();
         // If only weak candidates remain, stop once the faults that the trace strongly implicates
         // explain the finding.
         let is_strong = |fault: &FaultId| suspects.contains(&(*fault, Strength::Strong));
@@ -121,7 +121,7 @@ fn minimal_set(
         let mut without = gone.clone();
         without.insert(*fault);
         let shows = ask(&without)?;
-        if shows >= enough(*strength, level) {
+        if shows >= required_match(*strength, level) {
             level = level.min(shows);
             gone = without;
         } else {
@@ -133,7 +133,7 @@ fn minimal_set(
 
 /// Returns how closely a rerun without a fault must reproduce the finding to rule that fault out as
 /// a cause. If the trace links the fault only weakly, a similar finding is enough.
-fn enough(strength: Strength, level: Shows) -> Shows {
+fn required_match(strength: Strength, level: Shows) -> Shows {
     match strength {
         Strength::Strong => level,
         Strength::Weak => level.min(Shows::Alike),

@@ -36,14 +36,14 @@ pub fn pinned(session: &Session) -> Vec<TimedInput> {
 /// Rewrites each fault in `journal` to use the times and target nodes at which it was actually
 /// applied. `pulled` holds the trace records of the applied fault primitives.
 pub fn pin(journal: &[TimedInput], pulled: &[&Record]) -> Vec<TimedInput> {
-    let pulls = pulls(pulled);
-    let pin_one = |placed: &TimedInput| match &placed.input {
+    let pulls = applied_by_fault(pulled);
+    let pin_one = |timed: &TimedInput| match &timed.input {
         Input::Inject(fault, plan) => {
             let pulled = pulls.get(fault).map_or(&[][..], Vec::as_slice);
-            let input = Input::Inject(*fault, pin_plan(plan, placed.at, pulled));
-            TimedInput { at: placed.at, input }
+            let input = Input::Inject(*fault, pin_plan(plan, timed.at, pulled));
+            TimedInput { at: timed.at, input }
         }
-        _ => placed.clone(),
+        _ => timed.clone(),
     };
     journal.iter().map(pin_one).collect()
 }
@@ -53,10 +53,10 @@ pub fn pin(journal: &[TimedInput], pulled: &[&Record]) -> Vec<TimedInput> {
 /// been applied yet.
 pub fn named(session: &Session) -> Vec<TimedInput> {
     let pulled = Memory::pulled(session);
-    let pulls = pulls(&pulled);
+    let pulls = applied_by_fault(&pulled);
     let mut journal = session.journal().to_vec();
-    for placed in &mut journal {
-        let Input::Inject(fault, plan) = &mut placed.input else { continue };
+    for timed in &mut journal {
+        let Input::Inject(fault, plan) = &mut timed.input else { continue };
         let pulled = pulls.get(fault).map_or(&[][..], Vec::as_slice);
         // A fault's primitives are applied in plan order and traced with their actual targets, so
         // zipping the two lists shows which nodes a target such as "the leader" resolved to.
@@ -67,8 +67,8 @@ pub fn named(session: &Session) -> Vec<TimedInput> {
             .flat_map(|((_, written), (_, primitive))| groups(written).zip(groups(primitive)))
             .map(|(role, who)| (role.clone(), who.clone()))
             .collect();
-        let levers = plan.steps.iter_mut().map(|(_, primitive)| primitive);
-        for primitive in levers.chain(plan.then.iter_mut().map(|(_, primitive)| primitive)) {
+        let primitives = plan.steps.iter_mut().map(|(_, primitive)| primitive);
+        for primitive in primitives.chain(plan.then.iter_mut().map(|(_, primitive)| primitive)) {
             let (one, two) = primitive.groups_mut();
             for target in std::iter::once(one).chain(two) {
                 if let Some((_, who)) = known.iter().find(|(role, _)| role == target) {
@@ -88,7 +88,7 @@ fn groups(primitive: &FaultPrimitive) -> impl Iterator<Item = &NodeSelector> {
 /// Returns the inputs in `journal`, minus the injection and healing of each fault for which `gone`
 /// is true.
 pub fn without(journal: &[TimedInput], gone: impl Fn(FaultId) -> bool) -> Vec<TimedInput> {
-    let stays = |placed: &&TimedInput| match &placed.input {
+    let stays = |timed: &&TimedInput| match &timed.input {
         Input::Inject(fault, _) | Input::Heal(fault) => !gone(*fault),
         Input::Set { .. } => true,
     };
@@ -99,8 +99,8 @@ pub fn without(journal: &[TimedInput], gone: impl Fn(FaultId) -> bool) -> Vec<Ti
 /// many other nodes as needed. The faults' targets must already be resolved to nodes.
 pub fn widened(journal: &[TimedInput], fault: FaultId, nodes: u16) -> Vec<TimedInput> {
     let mut journal = journal.to_vec();
-    for placed in &mut journal {
-        if let Input::Inject(id, plan) = &mut placed.input
+    for timed in &mut journal {
+        if let Input::Inject(id, plan) = &mut timed.input
             && *id == fault
         {
             widen(plan, nodes);
@@ -112,8 +112,8 @@ pub fn widened(journal: &[TimedInput], fault: FaultId, nodes: u16) -> Vec<TimedI
 fn widen(plan: &mut Plan, nodes: u16) {
     let Some((_, first)) = plan.steps.first() else { return };
     let targets = first.groups().0.members().to_vec();
-    let spared = (1..=nodes).map(Address::Node).filter(|who| !targets.contains(who));
-    let all: Vec<Address> = targets.iter().copied().chain(spared).collect();
+    let unaffected = (1..=nodes).map(Address::Node).filter(|who| !targets.contains(who));
+    let all: Vec<Address> = targets.iter().copied().chain(unaffected).collect();
     let (within, outside) = all.split_at(majority(nodes).max(targets.len()));
     for (_, primitive) in &mut plan.steps {
         let (one, two) = primitive.groups_mut();
@@ -127,7 +127,7 @@ fn widen(plan: &mut Plan, nodes: u16) {
 }
 
 /// Groups the applied primitives and their times by fault.
-fn pulls(pulled: &[&Record]) -> BTreeMap<FaultId, Vec<(Instant, FaultPrimitive)>> {
+fn applied_by_fault(pulled: &[&Record]) -> BTreeMap<FaultId, Vec<(Instant, FaultPrimitive)>> {
     let mut pulls: BTreeMap<FaultId, Vec<(Instant, FaultPrimitive)>> = BTreeMap::new();
     for record in pulled {
         if let EventKind::Pulled { fault, lever } = &record.what {
@@ -182,8 +182,8 @@ mod tests {
             ..Plan::default()
         };
         let resolved = power(NodeSelector::Only(vec![Address::Node(2)]));
-        let fastened = pin_plan(&plan, Instant(1_000), &[(Instant(5_000), resolved.clone())]);
-        assert_eq!(fastened.steps, [(StartCondition::After(Span(4_001)), resolved)]);
+        let pinned_plan = pin_plan(&plan, Instant(1_000), &[(Instant(5_000), resolved.clone())]);
+        assert_eq!(pinned_plan.steps, [(StartCondition::After(Span(4_001)), resolved)]);
     }
 
     #[test]
@@ -193,8 +193,8 @@ mod tests {
             ..Plan::default()
         };
         let resolved = power(NodeSelector::Only(vec![Address::Node(3)]));
-        let fastened = pin_plan(&plan, Instant(1_000), &[(Instant(1_000), resolved.clone())]);
-        assert_eq!(fastened.steps, [(StartCondition::NOW, resolved)]);
+        let pinned_plan = pin_plan(&plan, Instant(1_000), &[(Instant(1_000), resolved.clone())]);
+        assert_eq!(pinned_plan.steps, [(StartCondition::NOW, resolved)]);
     }
 
     #[test]

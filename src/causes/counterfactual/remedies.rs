@@ -7,10 +7,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::remedy_candidates::{self, Nature, nature};
+use super::remedy_candidates::{self, SafetyEffect, safety_effect};
 use super::remedy_evidence::{AGREEING_MIN, Comparison, Fix, Grade, is_reduced, size};
 use super::rerun::GRACE;
-use super::sliced_run::SlicedRun;
+use super::sliced_run::IncrementalRun;
 use crate::causes::analysis::Progress;
 use crate::causes::chain::Chain;
 pub use crate::causes::render::fixes::tell;
@@ -24,11 +24,11 @@ use crate::sim::{Address, FaultId, Instant, TraceLevel};
 
 /// A rerun is cut off after this multiple of the original run's event count, plus `EVENTS_MARGIN`
 /// in case the original stalled and so had few events.
-const EVENTS_TIMES: u64 = 4;
+const EVENTS_FACTOR: u64 = 4;
 const EVENTS_MARGIN: u64 = 300_000;
 /// The budget of simulated events for each phase of the search (trying changes, then confirming
 /// them). It is exceeded if it would allow too few reruns.
-const STAGE_EVENTS: u64 = 3_000_000;
+const PHASE_EVENT_BUDGET: u64 = 3_000_000;
 /// Minimum number of candidate remedies to try, even if that exceeds the event budget.
 const CANDIDATES_MIN: u64 = 6;
 /// Maximum number of candidate remedies to confirm with more seeds, for each kind of harm (such as
@@ -100,8 +100,8 @@ pub struct Remedies {
     tried: Vec<(Option<Change>, Vec<HarmLog>)>,
     /// Indexes in `tried` of the changes whose effect is not fully known, because a rerun hit the
     /// event limit.
-    unsettled: BTreeSet<usize>,
-    running: Option<Box<(usize, SlicedRun, HarmLog)>>,
+    truncated: BTreeSet<usize>,
+    running: Option<Box<(usize, IncrementalRun, HarmLog)>>,
 }
 
 impl Remedies {
@@ -112,7 +112,7 @@ impl Remedies {
         let settled = violation.map(|it| (it.at + GRACE).min(Instant(session.scenario().until.0)));
         let (written, events) = (as_written(session), session.position().moves.max(1));
         let changes = remedy_candidates::changes(session, &written).into_iter();
-        let changes = changes.take((STAGE_EVENTS / events).max(CANDIDATES_MIN) as usize);
+        let changes = changes.take((PHASE_EVENT_BUDGET / events).max(CANDIDATES_MIN) as usize);
         let tried = std::iter::once(None).chain(changes.map(Some));
         Remedies {
             custom: session.custom_protocol().cloned(),
@@ -125,7 +125,7 @@ impl Remedies {
                 .collect(),
             events,
             tried: tried.map(|change| (change, Vec::new())).collect(),
-            unsettled: BTreeSet::new(),
+            truncated: BTreeSet::new(),
             running: None,
             written,
         }
@@ -142,12 +142,12 @@ impl Remedies {
             let (spent, is_done) =
                 run.work(most, self.end, |it, signals| harm.observe(it, signals));
             left = left.saturating_sub(spent.max(1));
-            if is_done || run.trial.world().events() > self.events * EVENTS_TIMES + EVENTS_MARGIN {
+            if is_done || run.trial.world().events() > self.events * EVENTS_FACTOR + EVENTS_MARGIN {
                 let (index, run, mut harm) = *running;
                 let now = if is_done { self.end } else { run.trial.world().now() };
                 harm.close(now, &run.trial.panel().verdicts(now));
                 self.tried[index].1.push(harm);
-                self.unsettled.extend((!is_done).then_some(index));
+                self.truncated.extend((!is_done).then_some(index));
             } else {
                 self.running = Some(running);
             }
@@ -186,26 +186,27 @@ impl Remedies {
             ..AGREEING_MIN if baseline.len() as u64 >= SEEDS[1] => SEEDS[2],
             _ => SEEDS[1],
         };
-        wanted.min((STAGE_EVENTS / self.events / 3).max(AGREEING_MIN)) as usize
+        wanted.min((PHASE_EVENT_BUDGET / self.events / 3).max(AGREEING_MIN)) as usize
     }
 
     /// Returns the indexes of the candidate changes that helped most with the original seed, except
     /// those that other seeds have refuted.
     fn shortlist(&self) -> BTreeSet<usize> {
         let original = &self.tried[0].1[0];
-        let most = (STAGE_EVENTS / self.events / SEEDS[0]).clamp(2, SHORTLIST_MAX) as usize;
+        let most = (PHASE_EVENT_BUDGET / self.events / SEEDS[0]).clamp(2, SHORTLIST_MAX) as usize;
         let mut shortlist = BTreeSet::new();
         for harm in original.kinds() {
             let helping = self.tried.iter().enumerate().filter_map(|(index, (change, runs))| {
-                let (nature, left) = (nature(change.as_ref()?), size(&runs[0], harm));
+                let (nature, left) = (safety_effect(change.as_ref()?), size(&runs[0], harm));
                 let is_refuted = self.comparison(index).dissenting(harm) * 4 > self.seeds() as u64;
-                let helps = is_reduced(size(original, harm), left) && nature != Nature::Reckless;
+                let helps = is_reduced(size(original, harm), left)
+                    && nature != SafetyEffect::RemovesSafetyRule;
                 let rank = (harm.is_unsafe().then_some(nature), left, runs[0].kinds().len());
                 helps.then_some((rank, index, is_refuted))
             });
             let best = helping.collect::<BTreeSet<_>>().into_iter().take(most);
             shortlist
-                .extend(best.filter(|it| !it.2 && !self.unsettled.contains(&it.1)).map(|it| it.1));
+                .extend(best.filter(|it| !it.2 && !self.truncated.contains(&it.1)).map(|it| it.1));
         }
         shortlist
     }
@@ -214,7 +215,7 @@ impl Remedies {
         Comparison { before: &self.tried[0].1, after: &self.tried[index].1 }
     }
 
-    fn start(&self) -> Option<Box<(usize, SlicedRun, HarmLog)>> {
+    fn start(&self) -> Option<Box<(usize, IncrementalRun, HarmLog)>> {
         let (index, _) = *self.missing().first()?;
         let (change, runs) = &self.tried[index];
         let changed = change.as_ref().and_then(|change| change.apply(&self.written));
@@ -222,7 +223,7 @@ impl Remedies {
         let (seed, keep) = (self.seed.wrapping_add(runs.len() as u64), TraceLevel::Milestones);
         let trial =
             Trial::with_protocol(changed, self.custom.as_ref(), seed, journal(changed), keep);
-        Some(Box::new((index, SlicedRun::new(trial, self.end), changed.harm_log())))
+        Some(Box::new((index, IncrementalRun::new(trial, self.end), changed.harm_log())))
     }
 
     /// Opens a new session at time zero with the change applied.
@@ -249,18 +250,21 @@ impl Remedies {
         let [before, after] = [self.tried[0].1.first()?, runs.first()?];
         let [before, after] = [before, after].map(|run| Remedies::size_of(chain, harm, run));
         let change = change.as_ref().filter(|_| is_reduced(before, after))?;
-        let (down, liars) = (self.written.bound().down, change.apply(&self.written)?.bound().liars);
+        let (down, byzantine_max) =
+            (self.written.bound().down, change.apply(&self.written)?.bound().liars);
         let hit = chain.faults.iter().filter_map(|named| self.targets.get(&named.fault)).flatten();
         let hit = hit.collect::<BTreeSet<_>>().len();
         let nature = match change {
-            _ if self.unsettled.contains(&index) => return None,
+            _ if self.truncated.contains(&index) => return None,
             // Do not suggest more nodes if the cluster should already tolerate this many faulty
             // ones.
             Change::Nodes(_) if hit <= usize::from(down) => return None,
             // If even the larger cluster has more Byzantine nodes than it tolerates, adding nodes
             // only makes a violation less likely.
-            Change::Nodes(_) if harm.is_unsafe() && hit > usize::from(liars) => Nature::Tuning,
-            _ => nature(change),
+            Change::Nodes(_) if harm.is_unsafe() && hit > usize::from(byzantine_max) => {
+                SafetyEffect::Tuning
+            }
+            _ => safety_effect(change),
         };
         self.comparison(index).fix(change, nature, harm)
     }
@@ -273,11 +277,11 @@ impl Remedies {
         // anything.
         fixes.sort_by_key(|fix| {
             let cost: u64 = fix.effects.iter().map(|effect| effect.after).sum();
-            (fix.grade, fix.effects[0].after, fix.nature == Nature::Redundancy, cost)
+            (fix.grade, fix.effects[0].after, fix.safety_effect == SafetyEffect::Redundancy, cost)
         });
         // If a complete fix exists, drop the changes that only make a safety violation less likely.
         if fixes.first().is_some_and(|best| best.grade == Grade::Complete) {
-            fixes.retain(|fix| fix.grade != Grade::Unlikely);
+            fixes.retain(|fix| fix.grade != Grade::Probabilistic);
         }
         // Keep only the best fix for each setting, across its values and across services.
         let mut seen = BTreeSet::new();
@@ -294,7 +298,9 @@ impl Remedies {
             && (1..AGREEING_MIN).contains(&violations(&self.tried[0].1));
         let safe = self.tried.iter().filter(|(_, runs)| runs.len() > 1 && violations(runs) == 0);
         let changes = safe.filter_map(|(change, _)| change.as_ref());
-        changes.filter(|change| is_rare && nature(change) == Nature::Guarantee).collect()
+        changes
+            .filter(|change| is_rare && safety_effect(change) == SafetyEffect::Guarantee)
+            .collect()
     }
 
     /// Returns the effect of each candidate change on the failure that `chain` explains, best

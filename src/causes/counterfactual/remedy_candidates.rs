@@ -12,7 +12,7 @@ use crate::sim::model::work_queue::INBOX_FIRST;
 
 /// The effect of a configuration change on the protocol's guarantees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Nature {
+pub(crate) enum SafetyEffect {
     /// The change restores a protocol rule that safety depends on.
     Guarantee,
     /// The change raises the number of faults that the protocol tolerates.
@@ -22,21 +22,23 @@ pub(crate) enum Nature {
     /// The change gives up a guarantee. The string describes the resulting risk.
     Risk(&'static str),
     /// The change disables a protocol rule that safety depends on, and so is never suggested.
-    Reckless,
+    RemovesSafetyRule,
 }
 
-pub(crate) fn nature(change: &Change) -> Nature {
+pub(crate) fn safety_effect(change: &Change) -> SafetyEffect {
     match change {
         Change::Switch { switch, on } => match (mechanisms::safety_role(switch), on) {
-            (SafetyRole::Protects, true) | (SafetyRole::Weakens(_), false) => Nature::Guarantee,
-            (SafetyRole::Protects, false) => Nature::Reckless,
-            (SafetyRole::Weakens(risk), true) => Nature::Risk(risk),
-            (SafetyRole::None, _) => Nature::Tuning,
+            (SafetyRole::Protects, true) | (SafetyRole::Weakens(_), false) => {
+                SafetyEffect::Guarantee
+            }
+            (SafetyRole::Protects, false) => SafetyEffect::RemovesSafetyRule,
+            (SafetyRole::Weakens(risk), true) => SafetyEffect::Risk(risk),
+            (SafetyRole::None, _) => SafetyEffect::Tuning,
         },
-        Change::Majorities => Nature::Guarantee,
-        Change::Setting(_) if change.subject().ends_with(".cache.stale") => Nature::Guarantee,
-        Change::Nodes(_) | Change::Spread => Nature::Redundancy,
-        Change::Setting(_) | Change::Algorithm(_) => Nature::Tuning,
+        Change::Majorities => SafetyEffect::Guarantee,
+        Change::Setting(_) if change.subject().ends_with(".cache.stale") => SafetyEffect::Guarantee,
+        Change::Nodes(_) | Change::Spread => SafetyEffect::Redundancy,
+        Change::Setting(_) | Change::Algorithm(_) => SafetyEffect::Tuning,
     }
 }
 
@@ -66,7 +68,7 @@ pub(super) fn changes(session: &Session, written: &Scenario) -> Vec<Change> {
     // Do not suggest disabling a protective mechanism, which would help only by chance. The
     // exception is retries, which can overload the nodes.
     changes.retain(|change| match change {
-        Change::Switch { switch, on: false } if nature(change) == Nature::Tuning => {
+        Change::Switch { switch, on: false } if safety_effect(change) == SafetyEffect::Tuning => {
             *switch == "retry" && written.service.is_some()
         }
         _ => true,

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::remedy_candidates::Nature;
+use super::remedy_candidates::SafetyEffect;
 use crate::causes::analysis::blame::NOISE;
 use crate::lab::Change;
 use crate::oracles::harm::{Harm, HarmLog};
@@ -20,7 +20,7 @@ pub(crate) enum Grade {
     Partial,
     /// The fix avoided a safety violation only by changing the timing, so the violation remains
     /// possible.
-    Unlikely,
+    Probabilistic,
     /// The fix reduces the failure, but weakens or violates a safety guarantee.
     Unsafe,
 }
@@ -39,7 +39,7 @@ pub(crate) struct Effect {
 pub(crate) struct Fix {
     pub change: Change,
     pub grade: Grade,
-    pub nature: Nature,
+    pub safety_effect: SafetyEffect,
     pub seeds: u64,
     /// The change's effect on the failure being fixed, followed by any other clear effects.
     pub effects: Vec<Effect>,
@@ -100,7 +100,7 @@ impl Comparison<'_> {
 
     /// Returns `change` as a `Fix` if the reruns confirm that it reduces `harm` without causing
     /// something worse.
-    pub fn fix(&self, change: &Change, class: Nature, harm: Harm) -> Option<Fix> {
+    pub fn fix(&self, change: &Change, class: SafetyEffect, harm: Harm) -> Option<Fix> {
         let (before, after) = self.sizes(harm).fold((0, 0), |sum, it| (sum.0 + it.0, sum.1 + it.1));
         let agreeing = self.sizes(harm).filter(|(before, after)| after < before).count() as u64;
         // Count extra requests still pending at the end as harmed: the change only postponed them.
@@ -112,8 +112,9 @@ impl Comparison<'_> {
             && (!harm.is_counted() || before * 2 >= self.before.len() as u64 * 3)
             && agreeing >= AGREEING_MIN
             && self.dissenting(harm) * 4 <= agreeing;
-        let is_risky = matches!(class, Nature::Risk(_));
-        if !is_confirmed || class == Nature::Reckless || harm.is_unsafe() && is_risky {
+        let is_risky = matches!(class, SafetyEffect::Risk(_));
+        if !is_confirmed || class == SafetyEffect::RemovesSafetyRule || harm.is_unsafe() && is_risky
+        {
             return None;
         }
         let mut effects = vec![self.effect(harm)];
@@ -131,7 +132,8 @@ impl Comparison<'_> {
         let still_fails = remains && is_stall;
         // Reject a change that increases a more serious kind of harm. A change that only makes a
         // safety violation less likely may not add failed requests either.
-        let limit = if harm.is_unsafe() && class == Nature::Tuning { Harm::Partial } else { harm };
+        let limit =
+            if harm.is_unsafe() && class == SafetyEffect::Tuning { Harm::Partial } else { harm };
         let is_worse = |effect: &Effect| effect.harm < limit && effect.after > effect.before;
         let fails_more = is_stall && rest.after * 10 > rest.before * 11 + NOISE * 100;
         if effects[0].after >= effects[0].before || effects.iter().any(is_worse) || fails_more {
@@ -150,12 +152,12 @@ impl Comparison<'_> {
         effects.extend(safety);
         let grade = match class {
             _ if is_risky || safety.is_some() => Grade::Unsafe,
-            Nature::Tuning if harm.is_unsafe() => Grade::Unlikely,
+            SafetyEffect::Tuning if harm.is_unsafe() => Grade::Probabilistic,
             _ if after * 50 <= before && !still_fails => Grade::Complete,
             _ => Grade::Partial,
         };
-        let risk = if let Nature::Risk(risk) = class { Some(risk) } else { None };
+        let risk = if let SafetyEffect::Risk(risk) = class { Some(risk) } else { None };
         let (change, seeds) = (change.clone(), self.before.len() as u64);
-        Some(Fix { change, grade, nature: class, seeds, effects, risk })
+        Some(Fix { change, grade, safety_effect: class, seeds, effects, risk })
     }
 }

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::pin_targets;
-use super::sliced_run::SlicedRun;
+use super::sliced_run::IncrementalRun;
 use crate::causes::containment::QUORUM;
 use crate::lab::{CustomProtocol, Scenario, Trial};
 use crate::oracles;
@@ -74,7 +74,7 @@ pub struct Sought {
     /// Whether `property` names a mechanism that contained an error, as opposed to a property that
     /// an oracle checks. The name alone is ambiguous, because some mechanisms are named after the
     /// property that they protect.
-    is_rule: bool,
+    is_mechanism: bool,
     subject: Subject,
     with_messages: bool,
     /// Start time of the request, if the finding is about one. A request that starts much earlier
@@ -102,10 +102,19 @@ impl Sought {
                 since = since.max(*at);
             }
         }
-        let is_rule = finding.grade == Severity::Deviation
+        let is_mechanism = finding.grade == Severity::Deviation
             && oracles::find(property).is_none_or(|kind| kind.grade != Severity::Deviation);
         let (at, until) = (finding.at, finding.at + GRACE);
-        Sought { property, is_rule, subject, with_messages: false, asked: None, since, at, until }
+        Sought {
+            property,
+            is_mechanism,
+            subject,
+            with_messages: false,
+            asked: None,
+            since,
+            at,
+            until,
+        }
     }
 
     /// Makes the rerun trace every message, if `wanted`.
@@ -127,7 +136,7 @@ impl Sought {
     }
 
     /// Returns the trace level that a rerun needs to detect the finding.
-    fn keep(&self) -> TraceLevel {
+    fn trace_level(&self) -> TraceLevel {
         if self.with_messages || self.property == QUORUM {
             TraceLevel::Everything
         } else {
@@ -148,23 +157,23 @@ impl Sought {
 
 /// The start times of requests, and their latency bound.
 #[derive(Clone, Debug)]
-struct Calls {
-    pub made: BTreeMap<(Address, u32), Instant>,
-    pub within: Span,
+struct RequestTimes {
+    pub started: BTreeMap<(Address, u32), Instant>,
+    pub slo: Span,
 }
 
-impl Calls {
+impl RequestTimes {
     /// Returns the time at which a failure began. A slow or unanswered request fails when it
     /// exceeds the latency bound.
     pub fn failed_since(&self, failure: &Finding) -> Instant {
-        let made = self.of(failure.subject);
-        made.map_or(failure.at, |made| failure.at.min(made + self.within))
+        let made = self.started_at(failure.subject);
+        made.map_or(failure.at, |made| failure.at.min(made + self.slo))
     }
 
     /// Returns the start time of the request, if `subject` is one.
-    fn of(&self, subject: Subject) -> Option<Instant> {
+    fn started_at(&self, subject: Subject) -> Option<Instant> {
         match subject {
-            Subject::Call(client, serial) => self.made.get(&(client, serial)).copied(),
+            Subject::Call(client, serial) => self.started.get(&(client, serial)).copied(),
             _ => None,
         }
     }
@@ -173,12 +182,12 @@ impl Calls {
 /// An incremental rerun that answers one [`Question`].
 #[derive(Clone, Debug)]
 pub struct Retrial {
-    pub(crate) run: SlicedRun,
+    pub(crate) run: IncrementalRun,
     sought: Sought,
     /// Time at which the first fault was applied in the original run.
     begun: Instant,
-    standing: BTreeSet<Subject>,
-    calls: Calls,
+    active: BTreeSet<Subject>,
+    calls: RequestTimes,
     answer: Answer,
 }
 
@@ -229,14 +238,14 @@ impl Retrial {
             }
         };
         Retrial {
-            run: SlicedRun::new(
-                Trial::with_protocol(scenario, custom, seed, journal, sought.keep()),
+            run: IncrementalRun::new(
+                Trial::with_protocol(scenario, custom, seed, journal, sought.trace_level()),
                 until,
             ),
             sought: sought.clone(),
             begun,
-            standing: BTreeSet::new(),
-            calls: Calls { made: BTreeMap::new(), within: scenario.bounds.on_time },
+            active: BTreeSet::new(),
+            calls: RequestTimes { started: BTreeMap::new(), slo: scenario.bounds.on_time },
             answer: Answer::default(),
         }
     }
@@ -268,7 +277,7 @@ impl Retrial {
         stop: Instant,
         mut watch: impl FnMut(&Record, &[Signal]),
     ) -> (u64, bool) {
-        let Retrial { run, sought, begun, standing, calls, answer } = self;
+        let Retrial { run, sought, begun, active, calls, answer } = self;
         run.work(events_max, stop, |record, signals| {
             watch(record, signals);
             match_containment(sought, record, answer);
@@ -277,20 +286,20 @@ impl Retrial {
                     *answer.ruled.entry(by).or_default() += 1;
                 }
                 EventKind::Client(ClientReport::Called { call, .. }) => {
-                    calls.made.insert((call.client, call.serial), record.at);
+                    calls.started.insert((call.client, call.serial), record.at);
                 }
                 _ => {}
             }
             if record.at >= *begun {
-                count(signals, answer);
+                collect_errors(signals, answer);
             }
             for signal in signals {
                 if let Some(finding) = signal.raised() {
                     count_failure(finding, calls, answer);
                 }
-                let made = signal.raised().and_then(|finding| calls.of(finding.subject));
+                let made = signal.raised().and_then(|finding| calls.started_at(finding.subject));
                 if made.zip(sought.asked).is_none_or(|(made, asked)| made + GRACE >= asked) {
-                    match_signal(sought, signal, standing, answer);
+                    match_signal(sought, signal, active, answer);
                 }
             }
         })
@@ -310,10 +319,10 @@ impl Retrial {
     fn conclude(&mut self) -> Answer {
         let mut answer = std::mem::take(&mut self.answer);
         let open = self.run.trial.panel().truth().history().open();
-        let late = open.map(|call| (call.call, call.called_at + self.calls.within));
+        let late = open.map(|call| (call.call, call.called_at + self.calls.slo));
         let late = late.filter(|(_, since)| *since < self.run.until);
         answer.failed_at.extend(late.map(|((client, n), since)| (Subject::Call(client, n), since)));
-        if self.standing.contains(&self.sought.subject) {
+        if self.active.contains(&self.sought.subject) {
             answer.shows = Shows::Exactly;
         }
         answer
@@ -321,7 +330,7 @@ impl Retrial {
 }
 
 /// Adds the internal errors and invariant violations raised in `signals` to the rerun's result.
-fn count(signals: &[Signal], answer: &mut Answer) {
+fn collect_errors(signals: &[Signal], answer: &mut Answer) {
     let raised = signals.iter().filter_map(Signal::raised);
     let errors = raised.filter(|f| matches!(f.grade, Severity::Deviation | Severity::Breach));
     answer.errors.extend(errors.map(|finding| (finding.property, finding.subject)));
@@ -338,7 +347,7 @@ fn match_containment(sought: &Sought, record: &Record, answer: &mut Answer) {
         _ => return,
     };
     if let Some(who) = record.who
-        && sought.is_rule
+        && sought.is_mechanism
         && by == sought.property
         && (sought.since..=sought.until).contains(&record.at)
     {
@@ -347,7 +356,7 @@ fn match_containment(sought: &Sought, record: &Record, answer: &mut Answer) {
 }
 
 /// Adds `finding` to the rerun's result if it is a failure, a safety violation or a stall.
-fn count_failure(finding: &Finding, calls: &Calls, answer: &mut Answer) {
+fn count_failure(finding: &Finding, calls: &RequestTimes, answer: &mut Answer) {
     if matches!(finding.grade, Severity::Failure | Severity::Breach | Severity::Stall) {
         answer.failures.insert((finding.property, finding.subject));
     }

@@ -10,7 +10,7 @@ use crate::sim::{Instant, Record, Span};
 const SLICE: Span = Span::millis(20);
 
 #[derive(Clone, Debug)]
-pub(crate) struct SlicedRun {
+pub(crate) struct IncrementalRun {
     pub trial: Trial,
     pub until: Instant,
     /// If set, the run switches to a different random seed, given as (time of the switch, new
@@ -18,9 +18,9 @@ pub(crate) struct SlicedRun {
     pub reseed: Option<(Instant, u64)>,
 }
 
-impl SlicedRun {
-    pub const fn new(trial: Trial, until: Instant) -> SlicedRun {
-        SlicedRun { trial, until, reseed: None }
+impl IncrementalRun {
+    pub const fn new(trial: Trial, until: Instant) -> IncrementalRun {
+        IncrementalRun { trial, until, reseed: None }
     }
 
     /// Simulates about `events_max` more events, or up to `stop` if that comes first. Returns the

@@ -27,7 +27,7 @@ impl Fix {
     pub(crate) const fn label(&self) -> &'static str {
         match self.grade {
             Grade::Complete => "fix",
-            Grade::Partial | Grade::Unlikely => "partial fix",
+            Grade::Partial | Grade::Probabilistic => "partial fix",
             Grade::Unsafe => "unsafe fix",
         }
     }
@@ -40,7 +40,7 @@ impl Fix {
         let mut parts: Vec<String> = Vec::new();
         for Effect { harm, before, after } in others {
             let what = match harm {
-                Harm::Stalled(property) => display_names::of(property).violation,
+                Harm::Stalled(property) => display_names::for_property(property).violation,
                 _ => "unsafe",
             };
             parts.push(format!("{what} with {after} of {seeds} seeds instead of {before}"));
@@ -67,7 +67,7 @@ impl Fix {
             parts.push(format!("{} (mean of {seeds} seeds)", means.collect::<Vec<_>>().join(", ")));
         }
         parts.extend(self.risk.map(|risk| format!("but {risk}")));
-        if self.grade == Grade::Unlikely {
+        if self.grade == Grade::Probabilistic {
             parts.push("this makes the violation less likely, but does not rule it out".to_owned());
         }
         parts.join("; ")

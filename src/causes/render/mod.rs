@@ -23,7 +23,7 @@ pub const LINES_MAX: usize = 10;
 const FAULTS_MAX: usize = 4;
 /// Mechanisms that every client has. They are not credited with limiting an outage, since that
 /// would be true of almost any outage.
-const COMMONPLACE: [&str; 2] = ["timeout", "retry"];
+const BASIC_MECHANISMS: [&str; 2] = ["timeout", "retry"];
 
 /// An intermediate error in a causal chain, between the faults and the finding, ready for display.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,10 +73,11 @@ impl Chain {
     /// disabled, and those without which a rerun was worse.
     pub(crate) fn limited_by(&self) -> BTreeSet<&'static str> {
         let harm = Harm::of(&self.finding);
-        let is_news = |by| harm.is_none_or(|it| it == Harm::Slow) || !COMMONPLACE.contains(&by);
+        let is_notable =
+            |by| harm.is_none_or(|it| it == Harm::Slow) || !BASIC_MECHANISMS.contains(&by);
         let effective = self.containment.iter().filter(|held| {
             let is_built_in = mechanisms::find(held.by).is_some_and(|it| it.switch.is_none());
-            (held.confirmed == Some(true) || is_built_in) && is_news(held.by)
+            (held.confirmed == Some(true) || is_built_in) && is_notable(held.by)
         });
         effective.map(|held| mechanisms::title(held.by)).collect()
     }

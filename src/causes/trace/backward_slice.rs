@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, VecDeque};
 use smallvec::SmallVec;
 
 use super::index::{Index, Memory, lever_of};
-use super::lasting_effects::{self, lost_by, misdated};
+use super::lasting_effects::{self, misdated, writes_lost_at_boot};
 use crate::oracles::{Finding, Severity, Subject};
 use crate::sim::{
     Address, CausalParent, DiskFault, DropReason, EventId, EventKind, FaultId, FaultPrimitive,
@@ -24,7 +24,7 @@ use crate::sim::{
 const INDIRECT_STEPS_MAX: u8 = 2;
 /// Maximum number of trace records that one backward search visits. Faults beyond this limit are
 /// not proposed as causes.
-const REACH_MAX: usize = 60_000;
+const VISITED_MAX: usize = 60_000;
 /// Maximum number of dropped messages per node from which the backward search starts, for a finding
 /// raised by a timeout.
 const DROPPED_ROOTS_MAX: usize = 16;
@@ -87,7 +87,7 @@ impl Slice {
         for level in 0..=INDIRECT_STEPS_MAX {
             while let Some(id) = levels[usize::from(level)].pop_front() {
                 let stale = slice.reached[&id].indirect_steps != level;
-                if stale || slice.reached.len() >= REACH_MAX {
+                if stale || slice.reached.len() >= VISITED_MAX {
                     continue;
                 }
                 let Some(record) = memory.record(id) else { continue };
@@ -172,12 +172,12 @@ fn roots(memory: &dyn Memory, index: &Index, finding: &Finding) -> Steps {
             let direct_cause =
                 memory.record(finding.event).and_then(|record| record.who) == Some(node);
             if !direct_cause {
-                lacks(memory, index, node, (since, finding.event), &mut roots);
+                add_missed_message_roots(memory, index, node, (since, finding.event), &mut roots);
             }
         }
         Subject::World => {
             for node in index.withheld.keys().chain(index.lives.keys()) {
-                lacks(memory, index, *node, (since, finding.event), &mut roots);
+                add_missed_message_roots(memory, index, *node, (since, finding.event), &mut roots);
             }
         }
         Subject::Pair(a, b) => {
@@ -194,7 +194,7 @@ fn roots(memory: &dyn Memory, index: &Index, finding: &Finding) -> Steps {
     for who in evidence_nodes {
         let boots = Index::recent(&index.boots, who, memory, (Instant::ZERO, finding.event));
         let mut boots = boots.filter_map(|id| memory.record(id));
-        let forgot = boots.find(|boot| lost_by(memory, boot).is_some());
+        let forgot = boots.find(|boot| writes_lost_at_boot(memory, boot).is_some());
         roots.extend(forgot.map(|boot| (boot.id, false)));
     }
     // A timestamp from a skewed clock can let an older write win, so add the record that assigned
@@ -205,7 +205,7 @@ fn roots(memory: &dyn Memory, index: &Index, finding: &Finding) -> Steps {
 
 /// Adds the messages that `node` missed and its recent downtime to `roots`, the starting points of
 /// the backward search. Used when a timeout raised the finding.
-fn lacks(
+fn add_missed_message_roots(
     memory: &dyn Memory,
     index: &Index,
     node: Address,
@@ -282,22 +282,22 @@ fn steps_back(memory: &dyn Memory, index: &Index, record: &Record) -> Steps {
         // A node reports why it writes to disk just before it does so. If the preceding record is
         // such a report, treat it as the cause of the write.
         EventKind::Saved { .. } => {
-            let said = record.id.0.checked_sub(1).and_then(|id| memory.record(EventId(id)));
-            let said = said.filter(|said| {
-                matches!(said.what, EventKind::Noted(ProtocolEvent::Other(..)))
-                    && (said.who, said.because.first()) == (record.who, record.because.first())
+            let report = record.id.0.checked_sub(1).and_then(|id| memory.record(EventId(id)));
+            let report = report.filter(|report| {
+                matches!(report.what, EventKind::Noted(ProtocolEvent::Other(..)))
+                    && (report.who, report.because.first()) == (record.who, record.because.first())
             });
-            match said {
-                Some(said) => steps.push((said.id, false)),
+            match report {
+                Some(report) => steps.push((report.id, false)),
                 None => steps.extend(record.because.iter().map(|cause| (cause.id(), false))),
             }
         }
         EventKind::Sent { .. } | EventKind::Noted(_) => {
             // If the node learned of a suspicion from another node, treat the original suspicion as
             // the direct cause, and the message that carried it as indirect.
-            let news = second_hand_reports(memory, index, record);
-            steps.extend(news.map(|id| (id, false)));
-            steps.extend(record.because.first().map(|cause| (cause.id(), news.is_some())));
+            let origin = original_suspicion(memory, index, record);
+            steps.extend(origin.map(|id| (id, false)));
+            steps.extend(record.because.first().map(|cause| (cause.id(), origin.is_some())));
             // Of the remaining causal parents, follow only faults (which may have triggered an
             // early send) and reports of impairment (which explain why this node is impaired too).
             let rest = record.because.iter().skip(1).map(|cause| cause.id());
@@ -336,20 +336,20 @@ fn steps_of_timer(
     let asked = armed.and_then(|armed| stopped_recipient(memory, index, armed, record));
     let causes = || record.because.iter().skip(1);
     let known = causes().filter_map(|cause| memory.record(cause.id()));
-    let lost = known.clone().filter(|lacked| matches!(lacked.what, EventKind::Withheld { .. }));
+    let lost = known.clone().filter(|parent| matches!(parent.what, EventKind::Withheld { .. }));
     let lost: SmallVec<[&Record; 4]> = lost.collect();
     // Ignore a node's impairment if it began after a message to that node was lost, since the loss
     // already explains the missing reply.
     let is_later = |id: EventId| {
-        known.clone().find(|lacked| lacked.id == id).is_some_and(|lacked| {
-            matches!(lacked.what, EventKind::Noted(ProtocolEvent::Impaired { .. }))
-                && lost.iter().any(|lost| lost.who == lacked.who && lost.id < lacked.id)
+        known.clone().find(|parent| parent.id == id).is_some_and(|parent| {
+            matches!(parent.what, EventKind::Noted(ProtocolEvent::Impaired { .. }))
+                && lost.iter().any(|lost| lost.who == parent.who && lost.id < parent.id)
         })
     };
-    let lacked = causes().filter(|cause| !is_later(cause.id())).filter_map(|cause| {
+    let parent = causes().filter(|cause| !is_later(cause.id())).filter_map(|cause| {
         step_of_timer(memory, index, *cause, record, armed.map(|armed| armed.at))
     });
-    steps.extend(lacked.map(|(id, circumstance)| {
+    steps.extend(parent.map(|(id, circumstance)| {
         (
             id,
             circumstance
@@ -404,18 +404,18 @@ fn intervening_pause(memory: &dyn Memory, index: &Index, record: &Record) -> Opt
 }
 
 /// If a node learned of a suspicion from others, returns the record of the original suspicion.
-pub(crate) fn second_hand_reports(
+pub(crate) fn original_suspicion(
     memory: &dyn Memory,
     index: &Index,
     record: &Record,
 ) -> Option<EventId> {
     let EventKind::Noted(ProtocolEvent::Suspects(_)) = record.what else { return None };
-    let heard = memory.record(record.because.first()?.id())?;
-    let EventKind::Delivered { from, .. } = heard.what else { return None };
-    let sent = heard.because.first()?.id();
+    let delivery = memory.record(record.because.first()?.id())?;
+    let EventKind::Delivered { from, .. } = delivery.what else { return None };
+    let sent = delivery.because.first()?.id();
     let mut states = Index::recent(&index.states, from, memory, (Instant::ZERO, sent));
     let theirs = states.find_map(|id| memory.record(id).filter(|told| told.what == record.what))?;
-    Some(second_hand_reports(memory, index, theirs).unwrap_or(theirs.id))
+    Some(original_suspicion(memory, index, theirs).unwrap_or(theirs.id))
 }
 
 /// Classifies one causal parent of a timer's expiry, which is either a reason why an awaited
@@ -429,25 +429,25 @@ fn step_of_timer(
     armed: Option<Instant>,
 ) -> Option<(EventId, bool)> {
     let id = cause.id();
-    let lacked = memory.record(id)?;
+    let parent = memory.record(id)?;
     let CausalParent::LackOf(_) = cause else {
         // The timer was delayed by a pause, a slow node or clock skew. A pause within normal
         // network latency does not count.
-        let brief = fired.at.since(lacked.at) <= index.noise;
-        let pause = matches!(lacked.what, EventKind::Life(_));
+        let brief = fired.at.since(parent.at) <= index.noise;
+        let pause = matches!(parent.what, EventKind::Life(_));
         // A load surge is a direct cause of the requests that it adds.
-        if lever_of(lacked)
+        if lever_of(parent)
             .is_some_and(|primitive| matches!(primitive, FaultPrimitive::Surge { .. }))
         {
             return Some((id, false));
         }
         return (!(pause && brief)).then_some((id, true));
     };
-    match &lacked.what {
+    match &parent.what {
         EventKind::Withheld { .. } => Some((id, false)),
         EventKind::Life(process_state) => {
             let wait = armed.map_or(Span::ZERO, |armed| fired.at.since(armed));
-            let missed = fired.at.since(lacked.at).min(wait);
+            let missed = fired.at.since(parent.at).min(wait);
             let mattered = missed.0 * 2 >= wait.0;
             match process_state {
                 ProcessState::Paused if missed <= index.noise => None,
@@ -460,7 +460,7 @@ fn step_of_timer(
                 FaultPrimitive::Write { trouble, .. } => matches!(trouble, DiskFault::Slow(_)),
                 _ => false,
             };
-            Some((id, lever_of(lacked).is_some_and(slow)))
+            Some((id, lever_of(parent).is_some_and(slow)))
         }
     }
 }

@@ -174,7 +174,9 @@ impl Index {
             EventKind::Booted if !record.because.is_empty() => {
                 push(&mut self.boots, who, record.id);
             }
-            EventKind::Life(process_state) => self.live(memory, record, *process_state),
+            EventKind::Life(process_state) => {
+                self.index_process_state(memory, record, *process_state)
+            }
             EventKind::Delivered { .. } if record.because.len() > 1 => {
                 push(&mut self.late, who, record.id);
             }
@@ -187,7 +189,12 @@ impl Index {
         self.note_effect(memory, record);
     }
 
-    fn live(&mut self, memory: &dyn Memory, record: &Record, process_state: ProcessState) {
+    fn index_process_state(
+        &mut self,
+        memory: &dyn Memory,
+        record: &Record,
+        process_state: ProcessState,
+    ) {
         push(&mut self.lives, record.who, record.id);
         let Some(who) = record.who else { return };
         if let Some(since) = self.paused.remove(&who) {

@@ -7,21 +7,22 @@ use crate::sim::{Address, EventId, EventKind, ProtocolEvent, Record};
 /// Lists the nodes whose trace records the finding cites as evidence. If a safety violation cites
 /// only client records, returns the node that sent the client its response.
 pub(crate) fn evidence_nodes(memory: &dyn Memory, finding: &Finding) -> Vec<Address> {
-    let told = finding.evidence.iter().chain([&finding.event]);
-    let said = told.filter_map(|id| memory.record(*id)?.who);
-    let said: Vec<Address> = said.filter(|who| who.is_node()).collect();
-    if !said.is_empty() || !finding.violates_guarantee() {
-        return said;
+    let evidence = finding.evidence.iter().chain([&finding.event]);
+    let nodes = evidence.filter_map(|id| memory.record(*id)?.who);
+    let nodes: Vec<Address> = nodes.filter(|who| who.is_node()).collect();
+    if !nodes.is_empty() || !finding.violates_guarantee() {
+        return nodes;
     }
-    let heard = memory.record(finding.event).and_then(|record| record.because.first());
-    match heard.and_then(|heard| memory.record(heard.id())).map(|heard| &heard.what) {
+    let delivery = memory.record(finding.event).and_then(|record| record.because.first());
+    match delivery.and_then(|delivery| memory.record(delivery.id())).map(|delivery| &delivery.what)
+    {
         Some(EventKind::Delivered { from, .. }) if from.is_node() => vec![*from],
-        _ => said,
+        _ => nodes,
     }
 }
 
 /// Returns the number of writes that a node's disk had lost when it restarted, if any.
-pub(crate) fn lost_by(memory: &dyn Memory, boot: &Record) -> Option<u64> {
+pub(crate) fn writes_lost_at_boot(memory: &dyn Memory, boot: &Record) -> Option<u64> {
     let mut causes = boot.because.iter().filter_map(|cause| memory.record(cause.id()));
     causes.find_map(|cause| match cause.what {
         EventKind::Forgot { writes } => Some(writes),
@@ -35,8 +36,8 @@ pub(crate) fn misdated(memory: &dyn Memory, index: &Index, finding: &Finding) ->
     if index.misdated.is_empty() || !finding.violates_guarantee() {
         return None;
     }
-    let told = finding.evidence.iter().chain([&finding.event]);
-    let values = told.filter_map(|id| finding_facts::value(memory.record(*id)?));
+    let evidence = finding.evidence.iter().chain([&finding.event]);
+    let values = evidence.filter_map(|id| finding_facts::value(memory.record(*id)?));
     let stamps = values.filter_map(|value| index.misdated.get(&value).copied());
     stamps.max_by_key(|id| match memory.record(*id).map(|record| &record.what) {
         Some(EventKind::Noted(ProtocolEvent::Holds(held))) => Some(held.version),

@@ -14,14 +14,20 @@ pub const LINKS_MAX: usize = 6;
 /// Returns the causal path from the finding to one of the faults in `named`, preferring direct
 /// causes and then shorter paths. If `named` is empty, the path holds only the finding's own
 /// record.
-pub(crate) fn of(finding: &Finding, named: &[Named], proposals: &[Proposal]) -> Vec<EventId> {
-    let ways = named.iter().filter_map(|named| {
-        let way = proposals.iter().find(|proposal| proposal.fault == named.fault)?;
-        Some(way)
+pub(crate) fn best_path(
+    finding: &Finding,
+    named: &[Named],
+    proposals: &[Proposal],
+) -> Vec<EventId> {
+    let candidates = named.iter().filter_map(|named| {
+        let candidate = proposals.iter().find(|proposal| proposal.fault == named.fault)?;
+        Some(candidate)
     });
-    let plainest = ways.min_by_key(|way| (Reverse(way.strength), way.path.len(), way.fault));
-    if let Some(way) = plainest {
-        let mut path = way.path.clone();
+    let best = candidates.min_by_key(|candidate| {
+        (Reverse(candidate.strength), candidate.path.len(), candidate.fault)
+    });
+    if let Some(candidate) = best {
+        let mut path = candidate.path.clone();
         if path.first() != Some(&finding.event) {
             path.insert(0, finding.event);
             if path.len() > LINKS_MAX {

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use crate::cli::files;
 use crate::cli::output::progress::progress;
 use crate::cli::output::text_layout::fit;
-use crate::cli::{BAD_INPUT, NOT_AS_EXPECTED, Result, print_error, run_argument, say};
+use crate::cli::{BAD_INPUT, NOT_AS_EXPECTED, Result, print, print_error, run_argument};
 use crate::lab::parse::FILE_BYTES_MAX;
 use crate::lab::run_source::{is_incident, is_lesson, is_talk};
 use crate::lab::scenario::builtin;
@@ -64,8 +64,10 @@ fn check_file(name: &str, bytes: &[u8], seed: u64) -> Result<u8> {
     let found = decode(name, bytes).map_err(|report| vec![report]);
     let found = found.and_then(|text| {
         if is_incident(&text) {
-            let misses =
-                incidents::read(name, &text).map_err(|report| vec![report])?.real_day().misses();
+            let misses = incidents::read(name, &text)
+                .map_err(|report| vec![report])?
+                .actual_run()
+                .source_mismatches();
             let messages = misses.iter().map(|miss| miss.message.clone()).collect();
             misses.into_iter().for_each(|miss| print_error(&miss.report(name, &text)));
             return Ok(messages);
@@ -93,11 +95,11 @@ fn check_file(name: &str, bytes: &[u8], seed: u64) -> Result<u8> {
     });
     match found {
         Ok(unmet) if unmet.is_empty() => {
-            say(format_args!("{name}: ok\n"))?;
+            print(format_args!("{name}: ok\n"))?;
             Ok(0)
         }
         Ok(unmet) => {
-            say(fit(&format!("{name}: not met: {}", unmet.join(", ")), 2))?;
+            print(fit(&format!("{name}: not met: {}", unmet.join(", ")), 2))?;
             Ok(NOT_AS_EXPECTED)
         }
         Err(reports) => {
@@ -124,6 +126,6 @@ fn unmet(
     let verdicts = trial.panel().verdicts(until);
     let unmet = scenario.expect.iter().enumerate().filter(|(_, one)| !one.is_met(&verdicts));
     let unmet = unmet.map(|(index, one)| spellings.expect(index, one));
-    let otherwise = what_if.iter().filter(|what_if| !what_if.is_met(seed));
-    unmet.chain(missed).chain(otherwise.map(|one| spellings.what_if(one))).collect()
+    let unmet_what_ifs = what_if.iter().filter(|what_if| !what_if.is_met(seed));
+    unmet.chain(missed).chain(unmet_what_ifs.map(|one| spellings.what_if(one))).collect()
 }

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use clap::CommandFactory;
 use clap_complete::Shell;
 
-use crate::cli::{Cli, Result, say};
+use crate::cli::{Cli, Result, print};
 
 /// The arguments of `completions`.
 #[derive(Debug, clap::Args)]
@@ -18,6 +18,6 @@ pub struct Args {
 pub fn run(args: &Args) -> Result<ExitCode> {
     let mut script = Vec::new();
     clap_complete::generate(args.shell, &mut Cli::command(), "faultlab", &mut script);
-    say(String::from_utf8_lossy(&script))?;
+    print(String::from_utf8_lossy(&script))?;
     Ok(ExitCode::SUCCESS)
 }

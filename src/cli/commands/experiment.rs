@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use crate::cli::output::text_layout::{WIDTH, count, hanging, paragraph, thousands};
-use crate::cli::{Result, print_json_line, run_argument, say};
+use crate::cli::{Result, print, print_json_line, run_argument};
 use crate::experiments;
 use crate::experiments::studies::incident_what_ifs;
 use crate::experiments::support::parameter::parameter_title;
@@ -47,7 +47,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     if args.json {
         print_json_line(&outcome)?;
     } else {
-        say(as_text(experiment.title, &outcome))?;
+        print(as_text(experiment.title, &outcome))?;
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -67,7 +67,7 @@ fn of_incident(incident: &'static Incident, args: &Args) -> Result<ExitCode> {
     if args.json {
         print_json_line(&outcome)?;
     } else {
-        say(crate::cli::output::incident::experiment(incident, &outcome))?;
+        print(crate::cli::output::incident::experiment(incident, &outcome))?;
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -88,7 +88,7 @@ fn as_text(title: &str, outcome: &Outcome) -> String {
 
 /// Returns the standard term to print for a column or value that has a non-standard name in the
 /// JSON output, or `None` if the name is fine as it is.
-fn standard(name: &str) -> Option<&'static str> {
+fn standard_term(name: &str) -> Option<&'static str> {
     Some(match name {
         "calls" => "requests",
         "answers" => "responses",
@@ -124,11 +124,13 @@ fn tables(rows: &[Row]) -> String {
     let table = |columns: &[&'static str]| {
         let cell = |row: &Row, name: &'static str| {
             let cell = match row.get(name) {
-                Some(Cell::Text(text)) => Cell::Text(standard(text).unwrap_or(text).to_owned()),
+                Some(Cell::Text(text)) => {
+                    Cell::Text(standard_term(text).unwrap_or(text).to_owned())
+                }
                 Some(number) => Cell::Text(with_separators(number)),
                 None => Cell::Unknown,
             };
-            (standard(name).unwrap_or_else(|| parameter_title(name)), cell)
+            (standard_term(name).unwrap_or_else(|| parameter_title(name)), cell)
         };
         let row = |row| Row(columns.iter().map(|name| cell(row, name)).collect());
         format!("\n{}", in_columns(&rows.iter().map(row).collect::<Vec<_>>()))

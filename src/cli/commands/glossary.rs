@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use serde_json::{Value, json};
 
-use crate::cli::{CliError, Result, print_json_line, say};
+use crate::cli::{CliError, Result, print, print_json_line};
 use crate::lab::parse::diagnostics::{did_you_mean, one_of};
 use crate::lessons::glossary;
 use crate::lessons::glossary::{See, Term};
@@ -52,14 +52,14 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode> {
                 &json!({ "terms": terms.into_iter().map(as_json).collect::<Vec<_>>() }),
             )?;
         }
-        Some(term) => say(as_text(term))?,
-        None if args.markdown => say(markdown())?,
+        Some(term) => print(as_text(term))?,
+        None if args.markdown => print(markdown())?,
         None => {
             let sections = glossary::sections().iter().map(|section| {
                 let terms: Vec<String> = section.terms.iter().map(as_text).collect();
                 format!("{}\n\n{}", section.title.to_uppercase(), terms.join("\n"))
             });
-            say(sections.collect::<Vec<_>>().join("\n"))?;
+            print(sections.collect::<Vec<_>>().join("\n"))?;
         }
     }
     Ok(ExitCode::SUCCESS)

@@ -13,7 +13,7 @@ use crate::cli::homework_import::{self, Entry};
 use crate::cli::output::control_characters::single_line;
 use crate::cli::output::progress::progress;
 use crate::cli::output::text_layout::{WIDTH, hanging, list};
-use crate::cli::{CliError, NOT_AS_EXPECTED, Result, print_error, say};
+use crate::cli::{CliError, NOT_AS_EXPECTED, Result, print, print_error};
 use crate::lab::replay::{ReplayError, token};
 use crate::lab::scenario::Scenario;
 use crate::lab::{Replay, RunCommand};
@@ -51,7 +51,7 @@ enum Solved {
 }
 
 impl Solved {
-    const fn word(self) -> &'static str {
+    const fn as_str(self) -> &'static str {
         match self {
             Solved::Yes => "yes",
             Solved::No => "no",
@@ -94,7 +94,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
         print_error(&format_args!("note: {note}"));
     }
     let rows = grade_all(&submissions.entries, homework);
-    say(if args.csv { csv(&rows)? } else { table(&rows) })?;
+    print(if args.csv { csv(&rows)? } else { table(&rows) })?;
     let is_solved = rows.iter().all(|row| row.solved == Solved::Yes);
     Ok(ExitCode::from(if is_solved { 0 } else { NOT_AS_EXPECTED }))
 }
@@ -158,7 +158,8 @@ fn grade<'a>(
             (Solved::Yes, "The run solves the exercise.".to_owned())
         }
         Some(Ok(Marked { broke, .. })) => {
-            let names: Vec<&str> = broke.iter().map(|id| display_names::of(id).guarantee).collect();
+            let names: Vec<&str> =
+                broke.iter().map(|id| display_names::for_property(id).guarantee).collect();
             let violated = list(&names, "and");
             (Solved::Yes, format!("The run solves the exercise. It violates {violated}."))
         }
@@ -177,7 +178,7 @@ impl Row<'_> {
         let marked = self.marked.as_ref();
         let faults = marked.map(|marked| marked.faults.to_string()).unwrap_or_default();
         let how = marked.map(|marked| marked.how.join("; ")).unwrap_or_default();
-        [&self.entry.name, self.solved.word(), &faults, &how, &self.sentences.join(" ")]
+        [&self.entry.name, self.solved.as_str(), &faults, &how, &self.sentences.join(" ")]
             .map(printable)
     }
 }

@@ -7,7 +7,7 @@ use super::present;
 use crate::cli::files;
 use crate::cli::output::handout::{Handout, screen_file};
 use crate::cli::output::markdown;
-use crate::cli::{Result, print_error, say};
+use crate::cli::{Result, print, print_error};
 use crate::talks::Phase;
 use crate::tui::app::talk_rehearsal::Pace;
 use crate::tui::app::{talk_diagram, talk_rehearsal};
@@ -74,7 +74,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
         if args.html { markdown::to_html(&talk.title, sheet) } else { sheet.to_owned() }
     };
     let Some(folder) = &args.pictures else {
-        say(render(&sheets[0].1))?;
+        print(render(&sheets[0].1))?;
         return Ok(ExitCode::SUCCESS);
     };
     files::write_out(&folder.join(DIAGRAM_FILE), &picture)?;
@@ -85,7 +85,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     for (name, sheet) in &sheets {
         files::write_out(&path(name), &render(sheet))?;
     }
-    say(format_args!("{}\n", path(sheets[0].0).display()))?;
+    print(format_args!("{}\n", path(sheets[0].0).display()))?;
     if let [_, (questions, _), (answers, _)] = sheets[..] {
         let [questions, answers] = [questions, answers].map(path);
         let (questions, answers) = (questions.display(), answers.display());

@@ -23,7 +23,7 @@ pub struct Args {
 
 /// Resolves the arguments to the run that the lab opens.
 pub fn start(args: &Args) -> Result<Start> {
-    match launch_tui::started(&args.what, args.seed, &args.set)? {
+    match launch_tui::resolve_start(&args.what, args.seed, &args.set)? {
         Start::Replay { .. } | Start::Reopened { .. } => Err(CliError::from(
             "expected a scenario, found a replay; use `faultlab replay`".to_owned(),
         )),

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use serde_json::json;
 
 use crate::cli::output::text_layout::{capitalised, definitions, fit, paragraph};
-use crate::cli::{NOT_AS_EXPECTED, Result, print_json_line, run_argument, say};
+use crate::cli::{NOT_AS_EXPECTED, Result, print, print_json_line, run_argument};
 use crate::experiments::Trials;
 use crate::experiments::failure_lattice::{ARROWS, BOUNDS, Claim, Proved};
 
@@ -32,13 +32,13 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     for arrow in ARROWS {
         proved.push(arrow.prove(&trials)?);
     }
-    let borne_out = proved.iter().all(|one| one.holds);
+    let all_confirmed = proved.iter().all(|one| one.holds);
     if args.json {
         print_json_line(&json!({ "arrows": proved, "bounds": BOUNDS }))?;
     } else {
-        say(format_args!("{HIERARCHY}{}{}", claims(&proved), bounds()))?;
+        print(format_args!("{HIERARCHY}{}{}", claims(&proved), bounds()))?;
     }
-    Ok(if borne_out { ExitCode::SUCCESS } else { ExitCode::from(NOT_AS_EXPECTED) })
+    Ok(if all_confirmed { ExitCode::SUCCESS } else { ExitCode::from(NOT_AS_EXPECTED) })
 }
 
 const HIERARCHY: &str = "\

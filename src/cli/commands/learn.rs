@@ -50,15 +50,15 @@ pub fn start(args: &Args, own: &mut Vec<PathBuf>) -> Result<Start> {
     let Some(wanted) = args.lesson.as_deref() else { return Ok(Start::Home) };
     let numbered = wanted.parse::<usize>().ok().filter(|_| !is_file(wanted));
     let numbered = numbered.and_then(|number| LESSONS[..COURSE].get(number.checked_sub(1)?));
-    let mine: Vec<(String, String)> = read_own(own)
+    let user_lessons: Vec<(String, String)> = read_own(own)
         .into_iter()
         .map(|lesson| (stem(Path::new(&lesson.name)), lesson.name))
         .collect();
-    let names = mine.iter().map(|(stem, _)| stem.as_str());
+    let names = user_lessons.iter().map(|(stem, _)| stem.as_str());
     let names = names.chain(LESSONS.iter().map(|(name, _)| *name));
     let named = name_lookup::find(wanted, names.clone()).filter(|_| !is_file(wanted));
     let file = match named.or(numbered.map(|(name, _)| *name)) {
-        Some(name) => match mine.iter().find(|(stem, _)| stem == name) {
+        Some(name) => match user_lessons.iter().find(|(stem, _)| stem == name) {
             Some((_, file)) => PathBuf::from(file),
             None => return Ok(Start::Lesson(name.to_owned())),
         },
@@ -81,9 +81,9 @@ pub fn start(args: &Args, own: &mut Vec<PathBuf>) -> Result<Start> {
 }
 
 /// Reads user-written lessons from the given files and directories.
-pub fn read_own(places: &[PathBuf]) -> Vec<OwnLesson> {
+pub fn read_own(paths: &[PathBuf]) -> Vec<OwnLesson> {
     let mut lessons: Vec<OwnLesson> = Vec::new();
-    for place in places {
+    for place in paths {
         let listed = files::by_name(place, EXTENSION);
         let in_folder = listed.is_ok();
         // Read only regular files. Lessons are read again when they are reloaded, and reading a

@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use crate::cli::run_argument::RunSource;
-use crate::cli::{CliError, Result, event_limit, run_argument, say, web_url};
+use crate::cli::{CliError, Result, event_limit, print, run_argument, web_url};
 use crate::lab::run_source::is_lesson;
 use crate::lab::{Replay, Session};
 use crate::lessons::LESSONS;
@@ -30,7 +30,7 @@ pub struct Args {
 pub fn run(args: &Args) -> Result<ExitCode> {
     let page = web_url::find(args.page.as_deref())?;
     for what in &args.what {
-        say(format_args!("{page}#{}\n", fragment(what, args)?))?;
+        print(format_args!("{page}#{}\n", fragment(what, args)?))?;
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -64,8 +64,8 @@ fn fragment(what: &str, args: &Args) -> Result<String> {
         }
         RunSource::Scenario(name, described) => (name, described),
     };
-    let comes_along = RunSource::find(&name, false).is_some() && !run_argument::is_file(what);
-    if comes_along && args.at.is_none() && args.seed.is_none() {
+    let is_builtin = RunSource::find(&name, false).is_some() && !run_argument::is_file(what);
+    if is_builtin && args.at.is_none() && args.seed.is_none() {
         return Ok(name);
     }
     let until = Instant(described.scenario.until.0);

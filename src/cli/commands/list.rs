@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use serde_json::{Value, json};
 
 use crate::cli::output::text_layout::{definitions, hanging};
-use crate::cli::{Result, print_json_line, say};
+use crate::cli::{Result, print, print_json_line};
 use crate::experiments;
 use crate::experiments::support::parameter::parameter_title;
 use crate::faults::{CATALOGUE_CAPTION, FAULTS};
@@ -23,12 +23,12 @@ pub struct Args {
 }
 
 /// One list entry: its name, its description and its full JSON form.
-struct Line {
+struct ListItem {
     name: String,
-    says: String,
+    description: String,
     /// Nested items, such as an experiment's parameters, as pairs of name and description.
-    parts: Vec<(String, String)>,
-    all: Value,
+    children: Vec<(String, String)>,
+    json: Value,
 }
 
 /// Lists the experiments with their parameters.
@@ -39,18 +39,18 @@ pub fn experiments(args: Args) -> Result<ExitCode> {
             let expected = p.kind.expected();
             json!({"name": p.name, "about": p.about, "default": p.default, "expected": expected})
         };
-        let says = experiment.title.to_owned();
+        let description = experiment.title.to_owned();
         let part = |p: &experiments::Parameter| {
             (parameter_title(p.name).to_owned(), format!("{} [default: {}]", p.about, p.default))
         };
-        let parts = experiment.parameters.iter().map(part).collect();
-        let all = json!({
+        let children = experiment.parameters.iter().map(part).collect();
+        let json = json!({
             "name": experiment.name,
             "title": experiment.title,
             "trials": experiment.trials,
             "parameters": parameters.map(of_parameter).collect::<Vec<_>>(),
         });
-        Line { name: experiment.name.to_owned(), says, parts, all }
+        ListItem { name: experiment.name.to_owned(), description, children, json }
     });
     list("experiments", lines.collect(), args)
 }
@@ -60,9 +60,9 @@ pub fn lessons(args: Args) -> Result<ExitCode> {
     let mut lines = Vec::new();
     for (name, text) in LESSONS {
         let lesson = read_lesson(name, text)?;
-        let says = lesson.title.clone();
-        let all = json!({ "name": name, "title": lesson.title, "minutes": lesson.minutes });
-        lines.push(Line { name: (*name).to_owned(), says, parts: Vec::new(), all });
+        let description = lesson.title.clone();
+        let json = json!({ "name": name, "title": lesson.title, "minutes": lesson.minutes });
+        lines.push(ListItem { name: (*name).to_owned(), description, children: Vec::new(), json });
     }
     list("lessons", lines, args)
 }
@@ -70,11 +70,11 @@ pub fn lessons(args: Args) -> Result<ExitCode> {
 /// Lists the failure classes with their variants.
 pub fn faults(args: Args) -> Result<ExitCode> {
     if !args.json {
-        say(format_args!("{CATALOGUE_CAPTION}\nEach variant is listed with its two keys.\n\n"))?;
+        print(format_args!("{CATALOGUE_CAPTION}\nEach variant is listed with its two keys.\n\n"))?;
     }
     let lines = FAULTS.iter().map(|class| {
-        let says = class.summary.to_owned();
-        let parts = class.variants.iter().map(|variant| {
+        let description = class.summary.to_owned();
+        let children = class.variants.iter().map(|variant| {
             let keys = format!("{} {}  {}", class.digit, variant.letter, variant.title());
             (keys, variant.summary.to_owned())
         });
@@ -90,7 +90,7 @@ pub fn faults(args: Args) -> Result<ExitCode> {
                 "source": variant.source,
             })
         });
-        let all = json!({
+        let json = json!({
             "name": class.name,
             "digit": class.digit,
             "summary": class.summary,
@@ -102,7 +102,7 @@ pub fn faults(args: Args) -> Result<ExitCode> {
             }
             _ => class.title().to_owned(),
         };
-        Line { name, says, parts: parts.collect(), all }
+        ListItem { name, description, children: children.collect(), json }
     });
     list("faults", lines.collect(), args)
 }
@@ -112,23 +112,32 @@ pub fn scenarios(args: Args) -> Result<ExitCode> {
     let mut lines = Vec::new();
     for (name, text) in builtin::SCENARIOS {
         let title = read_scenario(name, text)?.title;
-        let all = json!({ "name": name, "title": title });
-        lines.push(Line { name: (*name).to_owned(), says: title, parts: Vec::new(), all });
+        let json = json!({ "name": name, "title": title });
+        lines.push(ListItem {
+            name: (*name).to_owned(),
+            description: title,
+            children: Vec::new(),
+            json,
+        });
     }
     list("scenarios", lines, args)
 }
 
-fn list(what: &str, lines: Vec<Line>, args: Args) -> Result<ExitCode> {
+fn list(what: &str, lines: Vec<ListItem>, args: Args) -> Result<ExitCode> {
     if args.json {
-        let all: Vec<Value> = lines.into_iter().map(|line| line.all).collect();
+        let all: Vec<Value> = lines.into_iter().map(|line| line.json).collect();
         print_json_line(&json!({ what: all }))?;
     } else {
         let width = lines.iter().map(|line| line.name.chars().count()).max().unwrap_or_default();
-        let nested = lines.iter().any(|line| !line.parts.is_empty());
-        for (place, Line { name, says, parts, .. }) in lines.iter().enumerate() {
-            let gap = if nested && place > 0 { "\n" } else { "" };
+        let nested = lines.iter().any(|line| !line.children.is_empty());
+        for (index, ListItem { name, description, children, .. }) in lines.iter().enumerate() {
+            let gap = if nested && index > 0 { "\n" } else { "" };
             let name = if nested { format!("{name}: ") } else { format!("{name:width$}  ") };
-            say(format_args!("{gap}{}{}", hanging(&name, says), definitions(2, parts)))?;
+            print(format_args!(
+                "{gap}{}{}",
+                hanging(&name, description),
+                definitions(2, children)
+            ))?;
         }
     }
     Ok(ExitCode::SUCCESS)

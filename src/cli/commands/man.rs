@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use clap::CommandFactory;
 use clap_mangen::Man;
 
-use crate::cli::{Cli, CliError, Result, help_epilogue, say};
+use crate::cli::{Cli, CliError, Result, help_epilogue, print};
 
 /// The arguments of `man`.
 #[derive(Debug, clap::Args)]
@@ -32,6 +32,6 @@ pub fn run(args: &Args) -> Result<ExitCode> {
             Man::new(command).render(&mut page)?;
         }
     }
-    say(String::from_utf8_lossy(&page))?;
+    print(String::from_utf8_lossy(&page))?;
     Ok(ExitCode::SUCCESS)
 }

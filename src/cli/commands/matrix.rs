@@ -8,7 +8,7 @@ use serde_json::json;
 
 use crate::cli::output::progress::progress;
 use crate::cli::output::text_layout::{count, fit};
-use crate::cli::{NOT_AS_EXPECTED, Result, print_json_line, run_argument, say};
+use crate::cli::{NOT_AS_EXPECTED, Result, print, print_json_line, run_argument};
 use crate::experiments::Trials;
 use crate::experiments::matrix::table::{Line, in_words};
 use crate::experiments::matrix::{Cell, Demand, cells, compute};
@@ -77,7 +77,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     } else {
         let listed = lines.iter().filter(|line| args.verbose || !line.is_right());
         let details = fit(&in_words(&listed.cloned().collect::<Vec<_>>()), 4);
-        say(format_args!(
+        print(format_args!(
             "{}{details}\n{}\n",
             grid(&lines),
             total(lines.len(), args.seeds, wrong)
@@ -93,8 +93,8 @@ fn grid(lines: &[Line]) -> String {
         protocols.filter(|name| lines.iter().any(|line| line.protocol == *name)).collect();
     let width = protocols.iter().map(|name| name.len()).max().unwrap_or(0);
     let mut text = format!("{CATALOGUE_CAPTION}\n\n");
-    for (place, class) in FAULTS.iter().enumerate() {
-        let _ = writeln!(text, "{:width$}  {}{}", "", "│   ".repeat(place), class.title());
+    for (index, class) in FAULTS.iter().enumerate() {
+        let _ = writeln!(text, "{:width$}  {}{}", "", "│   ".repeat(index), class.title());
     }
     for protocol in protocols {
         let marks = FAULTS.map(|class| {

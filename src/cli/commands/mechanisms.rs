@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use serde_json::{Value, json};
 
 use crate::cli::output::text_layout::{definitions, hanging};
-use crate::cli::{CliError, Result, print_json_line, say};
+use crate::cli::{CliError, Result, print, print_json_line};
 use crate::lab::parse::diagnostics::same_name;
 use crate::lab::parse::name_lookup;
 use crate::lab::read_scenario;
@@ -63,9 +63,9 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     let switches = Switches::of_protocols()?;
     if args.verbose || !args.name.is_empty() {
         let pages: Vec<String> = chosen.into_iter().map(|one| page(one, &switches)).collect();
-        say(pages.join("\n"))?;
+        print(pages.join("\n"))?;
     } else {
-        say(list(&switches))?;
+        print(list(&switches))?;
     }
     Ok(ExitCode::SUCCESS)
 }

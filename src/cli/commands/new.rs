@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use crate::cli::files;
-use crate::cli::{CliError, Result, say};
+use crate::cli::{CliError, Result, print};
 use crate::lab::incidents;
 use crate::lab::scenario::builtin;
 use crate::{lessons, talks};
@@ -48,6 +48,6 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     }
     files::write_out(&file, text)?;
     let shown = file.display();
-    say(format_args!("Created {shown}\n{how} {shown}\n"))?;
+    print(format_args!("Created {shown}\n{how} {shown}\n"))?;
     Ok(ExitCode::SUCCESS)
 }

@@ -8,7 +8,7 @@ use crate::cli::files;
 use crate::cli::files::Kept as Read;
 use crate::cli::output::text_layout::{count, fit, hanging, paragraph};
 use crate::cli::run_argument::is_file;
-use crate::cli::{CliError, NOT_AS_EXPECTED, Result, launch_tui, say};
+use crate::cli::{CliError, NOT_AS_EXPECTED, Result, launch_tui, print};
 use crate::lab::parse::{FILE_BYTES_MAX, name_lookup};
 use crate::lab::replay::token;
 use crate::lab::run_source::{is_incident, is_lesson};
@@ -104,7 +104,7 @@ fn list() -> Result<ExitCode> {
     for (name, text) in TALKS {
         let talk = read_talk(name, text)?;
         let title = format!("{} ({} minutes)", talk.title, minutes(talk.takes()));
-        say(hanging(&format!("{name:<14} "), &title))?;
+        print(hanging(&format!("{name:<14} "), &title))?;
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -116,8 +116,8 @@ fn start(wanted: &str) -> Result<Start> {
     let _ = asked();
     let mut show = Presenter::new(name, talk);
     let is_recent = |kept: &Kept| now().saturating_sub(kept.reached) < RESUMED_WITHIN;
-    let broke_off = |kept: &Kept| kept.talk == show.name && !kept.is_over && is_recent(kept);
-    match kept().filter(broke_off) {
+    let was_interrupted = |kept: &Kept| kept.talk == show.name && !kept.is_over && is_recent(kept);
+    match kept().filter(was_interrupted) {
         Some(kept) => show.resume(&kept),
         None => path().iter().for_each(|path| files::remove(path)),
     }
@@ -187,26 +187,26 @@ pub fn minutes(span: Span) -> String {
 /// Does a dry run of a talk, and prints its outline and any problems.
 fn check(wanted: &str) -> Result<ExitCode> {
     let (name, talk) = talk(wanted)?;
-    let (shown, surprises) = talk_rehearsal::rehearse(&talk, 1);
+    let (shown, problems) = talk_rehearsal::rehearse(&talk, 1);
     let (beats, takes) = (count(talk.beats.len() as u64, "step"), minutes(talk.takes()));
-    say(format_args!("{}{beats}, {takes} minutes\n\n", paragraph(&talk.title)))?;
+    print(format_args!("{}{beats}, {takes} minutes\n\n", paragraph(&talk.title)))?;
     let mut begins = Span::ZERO;
     for (beat, k) in talk.beats.iter().zip(0..) {
         let stands = shown.iter().find(|s| s.stop.beat == k && s.stop.phase == Phase::Stands);
         let verdict = stands.map_or("", |shown| &shown.verdict);
         let (at, asks) = (minutes(begins), beat.asks.as_ref().map(|asks| &asks.question));
-        say(format_args!("{at:>6}  {verdict:<12}  {}\n", beat.name))?;
+        print(format_args!("{at:>6}  {verdict:<12}  {}\n", beat.name))?;
         for text in asks.into_iter().chain([&beat.says]) {
-            say(hanging(&" ".repeat(8), text))?;
+            print(hanging(&" ".repeat(8), text))?;
         }
         begins = begins + beat.takes;
     }
-    if surprises.is_empty() {
-        say(format_args!("\n{name}: no problems found\n"))?;
+    if problems.is_empty() {
+        print(format_args!("\n{name}: no problems found\n"))?;
         return Ok(ExitCode::SUCCESS);
     }
-    for surprise in surprises {
-        say(format_args!("\n{}", fit(&format!("{name}: {surprise}"), 2)))?;
+    for problem in problems {
+        print(format_args!("\n{}", fit(&format!("{name}: {problem}"), 2)))?;
     }
     Ok(ExitCode::from(NOT_AS_EXPECTED))
 }

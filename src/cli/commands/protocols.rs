@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use serde_json::{Value, json};
 
 use crate::cli::output::text_layout::{capitalised, definitions, fit, hanging, paragraph};
-use crate::cli::{Result, print_json_line, say};
+use crate::cli::{Result, print, print_json_line};
 use crate::experiments::matrix::cells;
 use crate::lab::parse::name_lookup;
 use crate::lab::scenario::Expectation;
@@ -33,27 +33,27 @@ pub struct Args {
 pub fn run(args: &Args) -> Result<ExitCode> {
     let Some(name) = &args.name else { return list(args.json) };
     let entry = name_lookup::protocol(name)?;
-    let page = Page::of(entry)?;
+    let page = ProtocolDescription::of(entry)?;
     if args.json {
         print_json_line(&page.to_json())?;
     } else {
-        say(page.in_words())?;
+        print(page.to_text())?;
     }
     Ok(ExitCode::SUCCESS)
 }
 
 fn list(as_json: bool) -> Result<ExitCode> {
     if as_json {
-        let all: Vec<Value> = PROTOCOLS.iter().copied().map(in_brief).collect();
+        let all: Vec<Value> = PROTOCOLS.iter().copied().map(summary_json).collect();
         print_json_line(&json!({ "protocols": all }))?;
         return Ok(ExitCode::SUCCESS);
     }
     let rows: Vec<_> = PROTOCOLS.iter().map(|entry| (entry.name, entry.title)).collect();
-    say(definitions(0, &rows))?;
+    print(definitions(0, &rows))?;
     Ok(ExitCode::SUCCESS)
 }
 
-fn in_brief(entry: &Entry) -> Value {
+fn summary_json(entry: &Entry) -> Value {
     json!({
         "name": entry.name,
         "also": entry.also,
@@ -65,18 +65,18 @@ fn in_brief(entry: &Entry) -> Value {
 }
 
 /// The full description of one protocol.
-struct Page {
+struct ProtocolDescription {
     entry: &'static Entry,
     settings: ProtocolSpec,
     /// The protocol's entries in `faultlab matrix`: ID, failure class, scenario name and title.
     cells: Vec<(String, String, String, String)>,
 }
 
-impl Page {
-    fn of(entry: &'static Entry) -> Result<Page> {
+impl ProtocolDescription {
+    fn of(entry: &'static Entry) -> Result<ProtocolDescription> {
         let cells = cells()?.into_iter().filter(|cell| cell.protocol == entry.name);
         let cells = cells.map(|cell| (cell.id, cell.class, cell.name, cell.scenario.title));
-        Ok(Page { entry, settings: (entry.make)(), cells: cells.collect() })
+        Ok(ProtocolDescription { entry, settings: (entry.make)(), cells: cells.collect() })
     }
 
     fn settings(&self) -> String {
@@ -86,10 +86,10 @@ impl Page {
     fn to_json(&self) -> Value {
         let entry = self.entry;
         let messages = entry.messages.iter().map(|kind| {
-            let nature = word(kind.nature);
+            let nature = message_class_name(kind.nature);
             json!({"name": kind.name, "glyph": kind.glyph, "nature": nature, "fields": kind.fields})
         });
-        let judged = judged(entry).map(|kind| {
+        let judged = checked_properties(entry).map(|kind| {
             let (property, says) = (kind.property, kind.says);
             let (broken, needs) = (Expectation::broken(kind.grade), oracles::needs(property));
             json!({ "property": property, "broken": broken, "needs": needs, "says": says })
@@ -99,7 +99,7 @@ impl Page {
         let cells = self.cells.iter().map(|(id, class, scenario, title)| {
             json!({ "id": id, "class": class, "scenario": scenario, "title": title })
         });
-        let mut page = in_brief(entry);
+        let mut page = summary_json(entry);
         page["nodes"] = json!([entry.nodes.start(), entry.nodes.end()]);
         page["settings"] = json!(self.settings());
         let further = self.settings.further().iter();
@@ -112,7 +112,7 @@ impl Page {
         page
     }
 
-    fn in_words(&self) -> String {
+    fn to_text(&self) -> String {
         let entry = self.entry;
         let mut text = hanging(&format!("{}: ", entry.display_name()), entry.title);
         let _ = writeln!(text, "\n{}", paragraph(entry.how_it_works()));
@@ -131,7 +131,7 @@ impl Page {
         );
         text += &self.properties();
         let messages = entry.messages.iter().map(|kind| {
-            let (class, fields) = (word(kind.nature), kind.fields.join(", "));
+            let (class, fields) = (message_class_name(kind.nature), kind.fields.join(", "));
             (message_title(kind), format!("{class:7}  `{}({fields})`", kind.name))
         });
         let messages = definitions(2, &messages.collect::<Vec<_>>());
@@ -165,7 +165,8 @@ impl Page {
                 "Internal errors, each with the condition it breaks (`expect` as Seen or NotSeen)",
             ),
         ] {
-            let kinds = judged(self.entry).map(|kind| (kind, display_names::of(kind.property)));
+            let kinds = checked_properties(self.entry)
+                .map(|kind| (kind, display_names::for_property(kind.property)));
             let rows =
                 kinds.filter(|(_, names)| names.category() == category).map(|(kind, names)| {
                     let needs = oracles::needs(kind.property)
@@ -194,7 +195,7 @@ impl Page {
 const LIE_KINDS: [&str; 3] = ["Contrary", "Value", "Denial"];
 
 /// Lists the properties that a scenario of this protocol can use in `expect`.
-fn judged(entry: &Entry) -> impl Iterator<Item = &'static Kind> {
+fn checked_properties(entry: &Entry) -> impl Iterator<Item = &'static Kind> {
     let properties = entry.judged.iter().chain(OF_LOAD).chain(&OF_MONITORS);
     let mut seen = BTreeSet::new();
     properties.filter_map(|id| oracles::find(id)).filter(move |kind| seen.insert(kind.property))
@@ -208,7 +209,7 @@ fn message_title(kind: &'static MessageKind) -> String {
     capitalised(if one == other { &one } else { kind.name })
 }
 
-const fn word(class: MessageClass) -> &'static str {
+const fn message_class_name(class: MessageClass) -> &'static str {
     match class {
         MessageClass::Request => "request",
         MessageClass::Reply => "reply",

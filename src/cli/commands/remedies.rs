@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use serde_json::{Value, json};
 
 use crate::cli::output::text_layout::{count, hanging, paragraph, thousands};
-use crate::cli::{Result, print_json_line, run_argument, say};
+use crate::cli::{Result, print, print_json_line, run_argument};
 use crate::experiments::Trials;
 use crate::experiments::remedies::{Comparison, Difference, Line, Metric, Played, Runs, Trend};
 use crate::faults::{CATALOGUE_CAPTION, FAULTS};
@@ -48,7 +48,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     } else {
         let (name, seeds) = (protocol.display_name(), count(args.seeds, "seed"));
         let title = format!("Effect of each mechanism on {name}, {seeds} per failure class\n");
-        say(title + &results.text())?;
+        print(title + &results.text())?;
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -96,10 +96,10 @@ impl Results {
             text += &self.class(class, width);
         }
         let _ = writeln!(text, "\nCost without faults\n  {:width$}  events  mean latency", "");
-        for (place, line) in self.lines.iter().enumerate() {
+        for (index, line) in self.lines.iter().enumerate() {
             let Line { events_percent, time_percent, .. } = line;
             let mechanism = switch_title(line.switch);
-            let cost = if self.runs.has_cost(&self.played, place) {
+            let cost = if self.runs.has_cost(&self.played, index) {
                 format!("{events_percent:>+5}%  {time_percent:>+11}%")
             } else {
                 "not tested (applies only to the overload runs)".to_owned()

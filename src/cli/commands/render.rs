@@ -61,10 +61,11 @@ pub fn run(args: &Args) -> Result<ExitCode> {
         let names = names.join(", ");
         CliError::from(format!("--theme: found `{}`, expected one of {names}", args.theme))
     })?;
-    let (given, incident) = run_argument::with_incident(&args.what)?;
-    let (seed, at) = (given.seed(args.seed, incident), args.at.resolve(incident)?);
-    let run::Played { session, cut_short, .. } = run::play(given.set(&args.set)?, seed, Some(at))?;
-    if let Some(message) = cut_short {
+    let (source, incident) = run_argument::with_incident(&args.what)?;
+    let (seed, at) = (source.seed(args.seed, incident), args.at.resolve(incident)?);
+    let run::FinishedRun { session, limit_error, .. } =
+        run::play(source.set(&args.set)?, seed, Some(at))?;
+    if let Some(message) = limit_error {
         return Err(CliError::from(message));
     }
     let is_overview = !args.panes && !args.space_time;
@@ -85,7 +86,8 @@ pub fn run(args: &Args) -> Result<ExitCode> {
 fn screen(session: &Session, theme: &Theme, args: &Args) -> Buffer {
     let (width, height) = args.size;
     let (scene, active, faults) = (session.scene(), session.active_findings(), session.faults());
-    let chains: Vec<_> = analyse_run::chains(session).into_iter().map(|told| told.chain).collect();
+    let chains: Vec<_> =
+        analyse_run::chains(session).into_iter().map(|explained| explained.chain).collect();
     let run =
         RunView { session, scene: &scene, standing: &active, faults: &faults, chains: &chains };
     let mut buffer = Buffer::empty(Rect::new(0, 0, width, height));
@@ -106,14 +108,14 @@ fn screen(session: &Session, theme: &Theme, args: &Args) -> Buffer {
 /// Parses a size such as `120x36`.
 fn size(text: &str) -> std::result::Result<(u16, u16), String> {
     let (most_wide, most_high) = SIZE_MAX;
-    let wrong = || {
+    let invalid = || {
         format!(
             "`{text}` isn't a size; expected columns and rows such as 120x36, from \
              {WIDTH_MIN}x{HEIGHT_MIN} to {most_wide}x{most_high}"
         )
     };
-    let (width, height) = text.split_once('x').ok_or_else(wrong)?;
+    let (width, height) = text.split_once('x').ok_or_else(invalid)?;
     let width = width.parse().ok().filter(|width| (WIDTH_MIN..=most_wide).contains(width));
     let height = height.parse().ok().filter(|height| (HEIGHT_MIN..=most_high).contains(height));
-    width.zip(height).ok_or_else(wrong)
+    width.zip(height).ok_or_else(invalid)
 }

@@ -16,7 +16,7 @@ pub struct Args {
 
 /// Resolves the argument to the replay or incident to open.
 pub fn start(args: &Args) -> Result<Start> {
-    match launch_tui::started(&args.replay, None, &[])? {
+    match launch_tui::resolve_start(&args.replay, None, &[])? {
         start @ (Start::Replay { .. } | Start::Reopened { .. } | Start::Incident { .. }) => {
             Ok(start)
         }

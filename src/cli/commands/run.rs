@@ -15,8 +15,8 @@ use crate::cli::output::trace_json;
 use crate::cli::report::{Report, Source};
 use crate::cli::run_argument::RunSource;
 use crate::cli::{
-    CliError, NOT_AS_EXPECTED, Result, analyse_run, event_limit, print_error, print_json_line,
-    run_argument, run_seeds, say,
+    CliError, NOT_AS_EXPECTED, Result, analyse_run, event_limit, print, print_error,
+    print_json_line, run_argument, run_seeds,
 };
 use crate::lab::incidents::Incident;
 use crate::lab::replay::MOVES_MAX;
@@ -117,16 +117,22 @@ pub struct Args {
 
 /// Runs the scenario and prints the result.
 pub(crate) fn run(args: &Args) -> Result<ExitCode> {
-    let (given, incident) = run_argument::with_incident(&args.what)?;
-    let (seed, given) = (given.seed(args.seed, incident), given.set(&args.set)?);
-    warn(args, &given);
+    let (run_source, incident) = run_argument::with_incident(&args.what)?;
+    let (seed, run_source) = (run_source.seed(args.seed, incident), run_source.set(&args.set)?);
+    warn(args, &run_source);
     let until = args.until.as_ref().map(|until| until.resolve(incident)).transpose()?;
     if let Some(count) = args.seeds {
-        return run_with_seeds(args, given, (seed.unwrap_or(run_argument::SEED), count), until);
+        return run_with_seeds(
+            args,
+            run_source,
+            (seed.unwrap_or(run_argument::SEED), count),
+            until,
+        );
     }
-    let is_replay = matches!(given, RunSource::Replay(_));
-    let Played { name, session, parted, what_if, cut_short } = play(given, seed, until)?;
-    if let Some(message) = cut_short {
+    let is_replay = matches!(run_source, RunSource::Replay(_));
+    let FinishedRun { name, session, divergence, what_if, limit_error } =
+        play(run_source, seed, until)?;
+    if let Some(message) = limit_error {
         if !args.json {
             print_unfinished(&name, &session)?;
         }
@@ -158,7 +164,7 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode> {
         is_replay,
     };
     if args.json {
-        print_json(args, &source, parted, incident)?;
+        print_json(args, &source, divergence, incident)?;
     } else {
         print_report(args, &source)?;
     }
@@ -184,19 +190,20 @@ fn unmet_slo(session: &Session) -> Vec<Judgement> {
 /// SLO and expectation was met.
 fn run_with_seeds(
     args: &Args,
-    given: RunSource,
+    run_source: RunSource,
     (first, count): (u64, u64),
     until: Option<Instant>,
 ) -> Result<ExitCode> {
-    let RunSource::Scenario(name, mut file) = given else {
+    let RunSource::Scenario(name, mut file) = run_source else {
         let message = "--seeds cannot be used with a replay, which has its own seed".to_owned();
         return Err(CliError::from(message));
     };
     let last = first.checked_add(count - 1).ok_or_else(|| {
         CliError::from(format!("--seeds {count} from --seed {first} passes the largest seed"))
     })?;
-    let mut command = format!("faultlab run {}", shell_word(&args.what));
-    command.extend(args.set.iter().flat_map(|setting| [" --set ".to_owned(), shell_word(setting)]));
+    let mut command = format!("faultlab run {}", shell_quote(&args.what));
+    command
+        .extend(args.set.iter().flat_map(|setting| [" --set ".to_owned(), shell_quote(setting)]));
     if let Some(until) = until {
         command.extend([" --until ".to_owned(), Span(until.0).to_string()]);
         file.what_if.clear();
@@ -208,12 +215,12 @@ fn run_with_seeds(
     let expectations =
         expect.chain(file.what_if.iter().map(|one| spellings.what_if(one))).collect();
     let summary = Summary { name: &name, command, expectations, results: &results };
-    if args.json { print_json_line(&summary.to_json()) } else { say(&summary) }?;
+    if args.json { print_json_line(&summary.to_json()) } else { print(&summary) }?;
     Ok(exit_code(results.iter().all(run_seeds::SeedResult::is_met)))
 }
 
 /// Quotes an argument if a shell would otherwise split or expand it.
-fn shell_word(text: &str) -> String {
+fn shell_quote(text: &str) -> String {
     if text.chars().all(|c| c.is_alphanumeric() || "-_./=:%,".contains(c)) {
         return text.to_owned();
     }
@@ -229,10 +236,11 @@ fn print_json(
     let mut chains = if args.no_explain { Vec::new() } else { analyse_run::chains(session) };
     let remedies = analyse_run::remedies(session, &chains);
     analyse_run::decide(session, &mut chains);
-    let outcome = Outcome::of(name, session, parted, (&chains, remedies.as_ref())).with(what_if);
+    let outcome =
+        Outcome::of(name, session, parted, (&chains, remedies.as_ref())).with_what_ifs(what_if);
     let Some(recorder) = session.service_levels() else { return print_json_line(&outcome) };
     let names = Names::of(session.scenario());
-    print_json_line(&OfSystem {
+    print_json_line(&ServiceGraphJson {
         outcome: &outcome.with_names(&names),
         names: names.iter().map(|(who, name)| (who.to_string(), name.to_owned())).collect(),
         internals: Internals::of(session),
@@ -248,7 +256,7 @@ fn print_report(args: &Args, unexplained: &Source) -> Result<()> {
     let reruns = session.faults().len() as u64 + RERUNS_MIN;
     let is_slow = !args.no_explain && session.position().moves * reruns > QUICK_EVENTS_MAX;
     if is_slow {
-        say(Report::new(unexplained).head())?;
+        print(Report::new(unexplained).head())?;
     }
     let chains = if args.no_explain { Vec::new() } else { analyse_run::chains(session) };
     let remedies = analyse_run::remedies(session, &chains);
@@ -256,7 +264,7 @@ fn print_report(args: &Args, unexplained: &Source) -> Result<()> {
     let report = Report::new(&Source { chains, remedies: remedies.as_ref(), ..*unexplained });
     let head = if is_slow { String::new() } else { report.head() };
     let internals = Internals::of(session);
-    say(format_args!("{head}{report}{internals}\n{}\n", token(session, args.share)))
+    print(format_args!("{head}{report}{internals}\n{}\n", token(session, args.share)))
 }
 
 fn print_incident(incident: &'static Incident, session: &Session, share: bool) -> Result<ExitCode> {
@@ -266,7 +274,7 @@ fn print_incident(incident: &'static Incident, session: &Session, share: bool) -
     let unmet = unmet.map(|one| format!("Expectation not met: {}\n", one.standard_form()));
     let missed = |one: Judgement| format!("SLO not met: {}\n", service_levels::judgement(&one));
     let unmet: Vec<String> = unmet.chain(unmet_slo(session).into_iter().map(missed)).collect();
-    say(format_args!("{report}{}\n{}\n", unmet.concat(), token(session, share)))?;
+    print(format_args!("{report}{}\n{}\n", unmet.concat(), token(session, share)))?;
     Ok(exit_code(unmet.is_empty()))
 }
 
@@ -276,12 +284,12 @@ fn print_unfinished(name: &str, session: &Session) -> Result<()> {
     let source =
         Source { name, session, chains, remedies: None, what_if: &[], spellings, is_replay: false };
     let report = Report::new(&source);
-    say(format_args!("{}{report}\n", report.head()))
+    print(format_args!("{}{report}\n", report.head()))
 }
 
 /// Prints validation warnings for the scenario with the `--set` overrides applied.
-fn warn(args: &Args, given: &RunSource) {
-    let RunSource::Scenario(_, overridden) = given else { return };
+fn warn(args: &Args, run_source: &RunSource) {
+    let RunSource::Scenario(_, overridden) = run_source else { return };
     let text = run_argument::text(&args.what).unwrap_or_default();
     let in_file = read_scenario(&args.what, &text)
         .map(|written| warnings(&written, &text))
@@ -316,7 +324,7 @@ fn token(session: &Session, share: bool) -> String {
 
 /// JSON output for a service graph: the outcome, the service names and the measurements.
 #[derive(Serialize)]
-struct OfSystem<'a> {
+struct ServiceGraphJson<'a> {
     #[serde(flatten)]
     outcome: &'a Outcome,
     names: BTreeMap<String, String>,
@@ -329,25 +337,29 @@ struct OfSystem<'a> {
 }
 
 /// A completed run, with the `what_if` expectations from its file.
-pub(crate) struct Played {
+pub(crate) struct FinishedRun {
     pub name: String,
     pub session: Session,
     /// The point at which a replay diverged from the recorded run, if it did.
-    pub parted: Option<Parted>,
+    pub divergence: Option<Parted>,
     pub what_if: Vec<WhatIf>,
     /// An error message, if the run stopped at the event limit.
-    pub cut_short: Option<String>,
+    pub limit_error: Option<String>,
 }
 
 /// Runs a scenario or replay to its end, or to `until`.
-pub(super) fn play(given: RunSource, seed: Option<u64>, until: Option<Instant>) -> Result<Played> {
-    match given {
+pub(super) fn play(
+    run_source: RunSource,
+    seed: Option<u64>,
+    until: Option<Instant>,
+) -> Result<FinishedRun> {
+    match run_source {
         RunSource::Scenario(name, described) => {
             let ScenarioFile { scenario, what_if } = *described;
             let until = until.unwrap_or(Instant(scenario.until.0));
             let mut session = Session::new(scenario, seed.unwrap_or(run_argument::SEED));
-            let cut_short = event_limit::advance(&mut session, &name, until)?;
-            Ok(Played { name, session, parted: None, what_if, cut_short })
+            let limit_error = event_limit::advance(&mut session, &name, until)?;
+            Ok(FinishedRun { name, session, divergence: None, what_if, limit_error })
         }
         RunSource::Replay(replay) => {
             if seed.is_some() {
@@ -356,13 +368,13 @@ pub(super) fn play(given: RunSource, seed: Option<u64>, until: Option<Instant>) 
                 return Err(CliError::from(message));
             }
             let name = replay.name().unwrap_or("replay").to_owned();
-            let (session, parted) = run_replay(&replay, until)?;
-            if let Some(parted) = parted {
+            let (session, divergence) = run_replay(&replay, until)?;
+            if let Some(divergence) = divergence {
                 // A replay that diverges from the recorded run is still usable, so print a note and
                 // continue.
-                print_error(&format_args!("note: {parted}"));
+                print_error(&format_args!("note: {divergence}"));
             }
-            Ok(Played { name, session, parted, what_if: Vec::new(), cut_short: None })
+            Ok(FinishedRun { name, session, divergence, what_if: Vec::new(), limit_error: None })
         }
     }
 }

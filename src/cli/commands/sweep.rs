@@ -9,7 +9,7 @@ use unicode_width::UnicodeWidthStr;
 
 use crate::cli::output::text_layout::{hanging, list, paragraph};
 use crate::cli::run_argument::RunSource;
-use crate::cli::{CliError, Result, print_json_line, run_argument, say};
+use crate::cli::{CliError, Result, print, print_json_line, run_argument};
 use crate::experiments::Trials;
 use crate::experiments::sweep::{Point, Sweep, Swept};
 use crate::oracles::display_names;
@@ -59,7 +59,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
             "points": points, "cliff": cliff,
         }))?;
     } else {
-        say(as_text(&described.scenario.title, &swept))?;
+        print(as_text(&described.scenario.title, &swept))?;
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -78,11 +78,12 @@ fn as_text(title: &str, Swept { setting, seeds, points, cliff }: &Swept) -> Stri
         } else {
             "-".to_owned()
         };
-        let fails =
-            fails.iter().map(|(property, runs)| match display_names::of(property).guarantee {
+        let fails = fails.iter().map(|(property, runs)| {
+            match display_names::for_property(property).guarantee {
                 name if runs == seeds => name.to_owned(),
                 name => format!("{name} ({runs} of {seeds} runs)"),
-            });
+            }
+        });
         let fails = fails.collect::<Vec<_>>().join(", ");
         let cell = right(value);
         let line = format!("{cell}  {good_percent:>6.1}%  {bar:<BAR$}  {slowest:>11}  ");

@@ -9,11 +9,11 @@ use std::{fmt, thread};
 
 use tempfile::NamedTempFile;
 
-use super::{FILE_MAX_BYTES, FileError, bytes, plain, text, wrong};
+use super::{FILE_MAX_BYTES, FileError, bytes, describe_io_error, file_error, text};
 
 /// Maximum number of numbered files with the same base name: damaged copies, or runs with the same
 /// title.
-const COPIES_MAX: u32 = 100;
+const NUMBERED_FILES_MAX: u32 = 100;
 /// Maximum length of a symlink chain. Operating systems follow no more than this.
 const LINKS_MAX: usize = 40;
 /// Number of attempts to acquire the file lock, `LOCK_WAIT` apart. The total of three seconds is
@@ -28,9 +28,9 @@ const LOCK_WAIT: Duration = Duration::from_millis(10);
 /// Fails if the file cannot be written. Its previous contents are then unchanged.
 pub fn write(path: &Path, text: &str) -> Result<(), FileError> {
     let path = &resolve_symlinks(path);
-    let said = wrong(path, "write");
-    let beside = write_temporary(path, text).map_err(&said)?;
-    beside.persist(path).map_err(|error| said(error.error))?;
+    let to_error = file_error(path, "write");
+    let temporary = write_temporary(path, text).map_err(&to_error)?;
+    temporary.persist(path).map_err(|error| to_error(error.error))?;
     sync_folder(path);
     Ok(())
 }
@@ -50,23 +50,23 @@ pub fn write_new(
         1 => format!("{stem}.{ending}"),
         _ => format!("{stem}-{number}.{ending}"),
     };
-    for path in (1..=COPIES_MAX).map(|number| folder.join(name(number))) {
+    for path in (1..=NUMBERED_FILES_MAX).map(|number| folder.join(name(number))) {
         if bytes(&path, text.len() as u64).is_ok_and(|found| found == text.as_bytes()) {
             // The file already has these contents. Rewrite it anyway, so that it comes first when
             // files are listed by modification time.
             return write(&path, text).map(|()| path);
         }
-        let beside = write_temporary(&path, text).map_err(wrong(&path, "write"))?;
-        match beside.persist_noclobber(&path) {
+        let temporary = write_temporary(&path, text).map_err(file_error(&path, "write"))?;
+        match temporary.persist_noclobber(&path) {
             Err(error) if error.error.kind() == ErrorKind::AlreadyExists => {}
-            Err(error) => return Err(wrong(&path, "write")(error.error)),
+            Err(error) => return Err(file_error(&path, "write")(error.error)),
             Ok(_) => {
                 sync_folder(&path);
                 return Ok(path);
             }
         }
     }
-    let why = format!("{COPIES_MAX} files with that name already exist");
+    let why = format!("{NUMBERED_FILES_MAX} files with that name already exist");
     Err(FileError { path: folder.join(name(1)), doing: "write", why })
 }
 
@@ -84,20 +84,20 @@ fn write_temporary(path: &Path, text: &str) -> io::Result<NamedTempFile> {
         // since it will be renamed into place.
         builder.permissions(fs::Permissions::from_mode(0o666));
     }
-    let mut beside = builder.tempfile_in(folder)?;
+    let mut temporary = builder.tempfile_in(folder)?;
     if let Ok(before) = fs::metadata(path) {
         #[cfg(unix)]
         {
             use std::os::unix::fs::{MetadataExt, fchown};
             // Keep the owner of the file being replaced. Only root may do so; on failure, the
             // current user owns the new file.
-            let _ = fchown(beside.as_file(), Some(before.uid()), Some(before.gid()));
+            let _ = fchown(temporary.as_file(), Some(before.uid()), Some(before.gid()));
         }
-        beside.as_file().set_permissions(before.permissions())?;
+        temporary.as_file().set_permissions(before.permissions())?;
     }
-    beside.write_all(text.as_bytes())?;
-    beside.as_file().sync_all()?;
-    Ok(beside)
+    temporary.write_all(text.as_bytes())?;
+    temporary.as_file().sync_all()?;
+    Ok(temporary)
 }
 
 /// Syncs the parent directory, if supported. A rename is not durable until then.
@@ -140,26 +140,26 @@ pub fn lock(path: &Path) -> Option<File> {
 /// Fails if the file cannot be moved or all names are taken.
 pub fn set_aside(path: &Path) -> Result<PathBuf, FileError> {
     let path = &resolve_symlinks(path);
-    let said = wrong(path, "set aside");
+    let to_error = file_error(path, "set aside");
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    for number in 1..=COPIES_MAX {
+    for number in 1..=NUMBERED_FILES_MAX {
         let to = path.with_file_name(format!("{name}.damaged-{number}"));
         // A rename replaces its destination, so first claim the name by creating an empty file.
         // That way no earlier damaged copy is overwritten.
         match File::create_new(&to) {
             Ok(_) => {}
             Err(error) if error.kind() == ErrorKind::AlreadyExists => continue,
-            Err(error) => return Err(said(error)),
+            Err(error) => return Err(to_error(error)),
         }
         return match fs::rename(path, &to) {
             Ok(()) => Ok(to),
             Err(error) => {
                 let _ = fs::remove_file(&to);
-                Err(said(error))
+                Err(to_error(error))
             }
         };
     }
-    let why = format!("there are {COPIES_MAX} damaged copies already");
+    let why = format!("there are {NUMBERED_FILES_MAX} damaged copies already");
     Err(FileError { path: path.clone(), doing: "set aside", why })
 }
 
@@ -190,7 +190,7 @@ pub fn read_kept<T, E: fmt::Display>(
     let found = match bytes(path, FILE_MAX_BYTES) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Kept::Nothing,
         Err(error) => {
-            let why = plain(&error);
+            let why = describe_io_error(&error);
             return Kept::Damaged(format!(
                 "cannot read {shown}: {why}; the file was left unchanged"
             ));
@@ -277,7 +277,7 @@ mod tests {
         let path = folder.path().join("progress.ron");
         let parse = |text: &str| text.parse::<u32>();
         assert!(matches!(read_kept(&path, parse), Kept::Nothing));
-        for number in 1..=COPIES_MAX {
+        for number in 1..=NUMBERED_FILES_MAX {
             fs::write(&path, b"7\xfe").expect("written");
             let Kept::Damaged(line) = read_kept(&path, parse) else { panic!("it is damaged") };
             assert!(line.contains("isn't UTF-8 text at line 1, column 2"), "{line}");

@@ -47,12 +47,12 @@ impl fmt::Display for FileError {
 
 impl std::error::Error for FileError {}
 
-fn wrong(path: &Path, doing: &'static str) -> impl Fn(io::Error) -> FileError {
-    move |error| FileError { path: path.to_owned(), doing, why: plain(&error) }
+fn file_error(path: &Path, doing: &'static str) -> impl Fn(io::Error) -> FileError {
+    move |error| FileError { path: path.to_owned(), doing, why: describe_io_error(&error) }
 }
 
 /// Formats an I/O error without the trailing `(os error N)`.
-fn plain(error: &io::Error) -> String {
+fn describe_io_error(error: &io::Error) -> String {
     let text = error.to_string();
     text.split(" (os error").next().unwrap_or_default().to_owned()
 }
@@ -98,7 +98,7 @@ fn text(bytes: &[u8], bytes_max: u64) -> Result<String, String> {
 /// # Errors
 /// Fails if the file cannot be opened or read.
 pub fn read_bytes(path: &Path, bytes_max: u64) -> Result<Vec<u8>, FileError> {
-    bytes(path, bytes_max).map_err(wrong(path, "read"))
+    bytes(path, bytes_max).map_err(file_error(path, "read"))
 }
 
 fn bytes(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
@@ -126,10 +126,10 @@ pub const LISTED_MAX: usize = 10_000;
 /// # Errors
 /// Fails if the folder cannot be read.
 pub fn by_name(folder: &Path, ending: &str) -> Result<Vec<PathBuf>, FileError> {
-    let said = wrong(folder, "read");
+    let to_error = file_error(folder, "read");
     let mut found = Vec::new();
-    for entry in fs::read_dir(folder).map_err(&said)?.take(LISTED_MAX) {
-        let path = entry.map_err(&said)?.path();
+    for entry in fs::read_dir(folder).map_err(&to_error)?.take(LISTED_MAX) {
+        let path = entry.map_err(&to_error)?.path();
         if path.to_string_lossy().ends_with(ending) {
             found.push(path);
         }

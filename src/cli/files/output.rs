@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 
-use super::{FileError, plain, wrong};
+use super::{FileError, describe_io_error, file_error};
 
 /// Writes `text` to `path` like the shell's `>`: it follows links and writes to pipes and devices.
 /// An existing file keeps its owner and permissions; a new file's permissions follow the umask.
@@ -13,7 +13,7 @@ use super::{FileError, plain, wrong};
 /// Fails if the file cannot be opened or written. The error states whether the file was left
 /// incomplete.
 pub fn write_out(path: &Path, text: &str) -> Result<(), FileError> {
-    let mut out = open(path).map_err(wrong(path, "write"))?;
+    let mut out = open(path).map_err(file_error(path, "write"))?;
     let is_file = out.metadata().is_ok_and(|found| found.is_file());
     let written = out.write_all(text.as_bytes());
     let Err(error) = written.and_then(|()| if is_file { sync_if_supported(&out) } else { Ok(()) })
@@ -25,7 +25,7 @@ pub fn write_out(path: &Path, text: &str) -> Result<(), FileError> {
         return Ok(());
     }
     let rest = if is_file { "; the file is incomplete" } else { "" };
-    Err(FileError { path: path.to_owned(), doing: "write", why: plain(&error) + rest })
+    Err(FileError { path: path.to_owned(), doing: "write", why: describe_io_error(&error) + rest })
 }
 
 /// Calls fsync, ignoring the error if the file does not support it. A network file system may not
@@ -66,10 +66,10 @@ mod stream {
     /// Returns a handle to the open stream that `path` refers to, or `None` if it refers to none.
     pub fn open(path: &Path) -> Option<io::Result<File>> {
         let named = fs::metadata(path).ok()?;
-        let own = [same(&io::stdout()), same(&io::stderr())].into_iter().flatten();
+        let own = [duplicate(&io::stdout()), duplicate(&io::stderr())].into_iter().flatten();
         let own = own.filter_map(|stream| Some((stream.metadata().ok()?, stream)));
-        let place = |found: &fs::Metadata| (found.dev(), found.ino());
-        let found = own.into_iter().find(|(found, _)| place(found) == place(&named));
+        let file_id = |found: &fs::Metadata| (found.dev(), found.ino());
+        let found = own.into_iter().find(|(found, _)| file_id(found) == file_id(&named));
         if let Some((_, stream)) = found {
             return Some(Ok(stream));
         }
@@ -78,7 +78,7 @@ mod stream {
     }
 
     /// Duplicates a file descriptor. The duplicate shares the file offset.
-    fn same(stream: &impl AsFd) -> Option<File> {
+    fn duplicate(stream: &impl AsFd) -> Option<File> {
         stream.as_fd().try_clone_to_owned().ok().map(File::from)
     }
 }

@@ -40,13 +40,13 @@ pub(crate) struct Entry {
 
 /// A parsed list of homework submissions.
 #[derive(Debug, Default)]
-pub(crate) struct List {
+pub(crate) struct SubmissionList {
     pub(crate) entries: Vec<Entry>,
     /// Notes on what the parser guessed or skipped, for the teacher to check.
     pub(crate) notes: Vec<String>,
 }
 
-impl List {
+impl SubmissionList {
     /// Adds a submission for each replay token in the row, or one missing submission if it has
     /// none.
     fn add(&mut self, row: &Row, name: &str, id: &str) {
@@ -85,8 +85,8 @@ impl List {
 
 /// Parses a file of homework submissions. Fails with a message if the file is not text, has no
 /// replay token or is ambiguous.
-pub(crate) fn read(bytes: &[u8]) -> Result<List, String> {
-    let mut list = List::default();
+pub(crate) fn read(bytes: &[u8]) -> Result<SubmissionList, String> {
+    let mut list = SubmissionList::default();
     let (text, guessed) = charset::decode(bytes)?;
     list.notes.extend(guessed.map(|encoding| {
         format!("read as {encoding}; if names look wrong, save the file with UTF-8 encoding")

@@ -1,14 +1,14 @@
 //! Finds the students in a list without columns: typed lines, a chat log or email messages.
 
 use super::split_rows::Row;
-use super::tokens::MARK;
-use super::{List, email_syntax, vocabulary, words};
+use super::tokens::TOKEN_MARK;
+use super::{SubmissionList, email_syntax, vocabulary, words};
 
 /// Minimum number of words in a line that is taken for a sentence.
 const SENTENCE_WORDS_MIN: usize = 7;
 
 /// Adds the students in `lines` to the list.
-pub(super) fn read(lines: &[Row], list: &mut List) {
+pub(super) fn read(lines: &[Row], list: &mut SubmissionList) {
     let has_hash_ids = lines.iter().any(|it| !it.tokens.is_empty() && it.cell(0).starts_with('#'));
     let is_used = |line: &&Row| !line.is_blank() && !line.is_comment(has_hash_ids);
     let lines: Vec<&Row> = lines.iter().filter(is_used).collect();
@@ -26,7 +26,7 @@ fn sender(line: &Row) -> Option<&str> {
 
 /// Reads one email. Its replay tokens are credited to the sender, unless the body is itself a list
 /// of names and tokens.
-fn read_message(lines: &[&Row], sender: &str, list: &mut List) {
+fn read_message(lines: &[&Row], sender: &str, list: &mut SubmissionList) {
     let submitted: Vec<&Row> = lines.iter().copied().filter(|it| !it.tokens.is_empty()).collect();
     let has_name = |line: &&Row| words::is_name(&name(line));
     let named = submitted.iter().copied().filter(has_name).count();
@@ -44,7 +44,7 @@ fn read_message(lines: &[&Row], sender: &str, list: &mut List) {
     }
 }
 
-fn read_lines(lines: &[&Row], list: &mut List) {
+fn read_lines(lines: &[&Row], list: &mut SubmissionList) {
     let is_bare =
         |line: &Row| !line.tokens.is_empty() && name(line).is_empty() && id(line).is_empty();
     let submitted = || lines.iter().filter(|line| !line.tokens.is_empty());
@@ -92,9 +92,9 @@ fn read_lines(lines: &[&Row], list: &mut List) {
 
 /// Adds a submission for each replay token on a line. A name between two tokens starts another
 /// student.
-fn add_line(line: &Row, list: &mut List) {
+fn add_line(line: &Row, list: &mut SubmissionList) {
     let (mut name, mut id) = (name(line), id(line));
-    let parts: Vec<&str> = line.cells[0].split(MARK).collect();
+    let parts: Vec<&str> = line.cells[0].split(TOKEN_MARK).collect();
     for token in &line.tokens {
         let before = words::name_in(parts.get(token.mark).copied().unwrap_or_default());
         if token.mark > 0 && words::has_content(parts[0]) && words::is_name(&before) {
@@ -109,7 +109,7 @@ fn name(line: &Row) -> String {
     let is_name = |name: &String| {
         words::has_content(name) && vocabulary::column(name) != Some(vocabulary::Column::Token)
     };
-    line.cells[0].split(MARK).map(words::name_in).find(is_name).unwrap_or_default()
+    line.cells[0].split(TOKEN_MARK).map(words::name_in).find(is_name).unwrap_or_default()
 }
 
 fn id(line: &Row) -> &str {

@@ -1,6 +1,6 @@
 //! Splits a list of homework submissions into rows and cells, and decides whether it is a table.
 
-use super::tokens::{MARK, Token};
+use super::tokens::{TOKEN_MARK, Token};
 use super::vocabulary::{self, Column};
 use super::{email_syntax, words};
 use crate::lab::replay::token::{VERSION, is_token_char};
@@ -20,12 +20,12 @@ pub(super) struct Row {
     /// token.
     pub(super) cells: Vec<String>,
     /// The distinct replay tokens in the row.
-    pub(super) tokens: Vec<Placed>,
+    pub(super) tokens: Vec<PositionedToken>,
 }
 
 /// A replay token and its position in a row.
 #[derive(Debug)]
-pub(super) struct Placed {
+pub(super) struct PositionedToken {
     pub(super) text: String,
     /// Index of the cell that contains the token.
     pub(super) cell: usize,
@@ -42,14 +42,15 @@ impl Row {
     ) -> Row {
         let mut row = Row { line, cells: Vec::new(), tokens: Vec::new() };
         for (cell, raw) in cells.enumerate() {
-            let found: Vec<&Token> = tokens.by_ref().take(raw.matches(MARK).count()).collect();
+            let found: Vec<&Token> =
+                tokens.by_ref().take(raw.matches(TOKEN_MARK).count()).collect();
             for (mark, token) in found.iter().enumerate() {
                 // Skip truncated duplicates: a hyperlink has the token in both its URL and its
                 // text, which may be shortened.
                 let is_shortened = !token.is_intact
                     && found.iter().any(|it| it.is_intact && it.text.starts_with(&token.text));
                 if !is_shortened && row.tokens.iter().all(|known| known.text != token.text) {
-                    row.tokens.push(Placed { text: token.text.clone(), cell, mark });
+                    row.tokens.push(PositionedToken { text: token.text.clone(), cell, mark });
                 }
             }
             row.cells.push(words::clean(raw));
@@ -69,8 +70,8 @@ impl Row {
         };
         for (cell, text) in self.cells.iter_mut().enumerate() {
             if let Some(fragment) = text.split([' ', ',']).find(is_fragment).map(str::to_owned) {
-                *text = text.replacen(&fragment, &MARK.to_string(), 1);
-                self.tokens.push(Placed { text: fragment, cell, mark: 0 });
+                *text = text.replacen(&fragment, &TOKEN_MARK.to_string(), 1);
+                self.tokens.push(PositionedToken { text: fragment, cell, mark: 0 });
                 return;
             }
         }
@@ -125,7 +126,7 @@ impl Row {
     /// Returns whether the row's first replay token is in a different cell from the student's name.
     fn is_separated(&self) -> bool {
         self.tokens.first().is_some_and(|token| {
-            let before = self.cells[token.cell].split(MARK).next().unwrap_or_default();
+            let before = self.cells[token.cell].split(TOKEN_MARK).next().unwrap_or_default();
             let has_name = words::has_content(before) && token.cell == 0;
             self.cells.len() > 1 && !has_name && !words::is_name(&words::name_in(before))
         })
@@ -199,7 +200,8 @@ fn html_table(text: &str, tokens: &[Token]) -> Vec<Row> {
     let (tokens, mut line) = (&mut tokens.iter(), 1);
     let rows = split_before(text, &["<tr"]).into_iter().enumerate().filter_map(|(index, row)| {
         let cells = split_before(row, &["<td", "<th>", "<th "]);
-        let cells = cells.iter().enumerate().filter(|(at, cell)| *at > 0 || cell.contains(MARK));
+        let cells =
+            cells.iter().enumerate().filter(|(at, cell)| *at > 0 || cell.contains(TOKEN_MARK));
         let parsed = Row::new(line, cells.map(|(_, cell)| *cell), tokens);
         line += row.matches('\n').count();
         (index > 0 || !parsed.tokens.is_empty()).then_some(parsed)

@@ -2,9 +2,9 @@
 //! header, or inferred from the cells if there is none.
 
 use super::split_rows::Row;
-use super::tokens::MARK;
+use super::tokens::TOKEN_MARK;
 use super::vocabulary::{self, Column};
-use super::{List, email_syntax, words};
+use super::{SubmissionList, email_syntax, words};
 
 /// Minimum number of digits in a student ID, which distinguishes it from a grade or a row number.
 const ID_DIGITS_MIN: usize = 4;
@@ -68,7 +68,7 @@ impl Layout {
         let columns = || (0..width).filter(is_unexplained);
         let is_id = |cell: &str| {
             let digits = cell.matches(|c: char| c.is_ascii_digit()).count();
-            digits >= ID_DIGITS_MIN && !cell.contains([' ', MARK]) && !words::is_time(cell)
+            digits >= ID_DIGITS_MIN && !cell.contains([' ', TOKEN_MARK]) && !words::is_time(cell)
         };
         let emails = columns().filter(|at| mostly(*at, &|cell| words::email(cell).is_some()));
         let numbers = columns().filter(|at| mostly(*at, &is_id) && !is_constant(*at));
@@ -96,10 +96,10 @@ impl Layout {
     }
 
     fn name(&self, row: &Row) -> Option<String> {
-        self.names.iter().find_map(|(columns, joint)| {
+        self.names.iter().find_map(|(columns, separator)| {
             let cells = columns.iter().map(|column| row.cell(*column));
             let parts: Vec<&str> = cells.filter(|cell| is_value(cell)).collect();
-            (!parts.is_empty()).then(|| parts.join(joint))
+            (!parts.is_empty()).then(|| parts.join(separator))
         })
     }
 
@@ -111,11 +111,11 @@ impl Layout {
 /// Returns whether a cell can identify a student. Microsoft Forms writes `anonymous` in the email
 /// column.
 fn is_value(cell: &str) -> bool {
-    words::has_content(cell) && !cell.contains(MARK) && cell != "anonymous"
+    words::has_content(cell) && !cell.contains(TOKEN_MARK) && cell != "anonymous"
 }
 
 /// Returns the rows that have a replay token and the most common number of cells.
-fn typical(rows: &[Row]) -> Vec<&Row> {
+fn typical_rows(rows: &[Row]) -> Vec<&Row> {
     let mut submitted: Vec<&Row> = rows.iter().filter(|row| !row.tokens.is_empty()).collect();
     submitted.sort_by_key(|row| row.cells.len());
     let groups = submitted.chunk_by(|a, b| a.cells.len() == b.cells.len());
@@ -146,7 +146,7 @@ struct Table<'a> {
 
 impl<'a> Table<'a> {
     fn new(rows: &'a [Row]) -> Table<'a> {
-        let typical = typical(rows);
+        let typical = typical_rows(rows);
         let first = rows.iter().position(|row| !row.tokens.is_empty()).unwrap_or(0);
         let above = &rows[..first];
         let header = (above.iter().position(|row| row.is_header() && row.filled().count() > 1))
@@ -201,7 +201,7 @@ impl<'a> Table<'a> {
 }
 
 /// Adds the students in a table to the list. Fails if the table has one student per column.
-pub(super) fn read(rows: &[Row], list: &mut List) -> Result<(), String> {
+pub(super) fn read(rows: &[Row], list: &mut SubmissionList) -> Result<(), String> {
     let mut table = Table::new(rows);
     let has_hash_ids = table.typical.iter().any(|row| row.cell(0).starts_with('#'));
     for (index, row) in rows.iter().enumerate() {
@@ -242,7 +242,7 @@ pub(super) fn read(rows: &[Row], list: &mut List) -> Result<(), String> {
 /// Returns whether the table has one student per column: `row` has no names, and each of its tokens
 /// has a name in the cell above.
 fn is_transposed(row: &Row, above: &Row) -> bool {
-    row.filled().all(|cell| cell.contains(MARK) || vocabulary::column(cell).is_some())
+    row.filled().all(|cell| cell.contains(TOKEN_MARK) || vocabulary::column(cell).is_some())
         && row.tokens.iter().all(|token| words::is_name(above.cell(token.cell)))
 }
 
@@ -250,13 +250,14 @@ fn is_transposed(row: &Row, above: &Row) -> bool {
 /// columns.
 fn any_name(row: &Row) -> String {
     let cells = row.filled().filter(|cell| !vocabulary::is_remark(cell));
-    let mut names = cells.map(|cell| words::name_in(cell.split(MARK).next().unwrap_or_default()));
+    let mut names =
+        cells.map(|cell| words::name_in(cell.split(TOKEN_MARK).next().unwrap_or_default()));
     names.find(|name| !name.is_empty()).unwrap_or_default()
 }
 
 /// Adds a submission for each of the replay tokens in a row. A name between two tokens starts
 /// another student.
-fn add_side_by_side(row: &Row, name: &str, id: &str, list: &mut List) {
+fn add_side_by_side(row: &Row, name: &str, id: &str, list: &mut SubmissionList) {
     let is_name_first = row.tokens[0].cell > 0;
     let (mut name, mut id) = (name, id);
     for (index, token) in row.tokens.iter().enumerate() {

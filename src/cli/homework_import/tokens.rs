@@ -5,12 +5,12 @@
 use std::ops::Range;
 
 use super::words::is_random;
-use crate::lab::parse::source_map::{is_blank, plain};
+use crate::lab::parse::source_map::{is_blank, to_ascii};
 use crate::lab::replay::token::{self, BadToken, LENGTH_PREFIX_CHARS, is_token_char};
 
 /// Placeholder for a replay token that was cut out of the text: Unicode's object replacement
 /// character.
-pub(super) const MARK: char = '\u{fffc}';
+pub(super) const TOKEN_MARK: char = '\u{fffc}';
 /// The prefix of every replay token under 4 KiB. Used to split two tokens that have no separator
 /// between them.
 const USUAL_START: &str = "FL3-AA";
@@ -62,7 +62,7 @@ struct Found {
 /// Replaces each replay token with `TOKEN_MARK`, and returns the new text and the tokens in order.
 /// Adds an empty line for each line break inside a token, so that line numbers stay the same.
 pub(super) fn cut_out(text: &str) -> (String, Vec<Token>) {
-    let text = &text.replace(MARK, "");
+    let text = &text.replace(TOKEN_MARK, "");
     let (mut rest, mut tokens) = (String::new(), Vec::new());
     let (mut done, mut joined) = (0, 0);
     let mut keep = |part: &str, joined: &mut usize| match part.split_once('\n') {
@@ -74,7 +74,7 @@ pub(super) fn cut_out(text: &str) -> (String, Vec<Token>) {
         for (index, span) in found.spans.into_iter().enumerate() {
             keep(&text[done..span.start], &mut joined);
             if index == 0 {
-                keep(MARK.encode_utf8(&mut [0; 4]), &mut joined);
+                keep(TOKEN_MARK.encode_utf8(&mut [0; 4]), &mut joined);
             }
             done = span.end;
             joined += text[span].matches('\n').count();
@@ -112,7 +112,7 @@ impl<'a> Cursor<'a> {
 
     /// Appends consecutive token characters from the text, until the token has `length` characters.
     /// Returns whether any were read.
-    fn piece(&mut self, length: usize) -> bool {
+    fn read_piece(&mut self, length: usize) -> bool {
         let before = self.token.len();
         while let Some(next) = self.rest().chars().next().filter(|_| self.token.len() < length) {
             let rest = self.rest();
@@ -122,8 +122,8 @@ impl<'a> Cursor<'a> {
             } else if let Some((from, to)) = escapes.find(|(from, _)| rest.starts_with(from)) {
                 self.token.push_str(if self.token.len() < PREFIX_CHARS { &to[..1] } else { to });
                 self.at += from.len();
-            } else if is_token_char(plain(next)) {
-                self.token.push(plain(next));
+            } else if is_token_char(to_ascii(next)) {
+                self.token.push(to_ascii(next));
                 self.at += next.len_utf8();
             } else if is_blank(next) && !next.is_whitespace() {
                 self.at += next.len_utf8();
@@ -136,7 +136,7 @@ impl<'a> Cursor<'a> {
 
     /// Skips the gap between two pieces of a wrapped token: whitespace, email quote marks, soft
     /// line breaks, window borders and HTML tags.
-    fn gap(&mut self) {
+    fn skip_gap(&mut self) {
         let limit = self.at + GAP_BYTES_MAX;
         while let Some(next) = self.rest().chars().next().filter(|_| self.at < limit) {
             let rest = self.rest();
@@ -154,10 +154,10 @@ impl<'a> Cursor<'a> {
 
     /// Reads a token across line breaks, until it has `length` characters.
     fn join_pieces(&mut self, length: usize) {
-        self.piece(length);
+        self.read_piece(length);
         while self.token.len() < length {
-            self.gap();
-            if !self.piece(length) {
+            self.skip_gap();
+            if !self.read_piece(length) {
                 break;
             }
         }
@@ -180,7 +180,7 @@ impl<'a> Cursor<'a> {
     /// Reads a token that was pasted into a spreadsheet, where each piece became a row.
     fn in_column(mut self) -> Option<Found> {
         let start = self.at;
-        self.piece(usize::MAX);
+        self.read_piece(usize::MAX);
         let length = token::declared_length(&self.token)?;
         let mut spans = Vec::new();
         spans.push(start..self.at);
@@ -192,7 +192,7 @@ impl<'a> Cursor<'a> {
             let piece = last.or_else(|| pieces().find(|piece| is_random(piece)))?;
             self.at += line.find(piece)?;
             let start = self.at;
-            self.piece(length).then_some(())?;
+            self.read_piece(length).then_some(())?;
             spans.push(start..self.at);
         }
         self.confirm(spans)
@@ -202,7 +202,7 @@ impl<'a> Cursor<'a> {
     /// cannot be a student's name.
     fn damaged(mut self) -> Option<Found> {
         let start = self.at;
-        self.piece(usize::MAX);
+        self.read_piece(usize::MAX);
         // Reject lookalikes: `FL3-B` may be a room number, `FL1-intro` a course code, and a bare
         // `FL3-` part of an instruction.
         let (prefix, data) = self.token.split_at_checked(PREFIX_CHARS)?;
@@ -213,13 +213,13 @@ impl<'a> Cursor<'a> {
         let mut is_wrapped = false;
         loop {
             let (end, before) = (self.at, self.token.len());
-            self.gap();
+            self.skip_gap();
             let is_stray = |c: &char| self.at == end && !",;|\"<&".contains(*c);
             let stray = self.rest().chars().next().filter(is_stray).filter(|c| !is_token_char(*c));
             self.token.extend(stray);
             self.at += stray.map_or(0, char::len_utf8);
             let piece_start = self.token.len();
-            self.piece(usize::MAX);
+            self.read_piece(usize::MAX);
             let piece = &self.token[piece_start..];
             let is_last = is_wrapped && !piece.is_empty() && Some(self.token.len()) == length;
             let is_more = is_random(piece) && length.is_none_or(|length| before < length);

@@ -1,6 +1,6 @@
 //! Heuristics that distinguish student names from markup, links, dates, addresses and remarks.
 
-use super::tokens::MARK;
+use super::tokens::TOKEN_MARK;
 use super::vocabulary;
 
 /// Maximum number of words in a text that is recognised as a name.
@@ -17,15 +17,15 @@ pub(super) fn clean(cell: &str) -> String {
     let text = html_escape::decode_html_entities(&text).into_owned();
     let words = text.split_whitespace().map(|word| {
         let scheme = ["https://", "http://", "file://"].iter().filter_map(|it| word.find(it)).min();
-        let fragment = word.find(&format!("#{MARK}")).map(|end| {
+        let fragment = word.find(&format!("#{TOKEN_MARK}")).map(|end| {
             word[..end].rfind([',', ';', '|', ':']).map_or(0, |separator| separator + 1)
         });
         let (before, link) = word.split_at(scheme.or(fragment).unwrap_or(word.len()));
         let link = link
             .rfind([',', ';', '|'])
-            .filter(|at| !link[*at..].contains(MARK))
+            .filter(|at| !link[*at..].contains(TOKEN_MARK))
             .map_or((link, ""), |separator| link.split_at(separator));
-        [before].into_iter().chain(link.0.matches(MARK)).chain([link.1]).collect::<String>()
+        [before].into_iter().chain(link.0.matches(TOKEN_MARK)).chain([link.1]).collect::<String>()
     });
     words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
 }
@@ -42,7 +42,7 @@ fn without_tags(cell: &str) -> String {
         };
         match part.split_once('>').filter(is_tag) {
             Some((tag, after)) => {
-                text.extend([" "].into_iter().chain(tag.matches(MARK)).chain([after]));
+                text.extend([" "].into_iter().chain(tag.matches(TOKEN_MARK)).chain([after]));
             }
             None => text.extend(["<", part]),
         }
@@ -103,7 +103,7 @@ pub(super) fn is_random(word: &str) -> bool {
 pub(super) fn could_be_name(text: &str) -> bool {
     text.contains(char::is_alphabetic)
         && !has_digit(text)
-        && !text.contains(['@', MARK])
+        && !text.contains(['@', TOKEN_MARK])
         && !vocabulary::is_remark(text)
 }
 

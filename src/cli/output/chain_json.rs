@@ -12,7 +12,7 @@ use crate::lab::{Change, Replay, Session};
 use crate::oracles::{Finding, Severity};
 
 #[derive(Debug, Serialize)]
-struct OfFinding {
+struct FindingJson {
     property: &'static str,
     grade: &'static str,
     subject: String,
@@ -21,26 +21,26 @@ struct OfFinding {
 }
 
 #[derive(Debug, Serialize)]
-pub struct OfChain {
-    finding: OfFinding,
+pub struct ChainJson {
+    finding: FindingJson,
     faults: Vec<Cause>,
-    errors: Vec<OfError>,
-    failures: Vec<OfFinding>,
-    containment: Vec<Container>,
+    errors: Vec<ErrorJson>,
+    failures: Vec<FindingJson>,
+    containment: Vec<ContainmentJson>,
     confirmed: bool,
     told: Vec<String>,
     /// Names of the latent conditions without which the failure would not have happened.
     dormant: Vec<String>,
     /// The result of rerunning with each candidate fix, best first.
-    remedies: Vec<OfRemedy>,
+    remedies: Vec<RemedyJson>,
     /// A summary of `remedies` in at most three sentences.
     helps: Vec<String>,
     /// The failure probability over time; null if it was not estimated.
-    decided: Option<OfDecided>,
+    decided: Option<FailureProbabilityJson>,
 }
 
 #[derive(Debug, Serialize)]
-struct OfRemedy {
+struct RemedyJson {
     change: String,
     /// The name of the mechanism switch, if the remedy toggles one. `on` is its new state.
     switch: Option<&'static str>,
@@ -60,25 +60,25 @@ struct OfRemedy {
 }
 
 #[derive(Debug, Serialize)]
-struct OfError {
+struct ErrorJson {
     #[serde(flatten)]
-    finding: OfFinding,
+    finding: FindingJson,
     /// When the error cleared; null if it lasted until the end of the run.
     until_us: Option<u64>,
 }
 
 #[derive(Debug, Serialize)]
-struct OfDecided {
+struct FailureProbabilityJson {
     /// The time by which the failure probability had risen the most; null if there is no such time.
     at_us: Option<u64>,
     /// For each sampled time, how many reruns that continue from that time with other random seeds
     /// also fail.
-    odds: Vec<OfOdds>,
+    odds: Vec<ProbabilitySampleJson>,
     text: String,
 }
 
 #[derive(Debug, Serialize)]
-struct OfOdds {
+struct ProbabilitySampleJson {
     at_us: u64,
     failed: u32,
     of: u32,
@@ -92,13 +92,13 @@ struct Cause {
 }
 
 #[derive(Debug, Serialize)]
-struct Container {
+struct ContainmentJson {
     by: &'static str,
     text: String,
     confirmed: Option<bool>,
 }
 
-impl OfChain {
+impl ChainJson {
     /// Iterates over the human-readable strings of the chain, skipping ID fields.
     pub(super) fn texts(&mut self) -> impl Iterator<Item = &mut String> {
         let errors = self.errors.iter_mut().map(|error| &mut error.finding);
@@ -113,9 +113,9 @@ impl OfChain {
     }
 }
 
-impl OfFinding {
-    fn of(finding: &Finding) -> OfFinding {
-        OfFinding {
+impl FindingJson {
+    fn of(finding: &Finding) -> FindingJson {
+        FindingJson {
             property: finding.property,
             grade: finding.grade.word(),
             subject: finding.subject.to_string(),
@@ -125,36 +125,42 @@ impl OfFinding {
     }
 }
 
-impl OfDecided {
-    fn of(decided: &FailureProbability, session: &Session, chain: &Chain) -> OfDecided {
+impl FailureProbabilityJson {
+    fn of(
+        decided: &FailureProbability,
+        session: &Session,
+        chain: &Chain,
+    ) -> FailureProbabilityJson {
         let odds = decided.odds().into_iter();
-        OfDecided {
+        FailureProbabilityJson {
             at_us: decided.moment().map(|at| at.0),
-            odds: odds.map(|o| OfOdds { at_us: o.at.0, failed: o.failed, of: o.of }).collect(),
+            odds: odds
+                .map(|o| ProbabilitySampleJson { at_us: o.at.0, failed: o.failed, of: o.of })
+                .collect(),
             text: decided.tell(session, chain),
         }
     }
 }
 
-impl OfChain {
+impl ChainJson {
     /// Builds the JSON object for a causal chain and its remedies.
-    pub fn of(explained: &Explained, session: &Session, remedies: Option<&Remedies>) -> OfChain {
+    pub fn of(explained: &Explained, session: &Session, remedies: Option<&Remedies>) -> ChainJson {
         let (chain, known) = (&explained.chain, session.faults());
         let causes = chain.faults.iter().map(|named| {
             let fault = known.iter().find(|(fault, _)| fault.id == named.fault);
             Cause {
                 id: named.fault.to_string(),
                 label: fault.map_or_else(String::new, |(fault, _)| faults::label(&fault.spec)),
-                confirmed: word(named.confirmed),
+                confirmed: confirmation_id(named.confirmed),
             }
         });
-        let container = |stopped: &Containment| Container {
+        let container = |stopped: &Containment| ContainmentJson {
             by: stopped.by,
             text: stopped.text.clone(),
             confirmed: stopped.confirmed,
         };
-        let errors = chain.errors.iter().zip(&explained.ends).map(|(error, end)| OfError {
-            finding: OfFinding::of(error),
+        let errors = chain.errors.iter().zip(&explained.ends).map(|(error, end)| ErrorJson {
+            finding: FindingJson::of(error),
             until_us: end.map(|end| end.0),
         });
         let fails = chain.finding.grade != Severity::Deviation;
@@ -162,30 +168,33 @@ impl OfChain {
         let tried = remedies.map_or_else(Vec::new, |remedies| remedies.of(chain));
         let latent = Remedies::latent(chain, &tried);
         let sure = |c: Confirmed| matches!(c, Confirmed::ButFor | Confirmed::Minimal);
-        OfChain {
-            finding: OfFinding::of(&chain.finding),
+        ChainJson {
+            finding: FindingJson::of(&chain.finding),
             faults: causes.collect(),
             errors: errors.collect(),
-            failures: chain.failures.iter().map(OfFinding::of).collect(),
+            failures: chain.failures.iter().map(FindingJson::of).collect(),
             containment: chain.containment.iter().map(container).collect(),
             confirmed: !chain.faults.is_empty() && chain.faults.iter().all(|f| sure(f.confirmed)),
             told: chain.tell(session),
             dormant: latent.iter().map(|change| change.lack_id(&as_written(session))).collect(),
             helps: remedies::tell(&tried),
-            decided: explained.decided.as_ref().map(|d| OfDecided::of(d, session, chain)),
-            remedies: tried.iter().map(|remedy| OfRemedy::of(remedy, remedies)).collect(),
+            decided: explained
+                .probability
+                .as_ref()
+                .map(|d| FailureProbabilityJson::of(d, session, chain)),
+            remedies: tried.iter().map(|remedy| RemedyJson::of(remedy, remedies)).collect(),
         }
     }
 }
 
-impl OfRemedy {
-    fn of(remedy: &Remedy, remedies: Option<&Remedies>) -> OfRemedy {
+impl RemedyJson {
+    fn of(remedy: &Remedy, remedies: Option<&Remedies>) -> RemedyJson {
         let (switch, on) = match remedy.change {
             Change::Switch { switch, on } => (Some(switch), Some(on)),
             _ => (None, None),
         };
         let opened = remedies.and_then(|remedies| remedies.open(&remedy.change));
-        OfRemedy {
+        RemedyJson {
             change: remedy.change.id(),
             switch,
             on,
@@ -200,7 +209,7 @@ impl OfRemedy {
 }
 
 /// Returns the JSON value that describes how a cause was confirmed.
-const fn word(confirmed: Confirmed) -> &'static str {
+const fn confirmation_id(confirmed: Confirmed) -> &'static str {
     match confirmed {
         Confirmed::Proposed => "proposed",
         Confirmed::ButFor => "but-for",

@@ -12,9 +12,9 @@ use crate::tui::app::talk_rehearsal::Shown;
 use crate::tui::overview::slide::Page;
 
 /// Total number of blank answer lines, divided among the questions. They fill about half a page.
-const LINES: usize = 14;
+const ANSWER_LINES_TOTAL: usize = 14;
 /// Number of blank answer lines to omit to make room for an incident's timeline table.
-const LINES_OF_CASCADE: usize = 5;
+const TIMELINE_TABLE_LINES: usize = 5;
 /// Maximum number of blank answer lines per question.
 const LINES_MAX: usize = 4;
 /// Length of a blank answer line in Markdown, in characters.
@@ -47,8 +47,8 @@ impl Handout<'_> {
         let mut blocks =
             vec![format!("# {}", escape(&talk.title)), escape(&talk.goal), self.diagram.clone()];
         blocks.extend(self.terms());
-        let asked = self.asked();
-        let room = LINES - self.incidents().len().min(1) * LINES_OF_CASCADE;
+        let asked = self.question_steps();
+        let room = ANSWER_LINES_TOTAL - self.incidents().len().min(1) * TIMELINE_TABLE_LINES;
         let lines = (room / (asked.len() + talk.discussion.len()).max(1)).clamp(1, LINES_MAX);
         blocks.extend((!asked.is_empty()).then(|| "## Questions".to_owned()));
         for (number, (_, beat, question)) in (1..).zip(&asked) {
@@ -80,7 +80,7 @@ impl Handout<'_> {
     /// Returns the answer sheet, which is handed out after the talk.
     pub(crate) fn answers(&self) -> String {
         let mut blocks = vec![format!("## Answers: {}", escape(&self.talk.title))];
-        for (number, (place, _, question)) in (1..).zip(self.asked()) {
+        for (number, (step_index, _, question)) in (1..).zip(self.question_steps()) {
             let mut answers: Vec<_> = ('A'..).zip(&question.answers).collect();
             answers.sort_by_key(|(_, answer)| answer.misconception().is_some());
             let answers = answers.into_iter().map(|(letter, answer)| {
@@ -91,7 +91,7 @@ impl Handout<'_> {
                 }
             });
             let stem = format!("**{number}. {}**", escape(&question.question));
-            blocks.push(self.together(&[stem, bullets(answers), self.result(place)]));
+            blocks.push(self.together(&[stem, bullets(answers), self.result(step_index)]));
         }
         for incident in self.incidents() {
             blocks.extend(["### The cascade".to_owned(), cascade(incident, true)]);
@@ -119,9 +119,11 @@ impl Handout<'_> {
     }
 
     /// Lists the steps of the talk that ask the audience a question, each with its index.
-    fn asked(&self) -> Vec<(usize, &Beat, &Question)> {
+    fn question_steps(&self) -> Vec<(usize, &Beat, &Question)> {
         let beats = self.talk.beats.iter().enumerate().filter(|_| !self.is_generated());
-        beats.filter_map(|(place, beat)| Some((place, beat, beat.asks.as_ref()?))).collect()
+        beats
+            .filter_map(|(step_index, beat)| Some((step_index, beat, beat.asks.as_ref()?)))
+            .collect()
     }
 
     /// Lists the incidents that the talk shows, each once.
@@ -137,9 +139,10 @@ impl Handout<'_> {
 
     /// Describes the outcome of one step of the talk: its headline and caption, or its comparison
     /// table and caption.
-    fn result(&self, place: usize) -> String {
-        let beat = &self.talk.beats[place];
-        let ends = |shown: &Shown| shown.stop.beat == place && shown.stop.phase == Phase::Stands;
+    fn result(&self, step_index: usize) -> String {
+        let beat = &self.talk.beats[step_index];
+        let ends =
+            |shown: &Shown| shown.stop.beat == step_index && shown.stop.phase == Phase::Stands;
         let Some(index) = self.screens.iter().position(ends) else { return String::new() };
         let shown = &self.screens[index];
         let link = self.links_screens.then(|| format!(" [Screen]({})", screen_file(index)));
@@ -156,8 +159,9 @@ impl Handout<'_> {
     /// Returns the "Other results" section: the outcomes of the talk's steps that ask no question.
     fn summary(&self) -> Vec<String> {
         let beats = self.talk.beats.iter().enumerate().filter(|_| !self.is_generated());
-        let told = beats.filter(|(_, beat)| beat.asks.is_none());
-        let results: Vec<String> = told.map(|(place, _)| self.result(place)).collect();
+        let without_question = beats.filter(|(_, beat)| beat.asks.is_none());
+        let results: Vec<String> =
+            without_question.map(|(step_index, _)| self.result(step_index)).collect();
         let heading = (!results.is_empty()).then(|| "### Other results".to_owned());
         heading.into_iter().chain(results).collect()
     }
@@ -167,7 +171,8 @@ impl Handout<'_> {
     fn terms(&self) -> Vec<String> {
         let mut terms = self.talk.words.clone();
         if terms.is_empty() {
-            let questions = self.asked().into_iter().map(|(.., asked)| asked.question.as_str());
+            let questions =
+                self.question_steps().into_iter().map(|(.., asked)| asked.question.as_str());
             let text = questions.chain([self.talk.goal.as_str()]).collect::<Vec<_>>().join(". ");
             let used = glossary::used_in(&text).into_iter().take(GLOSSARY_TERMS_MAX);
             terms.extend(used.map(|term| (term.name.clone(), term.definition.clone())));
@@ -207,12 +212,12 @@ impl Handout<'_> {
 /// Formats an incident's timeline as a table. The failure class and role columns are left blank for
 /// students unless `is_solved` is set.
 fn cascade(incident: &'static Incident, is_solved: bool) -> String {
-    let day = incident.real_day();
+    let day = incident.actual_run();
     let headers = ["UTC", "Step", "Class", "Role", "Source"];
     let steps = day.timeline().into_iter().filter(|(index, _)| *index < incident.cascade.len());
     let rows = steps.map(|(index, _)| {
         let step = incident.step(index);
-        let is_exact = day.appeared(index) == Some(0) || day.is_on_time(index);
+        let is_exact = day.occurred_at(index) == Some(0) || day.is_on_time(index);
         let time = format!("{}{}", if is_exact { "" } else { "about " }, day.plain_time(index));
         let labels = [step.class_title(), step.role_title()];
         let [class, role] = if is_solved { labels } else { [""; 2] }.map(str::to_owned);

@@ -15,7 +15,7 @@ use crate::lab::incidents::{Day, Incident, Statistic};
 /// Formats the text report of a simulated incident: its headline, timeline, figures and sources,
 /// with times in UTC.
 pub fn report(incident: &'static Incident, session: &Session) -> String {
-    let (day, is_real) = (Day::of(incident, session), incident.is_real_day(session));
+    let (day, is_real) = (Day::from_session(incident, session), incident.is_actual_run(session));
     let (clock, seed) = (&incident.clock, session.seed());
     let figures = incident.figures.iter().take(3);
     let figures: Vec<String> =
@@ -38,7 +38,7 @@ pub fn report(incident: &'static Incident, session: &Session) -> String {
     ));
     text += &paragraph(&format!("Seed {seed}, {run}."));
     text += &cascade(&day, is_real);
-    let real = (!is_real).then(|| incident.real_day().until(day.now()));
+    let real = (!is_real).then(|| incident.actual_run().until(day.now()));
     let other = if is_real { "documented" } else { "on the real day" };
     let _ = write!(text, "\n{:<24}{:<14}{other}\n", "", "this run");
     for (name, figure) in incident.figures.iter() {
@@ -61,13 +61,13 @@ fn cascade(day: &Day, is_real: bool) -> String {
     let last = if is_real { "source" } else { "on the real day" };
     let mut text =
         format!("\n{:>width$} {:<14} {:<12} {:<45} {last}\n", "UTC", "class", "role", "step");
-    let real = (!is_real).then(|| incident.real_day());
+    let real = (!is_real).then(|| incident.actual_run());
     for (index, _) in day.timeline() {
         let step = incident.step(index);
         let (time, last) = match &real {
             None => (day.time_label(index), day.source_label(index)),
             Some(real) => {
-                let there = real.appeared(index).map(|_| real.time_label(index));
+                let there = real.occurred_at(index).map(|_| real.time_label(index));
                 (day.plain_time(index), there.unwrap_or_else(|| "no".to_owned()))
             }
         };
@@ -103,7 +103,7 @@ struct StepJson {
 
 impl Json {
     pub fn of(incident: &'static Incident, session: &Session) -> Json {
-        let day = Day::of(incident, session);
+        let day = Day::from_session(incident, session);
         let step = |(index, at)| {
             let step = incident.step(index);
             StepJson {
@@ -135,7 +135,7 @@ pub fn experiment(incident: &'static Incident, outcome: &Outcome) -> String {
         incident.title, outcome.seed
     ));
     let figures = || incident.figures.iter();
-    let day = incident.real_day();
+    let day = incident.actual_run();
     let heads = figures().map(|(_, figure)| figure.label.clone());
     let own = figures().map(|(_, figure)| day.figure_text(&figure.is));
     let mut table: Vec<Vec<String>> = vec![

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::chain_json::OfChain;
+use super::chain_json::ChainJson;
 use crate::causes::Remedies;
 use crate::cli::analyse_run;
 use crate::cli::analyse_run::Explained;
@@ -23,25 +23,25 @@ pub struct Outcome {
     digest: String,
     events: u64,
     virtual_us: u64,
-    verdicts: Vec<OfProperty>,
-    faults: Vec<OfFault>,
+    verdicts: Vec<VerdictJson>,
+    faults: Vec<FaultJson>,
     /// Mechanism switches that the scenario or the user toggled during the run.
-    switches: Vec<OfSwitch>,
+    switches: Vec<SwitchJson>,
     /// The health of each node as seen by each monitor. Empty if there are no monitors.
-    views: Vec<OfView>,
-    chains: Vec<OfChain>,
+    views: Vec<MonitorViewJson>,
+    chains: Vec<ChainJson>,
     /// Faults that caused no failure.
     harmless: Vec<Harmless>,
-    expectations: Vec<OfExpectation>,
+    expectations: Vec<ExpectationJson>,
     /// Results of the scenario's `what_if` reruns.
-    what_if: Vec<OfChange>,
+    what_if: Vec<WhatIfJson>,
     token: String,
     /// The time by which a replay had diverged from the recorded run; null if it did not diverge.
     parted_by_us: Option<u64>,
 }
 
 #[derive(Debug, Serialize)]
-struct OfProperty {
+struct VerdictJson {
     property: &'static str,
     grade: &'static str,
     verdict: &'static str,
@@ -51,7 +51,7 @@ struct OfProperty {
 }
 
 #[derive(Debug, Serialize)]
-struct OfFault {
+struct FaultJson {
     id: String,
     label: String,
     planned: Option<String>,
@@ -60,7 +60,7 @@ struct OfFault {
 }
 
 #[derive(Debug, Serialize)]
-struct OfSwitch {
+struct SwitchJson {
     switch: &'static str,
     on: bool,
     at_us: u64,
@@ -69,7 +69,7 @@ struct OfSwitch {
 /// The time a node spent in each of the four differential-observability states, which combine the
 /// clients' view of its health with a monitor's.
 #[derive(Debug, Serialize)]
-struct OfView {
+struct MonitorViewJson {
     monitor: String,
     probe: &'static str,
     node: String,
@@ -90,13 +90,13 @@ struct Harmless {
 }
 
 #[derive(Debug, Serialize)]
-struct OfExpectation {
+struct ExpectationJson {
     expect: String,
     met: bool,
 }
 
 #[derive(Debug, Serialize)]
-struct OfChange {
+struct WhatIfJson {
     change: String,
     expect: String,
     met: bool,
@@ -112,11 +112,11 @@ impl Outcome {
     ) -> Outcome {
         let verdicts = session.panel().verdicts(session.clock());
         let scenario = session.scenario();
-        let expectations = scenario.expect.iter().map(|expectation| OfExpectation {
+        let expectations = scenario.expect.iter().map(|expectation| ExpectationJson {
             expect: expectation.to_string(),
             met: expectation.is_met(&verdicts),
         });
-        let faults = session.faults().into_iter().map(|(fault, stage)| OfFault {
+        let faults = session.faults().into_iter().map(|(fault, stage)| FaultJson {
             id: fault.id.to_string(),
             label: faults::label(&fault.spec),
             planned: match fault.origin {
@@ -128,7 +128,7 @@ impl Outcome {
         });
         let switches = session.journal().iter().filter_map(|placed| match placed.input {
             Input::Set { switch, on } if placed.at <= session.clock() => {
-                Some(OfSwitch { switch, on, at_us: placed.at.0 })
+                Some(SwitchJson { switch, on, at_us: placed.at.0 })
             }
             _ => None,
         });
@@ -145,11 +145,11 @@ impl Outcome {
             digest: Digest(session.digest()).to_string(),
             events: session.position().moves,
             virtual_us: session.clock().0,
-            verdicts: verdicts.iter().map(OfProperty::of).collect(),
+            verdicts: verdicts.iter().map(VerdictJson::of).collect(),
             faults: faults.collect(),
             switches: switches.collect(),
             views: views(session),
-            chains: chains.iter().map(|chain| OfChain::of(chain, session, remedies)).collect(),
+            chains: chains.iter().map(|chain| ChainJson::of(chain, session, remedies)).collect(),
             harmless: harmless.map(|(id, text)| Harmless { id: id.to_string(), text }).collect(),
             expectations: expectations.collect(),
             what_if: Vec::new(),
@@ -164,14 +164,14 @@ impl Outcome {
         texts
             .chain(self.faults.iter_mut().map(|fault| &mut fault.label))
             .chain(self.harmless.iter_mut().map(|fault| &mut fault.text))
-            .chain(self.chains.iter_mut().flat_map(OfChain::texts))
+            .chain(self.chains.iter_mut().flat_map(ChainJson::texts))
             .for_each(|text| *text = names.tell(text));
         self
     }
 
     /// Adds the `what_if` entries of the scenario, each with whether it was met.
-    pub fn with(mut self, what_if: &[(WhatIf, bool)]) -> Outcome {
-        let change = |(one, met): &(WhatIf, bool)| OfChange {
+    pub fn with_what_ifs(mut self, what_if: &[(WhatIf, bool)]) -> Outcome {
+        let change = |(one, met): &(WhatIf, bool)| WhatIfJson {
             change: one.change.clone(),
             expect: one.expect().to_string(),
             met: *met,
@@ -193,23 +193,23 @@ fn is_harm_unexplained(session: &Session) -> bool {
 
 /// Lists, for each node and monitor, the time spent healthy, in a false alarm, in a gray failure
 /// and in a detected failure.
-fn views(session: &Session) -> Vec<OfView> {
+fn views(session: &Session) -> Vec<MonitorViewJson> {
     let (truth, now) = (session.panel().truth(), session.clock());
     let of_node = |node: Address| {
-        truth.views().of(node).map(move |(eye, active)| {
+        truth.views().of(node).map(move |(view, active)| {
             let [well_us, alarm_us, gray_us, detected_us] =
                 Cell::ALL.map(|cell| active.time_in(cell, now).0);
-            let (monitor, probe, cell) = (eye.monitor.to_string(), eye.probe, active.cell.word());
+            let (monitor, probe, cell) = (view.monitor.to_string(), view.probe, active.cell.word());
             let node = node.to_string();
-            OfView { monitor, probe, node, cell, well_us, alarm_us, gray_us, detected_us }
+            MonitorViewJson { monitor, probe, node, cell, well_us, alarm_us, gray_us, detected_us }
         })
     };
     (1..=truth.nodes()).map(Address::Node).flat_map(of_node).collect()
 }
 
-impl OfProperty {
-    fn of(verdict: &Verdict) -> OfProperty {
-        OfProperty {
+impl VerdictJson {
+    fn of(verdict: &Verdict) -> VerdictJson {
+        VerdictJson {
             property: verdict.property,
             grade: verdict.grade.word(),
             verdict: verdict.word(),

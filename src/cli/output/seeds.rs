@@ -170,7 +170,10 @@ impl Display for Summary<'_> {
             _ => ("not met", format!("{text} in {}", self.share(&unmet))),
         }));
         lines.extend(self.violations().iter().map(|(id, seeds)| {
-            ("violated", format!("{} in {}", display_names::of(id).guarantee, self.share(seeds)))
+            (
+                "violated",
+                format!("{} in {}", display_names::for_property(id).guarantee, self.share(seeds)),
+            )
         }));
         if lines.is_empty() {
             lines.push(("violated", "no guarantee".to_owned()));

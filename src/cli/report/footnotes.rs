@@ -6,7 +6,7 @@ use super::Note;
 use super::faults::Injected;
 use super::group_violations::Incident;
 use super::impact::unsuccessful;
-use super::incident_section::{Context, containers};
+use super::incident_section::{Context, limiting_mechanisms};
 use crate::causes::{Chain, pinned, spared};
 use crate::cli::output::text_layout::{count, list};
 use crate::lab::session::outage_classification;
@@ -68,11 +68,11 @@ impl Context<'_> {
         let errors = own.iter().filter_map(|chain| oracles::find(chain.finding.property));
         let errors = errors.filter(|kind| kind.grade == Severity::Deviation);
         let errors: BTreeSet<&str> =
-            errors.map(|kind| display_names::of(kind.property).violation).collect();
+            errors.map(|kind| display_names::for_property(kind.property).violation).collect();
         if !errors.is_empty() {
             text = format!("{text}; error: {}", Vec::from_iter(errors).join(", "));
         }
-        if let Some(by) = containers(&own) {
+        if let Some(by) = limiting_mechanisms(&own) {
             text = format!("{text}; contained by {by}");
         }
         let is_masked =
@@ -172,7 +172,7 @@ impl Context<'_> {
                 && !own_line.contains(&verdict.property)
         });
         let seen: Vec<&str> =
-            seen.map(|verdict| display_names::of(verdict.property).violation).collect();
+            seen.map(|verdict| display_names::for_property(verdict.property).violation).collect();
         (!seen.is_empty()).then(|| Note::new("errors seen", seen.join(", ")))
     }
 }

@@ -28,7 +28,7 @@ struct Group<'a> {
 }
 
 pub fn is_safety(finding: &Finding) -> bool {
-    display_names::of(finding.property).category() == Category::Safety
+    display_names::for_property(finding.property).category() == Category::Safety
 }
 
 fn faults(chain: &Chain) -> BTreeSet<FaultId> {
@@ -122,10 +122,10 @@ fn assign<'a>(run: &'a Measured, groups: &mut Vec<Group<'a>>) {
             };
             let same = groups.iter().enumerate();
             let same = same.filter(|(_, group)| group.is_safety == is_safety && may_join(group));
-            same.max_by_key(|(_, group)| rank(group)).map(|(place, _)| place)
+            same.max_by_key(|(_, group)| rank(group)).map(|(index, _)| index)
         };
         match listed.iter().position(|keys| keys.contains(&key(finding))).or_else(nearest) {
-            Some(place) => groups[place].findings.push(finding),
+            Some(index) => groups[index].findings.push(finding),
             None => groups.push(Group { chains: Vec::new(), findings: vec![finding], is_safety }),
         }
     }

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use super::incorrect_reads::bad_reads;
 use super::measurements::{Measured, Request};
 use crate::cli::output::text_layout::{capitalised, count, thousands};
-use crate::experiments::support::request_counts::Ending;
+use crate::experiments::support::request_counts::RequestOutcome;
 use crate::oracles::display_names::{Category, FailureClass, Names};
 use crate::oracles::failures::success_rate::{FAST, FRESH, SERVED, WHOLE};
 use crate::oracles::failures::{available, latency_slo, linearizable, regular};
@@ -93,7 +93,8 @@ fn of_property<'a>(
     let of_requests = |unit, requests: Vec<&Request>| {
         let period = (requests.first()?.ended, requests.last()?.ended);
         let timed_out = requests.iter().filter(|request| run.timed_out(request)).count() as u64;
-        let rejected = requests.iter().filter(|it| it.ending() == Ending::Rejected).count() as u64;
+        let rejected =
+            requests.iter().filter(|it| it.ending() == RequestOutcome::Rejected).count() as u64;
         Some(Impact { period, timed_out, rejected, ..counted(unit, requests.len()) })
     };
     let calls: BTreeSet<_> = findings.iter().filter_map(|finding| call(finding)).collect();
@@ -121,11 +122,12 @@ fn of_property<'a>(
         // the distinct writes.
         let lost = findings.iter().flat_map(|finding| run.lost_with(finding)).chain(calls);
         let lost: BTreeSet<_> = lost.collect();
-        let for_good = Some(lost.difference(&run.survivors).count()).filter(|count| *count > 0);
-        impacts.push(counted(Unit::LostWrite, for_good.unwrap_or(lost.len())));
+        let permanently_lost =
+            Some(lost.difference(&run.final_log_writes).count()).filter(|count| *count > 0);
+        impacts.push(counted(Unit::LostWrite, permanently_lost.unwrap_or(lost.len())));
     }
     if impacts.is_empty() {
-        let is_safety = display_names::of(property).category() == Category::Safety;
+        let is_safety = display_names::for_property(property).category() == Category::Safety;
         let unit = if is_safety { Unit::SafetyViolation } else { Unit::Stall };
         impacts.push(counted(unit, findings.len()));
     }
@@ -161,7 +163,9 @@ fn in_windows<'a>(run: &'a Measured, findings: &[&Finding]) -> Option<(Unit, Vec
     let first_fault = run.faults.values().map(|activity| activity.began).min();
     let requests = run.requests.iter().filter(|request| {
         let is_bad = match request.ending() {
-            Ending::Ok(took) if is_slowdown => took > run.slo && Some(request.ended) >= first_fault,
+            RequestOutcome::Ok(latency) if is_slowdown => {
+                latency > run.slo && Some(request.ended) >= first_fault
+            }
             _ => !is_slowdown && request.operation.returned.map(|(_, outcome)| outcome) == bad,
         };
         is_bad && period.contains(&request.ended)
@@ -171,7 +175,7 @@ fn in_windows<'a>(run: &'a Measured, findings: &[&Finding]) -> Option<(Unit, Vec
 
 impl Impact<'_> {
     pub fn names(&self) -> Names {
-        display_names::of(self.first.property)
+        display_names::for_property(self.first.property)
     }
 
     pub fn is_no_progress(&self) -> bool {
@@ -246,5 +250,5 @@ impl Impact<'_> {
 
 /// Counts the requests that did not succeed.
 pub fn unsuccessful(run: &Measured) -> u64 {
-    run.count(|request| !matches!(request.ending(), Ending::Ok(_)))
+    run.count(|request| !matches!(request.ending(), RequestOutcome::Ok(_)))
 }

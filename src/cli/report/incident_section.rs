@@ -8,7 +8,7 @@ use super::group_violations::Incident;
 use super::impact::{Impact, Unit};
 use super::measurements::{Measured, Request};
 use super::service_summary::Services;
-use super::{Block, Note, Stage, Step};
+use super::{IncidentSection, Note, Stage, Step};
 use crate::causes;
 use crate::causes::{Chain, Confirmed};
 use crate::cli::output::text_layout::{capitalised, list, percent};
@@ -37,9 +37,9 @@ pub struct Context<'a> {
 impl Context<'_> {
     /// Builds the report section for one incident, without its fixes. Faults in `described` were
     /// detailed in an earlier section, so they are only named.
-    pub fn block(&self, incident: &Incident, described: &mut BTreeSet<FaultId>) -> Block {
-        let blamed = incident.faults();
-        let faults = self.faults.iter().filter(|fault| blamed.contains(&fault.id()));
+    pub fn block(&self, incident: &Incident, described: &mut BTreeSet<FaultId>) -> IncidentSection {
+        let blamed_faults = incident.faults();
+        let faults = self.faults.iter().filter(|fault| blamed_faults.contains(&fault.id()));
         let step = |fault: &Injected| {
             let is_new = described.insert(fault.id());
             let text = if is_new { fault.description() } else { fault.heading() };
@@ -59,7 +59,7 @@ impl Context<'_> {
         }
         if !incident.is_safety() {
             notes.extend(
-                containers(&incident.chains[..incident.chains.len().min(1)])
+                limiting_mechanisms(&incident.chains[..incident.chains.len().min(1)])
                     .map(|by| Note::new("limited by", by)),
             );
         }
@@ -82,7 +82,7 @@ impl Context<'_> {
         let named = incident.impacts.iter().find(is_specific).unwrap_or(incident.worst());
         let category = incident.worst().names().category().title();
         let title = format!("{} ({category}: {})", named.title(), guarantees.join(", "));
-        Block { title: capitalised(&title), steps, notes, fixes: Vec::new() }
+        IncidentSection { title: capitalised(&title), steps, notes, fixes: Vec::new() }
     }
 
     /// Returns a note that no client observed a violation. Returns `None` if one may have: reads
@@ -104,11 +104,11 @@ impl Context<'_> {
     fn errors(incident: &Incident) -> Vec<Step> {
         let is_listed = |name| incident.impacts.iter().any(|it| it.names().violation == name);
         let mut errors: Vec<causes::Step> = Vec::new();
-        for (place, chain) in incident.chains.iter().enumerate() {
+        for (index, chain) in incident.chains.iter().enumerate() {
             let mut steps = chain.steps();
             steps
                 .retain(|step| !is_listed(step.name) && errors.iter().all(|e| e.name != step.name));
-            if place > 0 {
+            if index > 0 {
                 steps.truncate(ERRORS_MAX.saturating_sub(errors.len()));
             }
             errors.extend(steps);
@@ -208,7 +208,7 @@ impl Context<'_> {
 }
 
 /// Lists the fault-tolerance mechanisms that limited the damage in the given causal chains, if any.
-pub fn containers(chains: &[&Chain]) -> Option<String> {
+pub fn limiting_mechanisms(chains: &[&Chain]) -> Option<String> {
     let names: BTreeSet<&str> = chains.iter().flat_map(|chain| chain.limited_by()).collect();
     (!names.is_empty()).then(|| list(&Vec::from_iter(names), "and"))
 }

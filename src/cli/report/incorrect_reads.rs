@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::measurements::{Measured, Request};
-use crate::experiments::support::request_counts::Ending;
+use crate::experiments::support::request_counts::RequestOutcome;
 use crate::sim::client::DELETED;
 use crate::sim::{Instant, Op, Outcome};
 
@@ -66,7 +66,7 @@ fn read(request: &Request) -> Option<(u64, Option<u64>)> {
 
 /// Collects, by key and value, the writes that may have taken effect.
 fn writes(run: &Measured) -> BTreeMap<(u64, u64), Interval> {
-    let ended = run.requests.iter().filter(|request| request.ending() != Ending::Rejected);
+    let ended = run.requests.iter().filter(|request| request.ending() != RequestOutcome::Rejected);
     let mut writes = BTreeMap::new();
     for operation in ended.map(|request| &request.operation).chain(&run.in_flight) {
         if let Op::Write { key, value } = operation.op {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
-use crate::experiments::support::request_counts::Ending;
+use crate::experiments::support::request_counts::RequestOutcome;
 use crate::lab::{Scenario, Session, Trial};
 use crate::oracles::failures::{durable, no_lost_write};
 use crate::oracles::state::observed_health;
@@ -22,8 +22,8 @@ pub struct Request {
 }
 
 impl Request {
-    pub fn ending(&self) -> Ending {
-        Ending::of(&self.operation)
+    pub fn ending(&self) -> RequestOutcome {
+        RequestOutcome::of(&self.operation)
     }
 
     /// Returns the key and the value, if this is a write.
@@ -72,7 +72,7 @@ pub struct Measured {
     lossy_elections: BTreeMap<EventId, (Instant, Address, u64)>,
     /// The writes in the final leader's log. Collected only if an election lost writes, to detect
     /// those that were later restored.
-    pub survivors: BTreeSet<(Address, u32)>,
+    pub final_log_writes: BTreeSet<(Address, u32)>,
     /// The nodes that each fault affected.
     pub targets: BTreeMap<FaultId, BTreeSet<Address>>,
     leaders: BTreeMap<Address, Role>,
@@ -199,7 +199,8 @@ impl Measured {
     /// value for their key.
     fn count_failover_loss(&mut self, record: &Record) {
         let EventKind::Noted(ProtocolEvent::Found(copies)) = &record.what else { return };
-        let acknowledged = self.requests.iter().filter(|r| matches!(r.ending(), Ending::Ok(_)));
+        let acknowledged =
+            self.requests.iter().filter(|r| matches!(r.ending(), RequestOutcome::Ok(_)));
         let writes: BTreeMap<(u64, u64), &Request> =
             acknowledged.filter_map(|request| Some((request.written()?, request))).collect();
         let held: BTreeMap<u64, u64> = copies.iter().map(|copy| (copy.key, copy.value)).collect();
@@ -239,14 +240,16 @@ impl Measured {
             let log = truth.last_led().and_then(|(_, led)| Some(&truth.member(led.by)?.log));
             let entries =
                 log.into_iter().flat_map(|log| (1..=log.len()).filter_map(|it| log.get(it)));
-            self.survivors = entries.filter_map(|entry| CallId::of_key(entry.slot.value)).collect();
+            self.final_log_writes =
+                entries.filter_map(|entry| CallId::of_key(entry.slot.value)).collect();
         }
     }
 
     /// Returns whether the write that a finding reports as lost is in the last leader's log.
     pub fn has_survived(&self, finding: &Finding) -> bool {
         let Subject::Call(client, serial) = finding.subject else { return false };
-        finding.property == durable::KIND.property && self.survivors.contains(&(client, serial))
+        finding.property == durable::KIND.property
+            && self.final_log_writes.contains(&(client, serial))
     }
 
     /// Lists the writes lost in the failover that a finding reports.
@@ -270,7 +273,8 @@ impl Measured {
     /// Returns whether the client gave up on a request because its deadline had passed.
     pub fn timed_out(&self, request: &Request) -> bool {
         let waited = request.ended.since(request.operation.called_at);
-        request.ending() == Ending::GaveUp && self.deadline.is_some_and(|limit| waited >= limit)
+        request.ending() == RequestOutcome::GaveUp
+            && self.deadline.is_some_and(|limit| waited >= limit)
     }
 
     /// Iterates over the requests that are still in flight at the end and have missed the SLO.

@@ -28,7 +28,7 @@ use summary_line::Status;
 
 use super::output::text_layout::count;
 use crate::causes::{Chain, Remedies, pending};
-use crate::experiments::support::request_counts::Ending;
+use crate::experiments::support::request_counts::RequestOutcome;
 use crate::lab::replay::Digest;
 use crate::lab::scenario::Expectation;
 use crate::lab::scenario::expectations::Spellings;
@@ -49,7 +49,7 @@ pub struct Report {
     /// `None` unless the scenario is a service graph.
     services: Option<Services>,
     /// One report section per incident (a group of violations with a common cause), worst first.
-    blocks: Vec<Block>,
+    blocks: Vec<IncidentSection>,
     notes: Vec<Note>,
     expect: Expectations,
     what_if: Expectations,
@@ -88,7 +88,7 @@ struct Requests {
 
 /// The report section for one incident: its title, timeline, notes and suggested fixes.
 #[derive(Debug)]
-struct Block {
+struct IncidentSection {
     title: String,
     /// Faults, errors and failures in time order.
     steps: Vec<Step>,
@@ -209,8 +209,8 @@ fn heading(Source { name, session, .. }: &Source) -> String {
 impl Requests {
     fn of(run: &Measured) -> Requests {
         let latencies = run.requests.iter().filter_map(|request| match request.ending() {
-            Ending::Ok(latency) => Some(latency),
-            Ending::Rejected | Ending::GaveUp => None,
+            RequestOutcome::Ok(latency) => Some(latency),
+            RequestOutcome::Rejected | RequestOutcome::GaveUp => None,
         });
         let mut latencies: Vec<Span> = latencies.collect();
         latencies.sort_unstable();
@@ -222,8 +222,8 @@ impl Requests {
         Requests {
             ok: latencies.len() as u64,
             partial: run.count(|request| outcome(request) == Some(Outcome::IN_PART)),
-            rejected: run.count(|request| request.ending() == Ending::Rejected),
-            failed: run.count(|request| request.ending() == Ending::GaveUp) - timed_out,
+            rejected: run.count(|request| request.ending() == RequestOutcome::Rejected),
+            failed: run.count(|request| request.ending() == RequestOutcome::GaveUp) - timed_out,
             timed_out,
             slo: run.slo,
             in_flight: run.in_flight.len() as u64,

@@ -5,7 +5,7 @@ use super::footnotes::NAMED_MAX;
 use super::incident_section::Context;
 use super::measurements::Request;
 use super::service_summary::Services;
-use crate::experiments::support::request_counts::Ending;
+use crate::experiments::support::request_counts::RequestOutcome;
 use crate::lab::service_levels::Recovery;
 use crate::oracles::errors::{agreement, leader_completeness, state_machine_safety, validity};
 use crate::oracles::failures::{available, latency_slo, linearizable, regular, success_rate};
@@ -28,10 +28,11 @@ impl Context<'_> {
                 && verdict.count == 0
         });
         let (passed, untested): (Vec<&Verdict>, _) = held.partition(|one| self.is_tested(one));
-        let name = |verdict: &&Verdict| display_names::of(verdict.property).guarantee.to_owned();
+        let name =
+            |verdict: &&Verdict| display_names::for_property(verdict.property).guarantee.to_owned();
         let (invariants, others): (Vec<&Verdict>, Vec<&Verdict>) =
             passed.into_iter().partition(|verdict| verdict.grade == Severity::Breach);
-        let has_failed = self.run.count(|request| request.ending() == Ending::GaveUp) > 0;
+        let has_failed = self.run.count(|request| request.ending() == RequestOutcome::GaveUp) > 0;
         let qualified = |verdict: &&Verdict| {
             let is_partial = has_failed && verdict.property == latency_slo::KIND.property;
             name(verdict) + if is_partial { " (answered requests only)" } else { "" }
@@ -96,5 +97,5 @@ impl Context<'_> {
 }
 
 fn is_ok(request: &Request) -> bool {
-    matches!(request.ending(), Ending::Ok(_))
+    matches!(request.ending(), RequestOutcome::Ok(_))
 }

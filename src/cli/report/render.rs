@@ -6,15 +6,15 @@ use unicode_width::UnicodeWidthStr;
 
 use super::notation::typeset;
 use super::service_summary::Services;
-use super::{Block, Expectations, Report, Requests, Stage, Step};
+use super::{Expectations, IncidentSection, Report, Requests, Stage, Step};
 use crate::cli::output::service_graph::{levels_chart, levels_table};
 use crate::cli::output::text_layout::{WIDTH, hanging, paragraph, thousands};
-use crate::oracles::finding::over;
+use crate::oracles::finding::format_over_bound;
 
 impl Report {
     /// Formats the verdict and the totals, which precede the rest of the report.
     pub fn head(&self) -> String {
-        let status = format!("{}  ", self.status.word());
+        let status = format!("{}  ", self.status.as_str());
         let indent = " ".repeat(status.len());
         let details: String = self.details.iter().map(|it| hanging(&indent, it)).collect();
         let (summary, heading) = (hanging(&status, &self.summary), paragraph(&self.heading));
@@ -51,7 +51,7 @@ impl Report {
         f.write_str(&hanging(prefix, &typeset(&self.names.tell(text))))
     }
 
-    fn block(&self, f: &mut Formatter<'_>, block: &Block) -> fmt::Result {
+    fn block(&self, f: &mut Formatter<'_>, block: &IncidentSection) -> fmt::Result {
         let width = block.steps.iter().map(|step| time(step).len()).max().unwrap_or(0);
         for step in &block.steps {
             self.step(f, step, width)?;
@@ -142,7 +142,9 @@ impl Display for Requests {
             totals.insert(1, "0 failed".to_owned());
         }
         let totals = format!("requests  {}", totals.join(", "));
-        let Some([p50, p99, max]) = latency.map(|spans| spans.map(|span| over(span, slo))) else {
+        let Some([p50, p99, max]) =
+            latency.map(|spans| spans.map(|span| format_over_bound(span, slo)))
+        else {
             return writeln!(f, "{totals}");
         };
         let latency = format!("p50 {p50}, p99 {p99}, max {max}");

@@ -8,7 +8,7 @@ use super::group_violations::Incident;
 use super::impact::{Impact, Unit, impacts, unsuccessful};
 use super::incident_section::Context;
 use crate::cli::output::text_layout::{WIDTH, count, percent, thousands};
-use crate::experiments::support::request_counts::Ending;
+use crate::experiments::support::request_counts::RequestOutcome;
 use crate::lab::Names;
 use crate::oracles::Finding;
 use crate::oracles::finding::exact;
@@ -29,7 +29,7 @@ pub enum Status {
 }
 
 impl Status {
-    pub const fn word(self) -> &'static str {
+    pub const fn as_str(self) -> &'static str {
         match self {
             Status::Unsafe => "UNSAFE",
             Status::Unavailable => "UNAVAILABLE",
@@ -102,7 +102,7 @@ impl Context<'_> {
             lines.map(|line| names.tell(&line)).collect::<Vec<_>>()
         };
         let lines: Vec<String> = causes.iter().flat_map(with).collect();
-        let fits = |line: &&String| status.word().len() + 2 + line.width() <= WIDTH;
+        let fits = |line: &&String| status.as_str().len() + 2 + line.width() <= WIDTH;
         lines.iter().find(fits).or(lines.last()).cloned().unwrap_or_default()
     }
 
@@ -129,7 +129,7 @@ impl Context<'_> {
 
     /// Describes how many requests were rejected or aborted, if any were.
     fn rejections(&self) -> Option<String> {
-        let rejected = self.run.count(|request| request.ending() == Ending::Rejected);
+        let rejected = self.run.count(|request| request.ending() == RequestOutcome::Rejected);
         let were = if rejected == 1 { "was" } else { "were" };
         (rejected > 0).then(|| format!("{} {were} rejected", count(rejected, "request")))
     }
@@ -174,7 +174,9 @@ impl Context<'_> {
     /// Returns the number of requests that failed, got an incomplete response, or were slow during
     /// a gray failure.
     pub fn harmed(&self) -> u64 {
-        self.run.count(|request| request.ending() == Ending::GaveUp) + self.partial() + self.slow()
+        self.run.count(|request| request.ending() == RequestOutcome::GaveUp)
+            + self.partial()
+            + self.slow()
     }
 
     /// Returns whether a fault degraded a service graph, or an SLO was missed. Neither needs a
@@ -195,13 +197,14 @@ impl Context<'_> {
         if !self.has_gray_failure() {
             return 0;
         }
-        self.run
-            .count(|request| matches!(request.ending(), Ending::Ok(took) if took > self.run.slo))
+        self.run.count(
+            |request| matches!(request.ending(), RequestOutcome::Ok(took) if took > self.run.slo),
+        )
     }
 
     fn without_violations(&self) -> (Status, Vec<String>, Vec<String>) {
         let (run, harmed) = (self.run, self.harmed());
-        let failed = run.count(|request| request.ending() == Ending::GaveUp);
+        let failed = run.count(|request| request.ending() == RequestOutcome::GaveUp);
         let of_all = |some| format!("{} of {}", thousands(some), count(run.total(), "request"));
         let mut effects = match (failed, harmed) {
             (0, 0) if run.requests.is_empty() => Vec::new(),

@@ -86,11 +86,12 @@ impl Candidates<'_> {
     /// what users get.
     pub fn list(&self) -> Vec<Change> {
         let is_loss = self.fault.kind == FaultKind::ReplicaLoss;
-        let is_alone = is_loss && self.service().min_instances == 1;
+        let is_single_instance = is_loss && self.service().min_instances == 1;
         // For a single-instance service, leave out `OneMoreReplica` here: it is added to every
         // candidate below, since nothing else helps without it.
         let is_tried = |remedy: &Remedy| {
-            remedy.suits(self.fault.kind) && !(is_alone && *remedy == Remedy::OneMoreReplica)
+            remedy.suits(self.fault.kind)
+                && !(is_single_instance && *remedy == Remedy::OneMoreReplica)
         };
         let remedies: Vec<Remedy> = Remedy::ALL.into_iter().filter(is_tried).collect();
         let mut recipes: Vec<Vec<Remedy>> = remedies.iter().map(|it| vec![*it]).collect();
@@ -102,7 +103,7 @@ impl Candidates<'_> {
             let others = remedies.iter().filter(|it| !failover.contains(it));
             recipes.extend(others.map(|third| [&failover[..], &[*third]].concat()));
         }
-        if is_alone {
+        if is_single_instance {
             recipes.insert(0, Vec::new());
             let second = self.variants(Remedy::OneMoreReplica).concat();
             return self.combine(&second, &recipes);
@@ -184,14 +185,14 @@ impl Candidates<'_> {
     }
 
     fn shorter_timeouts(&self, derive: impl Fn(Latency) -> Span) -> Change {
-        self.on_callers(|edge, need| {
+        self.on_callers(|edge, dependency| {
             // Leave the timeouts of end users alone, since operators do not control them. The
             // exception is a lost replica, which their load balancer can time out and retry
             // elsewhere.
             let is_allowed =
                 !self.caller(edge).is_outside() || self.fault.kind == FaultKind::ReplicaLoss;
             let timeout = derive(self.latency(edge)?);
-            (is_allowed && timeout < need.timeout).then_some(CallValue::Timeout(timeout))
+            (is_allowed && timeout < dependency.timeout).then_some(CallValue::Timeout(timeout))
         })
     }
 
@@ -201,18 +202,20 @@ impl Candidates<'_> {
         let FaultKind::Slowdown(by) = self.fault.kind else { return Vec::new() };
         let raise = |edge: Edge| {
             let timeout = round_up(Span(by.0 * calls) + self.latency(edge)?.max);
-            let is_raised = !self.caller(edge).is_outside() && timeout > self.need(edge).timeout;
+            let is_raised =
+                !self.caller(edge).is_outside() && timeout > self.dependency(edge).timeout;
             is_raised.then_some(Setting::Call(edge, CallValue::Timeout(timeout)))
         };
         self.paths().filter_map(raise).collect()
     }
 
     fn retries(&self, attempts: u16) -> Change {
-        let mut change = self
-            .on_callers(|_, need| (need.tries < attempts).then_some(CallValue::Attempts(attempts)));
-        change.extend(
-            self.on_callers(|_, need| need.retry_on.as_ref().map(|_| CallValue::RetryAllFailures)),
-        );
+        let mut change = self.on_callers(|_, dependency| {
+            (dependency.tries < attempts).then_some(CallValue::Attempts(attempts))
+        });
+        change.extend(self.on_callers(|_, dependency| {
+            dependency.retry_on.as_ref().map(|_| CallValue::RetryAllFailures)
+        }));
         change
     }
 
@@ -228,8 +231,9 @@ impl Candidates<'_> {
     }
 
     fn larger_pools(&self, factor: u32) -> Change {
-        self.on_paths(|need| {
-            (need.pool < NeedSpec::default().pool).then_some(CallValue::Pool(need.pool * factor))
+        self.on_paths(|dependency| {
+            (dependency.pool < NeedSpec::default().pool)
+                .then_some(CallValue::Pool(dependency.pool * factor))
         })
     }
 
@@ -240,14 +244,16 @@ impl Candidates<'_> {
     /// Makes the faulty service an optional dependency of its callers. Skips callers with no other
     /// dependency, which would have nothing to respond with.
     fn optional(&self) -> Change {
-        self.on_callers(|edge, need| {
+        self.on_callers(|edge, dependency| {
             let caller = self.caller(edge);
             let is_called = |place: usize| {
                 let mut kinds = (0..=self.layout.kinds.len() as u8).map(Kind);
                 kinds.any(|kind| !caller.times(place, kind).is_never())
             };
-            let has_other = (0..caller.needs.len()).any(|it| it != edge.place && is_called(it));
-            (has_other && !need.optional && !caller.is_outside()).then_some(CallValue::Optional)
+            let has_other =
+                (0..caller.needs.len()).any(|it| it != edge.dependency_index && is_called(it));
+            (has_other && !dependency.optional && !caller.is_outside())
+                .then_some(CallValue::Optional)
         })
     }
 
@@ -260,11 +266,11 @@ impl Candidates<'_> {
     }
 
     fn callee(&self, edge: Edge) -> usize {
-        self.caller(edge).needs[edge.place]
+        self.caller(edge).needs[edge.dependency_index]
     }
 
-    fn need(&self, edge: Edge) -> &NeedSpec {
-        self.caller(edge).need(edge.place)
+    fn dependency(&self, edge: Edge) -> &NeedSpec {
+        self.caller(edge).need(edge.dependency_index)
     }
 
     fn latency(&self, edge: Edge) -> Option<Latency> {
@@ -278,19 +284,24 @@ impl Candidates<'_> {
     /// Iterates over the dependencies on all paths to the faulty service.
     fn paths(&self) -> impl Iterator<Item = Edge> {
         let parts = self.layout.parts.iter().enumerate();
-        let edges = parts
-            .filter(|(_, part)| part.spec.repairs.is_none())
-            .flat_map(|(caller, it)| (0..it.needs.len()).map(move |place| Edge { caller, place }));
+        let edges =
+            parts.filter(|(_, part)| part.spec.repairs.is_none()).flat_map(|(caller, it)| {
+                (0..it.needs.len()).map(move |dependency_index| Edge { caller, dependency_index })
+            });
         edges.filter(|edge| self.leads_to_fault(self.callee(*edge)))
     }
 
     fn on_paths(&self, value: impl Fn(&NeedSpec) -> Option<CallValue>) -> Change {
-        self.paths().filter_map(|edge| Some(Setting::Call(edge, value(self.need(edge))?))).collect()
+        self.paths()
+            .filter_map(|edge| Some(Setting::Call(edge, value(self.dependency(edge))?)))
+            .collect()
     }
 
     fn on_callers(&self, value: impl Fn(Edge, &NeedSpec) -> Option<CallValue>) -> Change {
         let edges = self.paths().filter(|edge| self.callee(*edge) == self.fault.service);
-        edges.filter_map(|edge| Some(Setting::Call(edge, value(edge, self.need(edge))?))).collect()
+        edges
+            .filter_map(|edge| Some(Setting::Call(edge, value(edge, self.dependency(edge))?)))
+            .collect()
     }
 
     fn on_service(&self, value: Option<ServiceValue>) -> Change {
@@ -301,7 +312,7 @@ impl Candidates<'_> {
     /// direct and indirect callers, its dependencies, and fallbacks.
     fn on_affected(&self, value: impl Fn(&Part) -> Option<ServiceValue>) -> Change {
         let fallbacks: Vec<&String> =
-            self.paths().filter_map(|edge| self.need(edge).fallback.as_ref()).collect();
+            self.paths().filter_map(|edge| self.dependency(edge).fallback.as_ref()).collect();
         let is_affected = |(index, part): &(usize, &Part)| {
             let is_near = self.leads_to_fault(*index)
                 || self.service().needs.contains(index)

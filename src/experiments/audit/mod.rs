@@ -29,7 +29,7 @@ pub(crate) use search::{Fix, SEEDS, Search};
 pub(crate) use setting::{Edge, Setting};
 use simulation::Simulation;
 
-use super::support::trials::spread;
+use super::support::trials::parallel_map;
 use crate::lab::Scenario;
 use crate::lab::replay::MOVES_MAX;
 use crate::lab::scenario::PlannedFault;
@@ -106,11 +106,15 @@ pub(crate) struct Row {
 impl Audit {
     /// Chooses the fault schedule and the SLO, and runs the service graph without faults as a
     /// baseline.
-    pub fn new(given: &Scenario, seed: u64, duration: Option<Span>) -> Result<Audit, AuditError> {
-        let layout = given.service_graph().ok_or(AuditError::NotServiceGraph)?;
+    pub fn new(
+        original: &Scenario,
+        seed: u64,
+        duration: Option<Span>,
+    ) -> Result<Audit, AuditError> {
+        let layout = original.service_graph().ok_or(AuditError::NotServiceGraph)?;
         traffic::streams(&layout).next().ok_or(AuditError::NoTraffic)?;
         let mut scenario =
-            Scenario { faults: Vec::new(), expect: Vec::new(), cell: None, ..given.clone() };
+            Scenario { faults: Vec::new(), expect: Vec::new(), cell: None, ..original.clone() };
         let mut pilot = Simulation::new(&scenario, seed, TraceLevel::Milestones);
         pilot.advance(PILOT_TIME, PILOT_EVENTS_MAX, |_| ());
         let schedule = Schedule::new(&scenario, &layout, duration, pilot.events_per_second());
@@ -172,7 +176,7 @@ impl Audit {
         if events > FAULT_EVENTS_MAX {
             return Err(AuditError::TooManyEvents { events, limit: FAULT_EVENTS_MAX });
         }
-        let mut rows = spread(faults.len(), threads, |index| self.row(faults[index]));
+        let mut rows = parallel_map(faults.len(), threads, |index| self.row(faults[index]));
         rows.sort_by_key(|row| Reverse(row.harm));
         Ok(rows)
     }
@@ -184,7 +188,8 @@ impl Audit {
         let levels = run.levels();
         let pairs = levels.levels.iter().zip(&self.healthy.levels);
         let losers = pairs.filter(|(level, healthy)| loses_requests(level, healthy));
-        let barriers = |level: &Level| optional::barriers(&self.layout, level.group, fault.service);
+        let barriers =
+            |level: &Level| optional::optional_edges_to(&self.layout, level.group, fault.service);
         Row {
             fault,
             overall: levels.overall().clone(),
@@ -205,7 +210,7 @@ impl Audit {
         let is_fixable = |row: &&mut Row| self.missed.is_empty() && !row.missed.is_empty();
         let rows: Vec<&mut Row> = rows.iter_mut().filter(is_fixable).collect();
         let events_max = SEARCH_EVENTS_MAX.min(ALL_SEARCH_EVENTS_MAX / rows.len().max(1) as u64);
-        let results = spread(rows.len(), threads, |index| {
+        let results = parallel_map(rows.len(), threads, |index| {
             let fault = rows[index].fault;
             let (found, events) = search::search(self, fault, events_max);
             // Hanging a single-instance service is equivalent to losing that instance, so also

@@ -7,7 +7,7 @@ use crate::protocols::mesh::{Kind, Layout, Part};
 
 /// Lists the optional dependencies through which the requests of a group reach `service`. The list
 /// is empty if some of them also reach it through required dependencies alone.
-pub(super) fn barriers(layout: &Layout, group: Group, service: usize) -> Vec<Edge> {
+pub(super) fn optional_edges_to(layout: &Layout, group: Group, service: usize) -> Vec<Edge> {
     let mut barriers = Vec::new();
     for stream in streams(layout).filter(|it| group.contains(it.source, it.kind)) {
         let reached = |from, follow_optional| reached(layout, from, stream.kind, follow_optional);
@@ -16,9 +16,11 @@ pub(super) fn barriers(layout: &Layout, group: Group, service: usize) -> Vec<Edg
         }
         let is_reached = reached(stream.source, true);
         for (caller, part) in layout.parts.iter().enumerate().filter(|it| is_reached[it.0]) {
-            let optional = calls(part, stream.kind).filter(|place| part.need(*place).optional);
-            let on_path = optional.filter(|place| reached(part.needs[*place], true)[service]);
-            barriers.extend(on_path.map(|place| Edge { caller, place }));
+            let optional = calls(part, stream.kind)
+                .filter(|dependency_index| part.need(*dependency_index).optional);
+            let on_path = optional
+                .filter(|dependency_index| reached(part.needs[*dependency_index], true)[service]);
+            barriers.extend(on_path.map(|dependency_index| Edge { caller, dependency_index }));
         }
     }
     barriers

@@ -14,7 +14,7 @@ use crate::sim::{Rate, Span};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Edge {
     pub caller: usize,
-    pub place: usize,
+    pub dependency_index: usize,
 }
 
 /// A new value for a field of a dependency.
@@ -107,8 +107,8 @@ impl ServiceValue {
 impl Setting {
     fn apply(self, spec: &mut MeshSpec) {
         match self {
-            Setting::Call(Edge { caller, place }, value) => {
-                value.apply(&mut spec.parts.0[caller].1.needs.0[place].1);
+            Setting::Call(Edge { caller, dependency_index }, value) => {
+                value.apply(&mut spec.parts.0[caller].1.needs.0[dependency_index].1);
             }
             Setting::Service(service, value) => value.apply(&mut spec.parts.0[service].1),
         }
@@ -131,9 +131,9 @@ impl Setting {
             Setting::Service(service, value) => {
                 format!("{}.{}", spec.parts.0[service].0, value.text())
             }
-            Setting::Call(Edge { caller, place }, value) => {
+            Setting::Call(Edge { caller, dependency_index }, value) => {
                 let (caller, part) = &spec.parts.0[caller];
-                let (callee, value) = (&part.needs.0[place].0, value.text());
+                let (callee, value) = (&part.needs.0[dependency_index].0, value.text());
                 let short = format!("{caller}.{callee}.{value}");
                 // Use the explicit `depends_on` path if the dependency's name clashes with a field,
                 // such as `queue`.

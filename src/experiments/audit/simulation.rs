@@ -30,7 +30,7 @@ impl Simulation {
         mut watch: impl FnMut(&Record),
     ) -> bool {
         while self.events() < events_max {
-            let has_moved = self.driver.stride(Instant(until.0), &mut self.sink);
+            let has_moved = self.driver.advance_to_record(Instant(until.0), &mut self.sink);
             for record in self.sink.records.drain(..) {
                 self.recorder.observe(&record);
                 watch(&record);

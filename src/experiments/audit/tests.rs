@@ -75,7 +75,7 @@ fn the_outage_of_a_rare_kind_outranks_a_larger_loss_that_is_spread_evenly() {
 fn a_hung_optional_dependency_is_pointed_out_and_needs_one_timeout() {
     let audit = audit(SHOP, "");
     let row = searched(&audit, "mail", "hang");
-    assert_eq!(row.failed_optional, [Edge { caller: 1, place: 2 }].into());
+    assert_eq!(row.failed_optional, [Edge { caller: 1, dependency_index: 2 }].into());
     let fix = fix_of(&audit, &row);
     assert!(fix.starts_with("web.mail.timeout=") && !fix.contains(','), "{fix}");
     assert!(searched(&audit, "mail", "crash").search.is_none(), "a refusal is contained");

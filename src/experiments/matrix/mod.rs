@@ -21,7 +21,7 @@ use verdict::play;
 pub use verdict::{Judgement, judge};
 
 use super::Trials;
-use super::support::trials::spread;
+use super::support::trials::parallel_map;
 #[doc(hidden)]
 pub use crate::compat::modules::experiments_matrix::*;
 use crate::lab::scenario::builtin;
@@ -127,14 +127,14 @@ pub fn compute(cells: &[Cell], trials: &Trials, begins: impl Fn(usize) + Sync) -
         let first = lines.len();
         let group = &cells[first..][..(RUNS_AT_ONCE / seeds.max(1)).clamp(1, cells.len() - first)];
         // Schedule the runs of all cells together, so that one slow run does not leave cores idle.
-        let found = spread(group.len() * seeds, trials.threads, |run| {
+        let found = parallel_map(group.len() * seeds, trials.threads, |run| {
             let (cell, number) = (run / seeds, run % seeds);
             if number == 0 {
                 begins(first + cell);
             }
             variation(&group[cell], trials.seed_of(number as u64))
         });
-        lines.extend(spread(group.len(), trials.threads, |place| {
+        lines.extend(parallel_map(group.len(), trials.threads, |place| {
             let cell = &group[place];
             if seeds == 0 {
                 begins(first + place);

@@ -11,20 +11,20 @@ pub fn shrink(scenario: &Scenario, seed: u64, found: &Played) -> (Scenario, Play
         let found = &run.judgement;
         (found.state, found.property, found.as_expected)
     };
-    let (mut least, mut run) = (scenario.clone(), found.clone());
+    let (mut smallest, mut run) = (scenario.clone(), found.clone());
     // The index of the next fault to try, and the number of consecutive faults that could not be
     // removed.
     let (mut next, mut needed) = (0, 0);
-    while needed < least.faults.len() {
-        next %= least.faults.len();
-        let mut without = least.clone();
+    while needed < smallest.faults.len() {
+        next %= smallest.faults.len();
+        let mut without = smallest.clone();
         without.faults.remove(next);
         let again = play(&without, seed);
         if verdict(&again) == verdict(found) {
-            (least, run, needed) = (without, again, 0);
+            (smallest, run, needed) = (without, again, 0);
         } else {
             (next, needed) = (next + 1, needed + 1);
         }
     }
-    (least, run)
+    (smallest, run)
 }

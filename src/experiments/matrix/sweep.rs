@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::shrink::shrink;
 use super::variations::vary;
-use super::verdict::{Judgement, breaking, judge_soon, play};
+use super::verdict::{Judgement, expects_failure, judge_soon, play};
 use super::{Cell, Demand, SEED, token};
 use crate::experiments::Trials;
 use crate::oracles::State;
@@ -61,21 +61,22 @@ pub(super) fn variation(cell: &Cell, seed: u64) -> (u64, Judgement) {
 /// failure; if the protocol must tolerate the faults, every failure is unexpected. Otherwise picks
 /// the earliest failure that meets all of the scenario's expectations.
 fn representative_failure(cell: &Cell, found: &[(u64, Judgement)]) -> Option<Telling> {
-    let mut fallen: Vec<_> = found.iter().filter(|(_, found)| found.state != State::Held).collect();
-    let foreseen = |found: &Judgement| {
-        let named = found.property.is_some_and(|name| breaking(&cell.scenario, name));
+    let mut failures: Vec<_> =
+        found.iter().filter(|(_, found)| found.state != State::Held).collect();
+    let is_expected = |found: &Judgement| {
+        let named = found.property.is_some_and(|name| expects_failure(&cell.scenario, name));
         cell.demand() == Demand::Break && named
     };
-    fallen.sort_by_key(|(_, found)| (foreseen(found), found.at));
+    failures.sort_by_key(|(_, found)| (is_expected(found), found.at));
     let mut best = None;
-    for (seed, found) in fallen.into_iter().take(CANDIDATES_MAX) {
+    for (seed, found) in failures.into_iter().take(CANDIDATES_MAX) {
         let varied = vary(&cell.scenario, *seed);
         let run = play(&varied, *seed);
-        let tells_all = !foreseen(found) || run.judgement.as_expected;
-        if tells_all || best.is_none() {
+        let is_representative = !is_expected(found) || run.judgement.as_expected;
+        if is_representative || best.is_none() {
             best = Some((*seed, varied, run));
         }
-        if tells_all {
+        if is_representative {
             break;
         }
     }
@@ -115,8 +116,8 @@ impl Sweep {
         match cell.demand() {
             Demand::Survive => self.held == self.seeds,
             Demand::Break => {
-                let foreseen = |property: &&str| breaking(&cell.scenario, property);
-                self.held < self.seeds && self.properties.keys().all(foreseen)
+                let is_expected = |property: &&str| expects_failure(&cell.scenario, property);
+                self.held < self.seeds && self.properties.keys().all(is_expected)
             }
         }
     }

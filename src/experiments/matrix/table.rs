@@ -139,7 +139,7 @@ pub fn in_words(lines: &[Line]) -> String {
             protocol = line.protocol;
             let _ = writeln!(text, "\n{protocol}");
         }
-        let result = match line.property.map(display_names::of) {
+        let result = match line.property.map(display_names::for_property) {
             Some(names) => format!("not tolerated: {}", names.violation),
             None => "tolerated".to_owned(),
         };

@@ -21,8 +21,8 @@ const RANDOM_FAULT_TENTHS: u64 = 5;
 pub fn vary(scenario: &Scenario, seed: u64) -> Scenario {
     let mut varied = scenario.clone();
     // Faults at time zero set up the initial state, so such a script cannot be delayed.
-    let sets_stage = scenario.faults.iter().any(|fault| fault.at == Span::ZERO);
-    let later_max = if sets_stage { Span::ZERO } else { DELAY_MAX };
+    let has_initial_faults = scenario.faults.iter().any(|fault| fault.at == Span::ZERO);
+    let later_max = if has_initial_faults { Span::ZERO } else { DELAY_MAX };
     let later = KeyedRng::new(seed).span(Identity(seed), Purpose::Own, &(Span::ZERO..=later_max));
     for fault in &mut varied.faults {
         fault.at = fault.at + later;
@@ -68,8 +68,8 @@ fn byzantine_candidates(scenario: &Scenario) -> Vec<Address> {
         })
         .collect();
     if named.is_empty() {
-        let bears = (scenario.nodes.saturating_sub(1) / 3).max(1);
-        return (scenario.nodes - bears + 1..=scenario.nodes).map(Address::Node).collect();
+        let tolerated = (scenario.nodes.saturating_sub(1) / 3).max(1);
+        return (scenario.nodes - tolerated + 1..=scenario.nodes).map(Address::Node).collect();
     }
     named
 }

@@ -106,14 +106,14 @@ fn is_expected_violation(scenario: &Scenario, property: &str) -> bool {
 pub fn judgement(scenario: &Scenario, verdicts: &[Verdict]) -> Judgement {
     let as_expected = scenario.expect.iter().all(|expected| expected.is_met(verdicts));
     let worst = verdicts.iter().filter(|verdict| counts(scenario, verdict)).min_by_key(|verdict| {
-        let gravity = match verdict.state {
+        let rank = match verdict.state {
             // Failed or late requests are often a symptom of a stall, so they rank below a stall.
             State::Violated if NEVER_GUARANTEED.contains(&verdict.property) => 2,
             State::Violated => 0,
             State::Stalled => 1,
             State::Held => 3,
         };
-        (gravity, !breaking(scenario, verdict.property), verdict.at)
+        (rank, !expects_failure(scenario, verdict.property), verdict.at)
     });
     match worst {
         Some(verdict) if verdict.state != State::Held => Judgement {
@@ -129,7 +129,9 @@ pub fn judgement(scenario: &Scenario, verdicts: &[Verdict]) -> Judgement {
 /// Returns whether a property can decide the verdict of the run. A deviation (abnormal behaviour
 /// that violates no guarantee) counts only if it is the failure that the scenario expects.
 fn counts(scenario: &Scenario, verdict: &Verdict) -> bool {
-    if verdict.property == no_lost_write::KIND.property && !named(scenario, verdict.property) {
+    if verdict.property == no_lost_write::KIND.property
+        && !has_expectation(scenario, verdict.property)
+    {
         // Ignore lost writes unless the scenario has an expectation about them. A lost write also
         // violates a property about reads, which is reported instead.
         return false;
@@ -137,18 +139,19 @@ fn counts(scenario: &Scenario, verdict: &Verdict) -> bool {
     match verdict.grade {
         Severity::Breach => true,
         Severity::Stall | Severity::Failure => {
-            !NEVER_GUARANTEED.contains(&verdict.property) || named(scenario, verdict.property)
+            !NEVER_GUARANTEED.contains(&verdict.property)
+                || has_expectation(scenario, verdict.property)
         }
         Severity::Deviation => breaks_by_deviation(scenario, verdict.property),
     }
 }
 
-fn named(scenario: &Scenario, property: &str) -> bool {
+fn has_expectation(scenario: &Scenario, property: &str) -> bool {
     scenario.expect.iter().any(|expected| expected.property() == property)
 }
 
 /// Returns whether the scenario expects this property not to hold.
-pub(super) fn breaking(scenario: &Scenario, property: &str) -> bool {
+pub(super) fn expects_failure(scenario: &Scenario, property: &str) -> bool {
     scenario.expect.iter().any(|expected| {
         expected.property() == property && !matches!(expected, Expectation::Held(_))
     })
@@ -163,7 +166,7 @@ fn breaks_by_deviation(scenario: &Scenario, property: &str) -> bool {
         .expect
         .iter()
         .any(|expected| matches!(expected, Expectation::Violated(_) | Expectation::Stalled(_)));
-    must_break && !graver && breaking(scenario, property)
+    must_break && !graver && expects_failure(scenario, property)
 }
 
 #[cfg(test)]

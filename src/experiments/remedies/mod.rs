@@ -16,7 +16,7 @@ use serde::Serialize;
 
 use super::Trials;
 use super::support::request_counts::Losses;
-use super::support::trials::spread;
+use super::support::trials::parallel_map;
 use crate::faults::classes::overload;
 use crate::faults::{Class, FAULTS, Target, Variant};
 use crate::lab::scenario::{PlannedFault, ServiceSpec, builtin};
@@ -88,9 +88,9 @@ pub struct Line {
 /// The measurements of one run, used to compare runs with and without a mechanism.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Run {
-    weight: u64,
+    impact_score: u64,
     events: u64,
-    answer_us: u64,
+    response_time_us: u64,
     is_unsafe: bool,
     stalled: bool,
     losses: Losses,
@@ -128,7 +128,7 @@ pub struct Runs {
     base: Scenario,
     target: Target,
     /// The switch of each mechanism to compare, with its default state.
-    turned: Vec<(&'static str, bool)>,
+    switches: Vec<(&'static str, bool)>,
     trials: Trials,
 }
 
@@ -154,13 +154,13 @@ impl Runs {
         // Overload runs add request queues to the nodes. Include the switches of those queues,
         // which the base scenario lacks.
         let queued = Trial::new(&with_queues(base.clone()), trials.seed, TraceLevel::Nothing);
-        let mut turned = scene.switches.clone();
+        let mut switches = scene.switches.clone();
         for switch in queued.world().scene().switches {
-            if !turned.iter().any(|(known, _)| *known == switch.0) {
-                turned.push(switch);
+            if !switches.iter().any(|(known, _)| *known == switch.0) {
+                switches.push(switch);
             }
         }
-        Ok(Runs { base, target, turned, trials })
+        Ok(Runs { base, target, switches, trials })
     }
 
     /// Plans the runs for the protocol with the given name.
@@ -186,7 +186,7 @@ impl Runs {
 
     /// Returns the number of runs per group: the default, plus one for each mechanism.
     fn runs_per_group(&self) -> usize {
-        self.turned.len() + 1
+        self.switches.len() + 1
     }
 
     /// Returns the scenario and seed of run `number`, or `None` if its fault does not apply to the
@@ -198,7 +198,7 @@ impl Runs {
             Some(place) => with_fault(&self.base, FAULTS[place], seed, &self.target)?,
             None => self.base.clone(),
         };
-        let turned = change.checked_sub(1).map(|place| self.turned[place]);
+        let turned = change.checked_sub(1).map(|place| self.switches[place]);
         let change = turned.map(|(switch, on)| Change::Switch { switch, on: !on });
         let changed = match change {
             Some(change) => change.apply(&targets)?,
@@ -212,8 +212,8 @@ impl Runs {
         let (scenario, seed) = self.scenario(number)?;
         let trial = Trial::new(&scenario, seed, TraceLevel::Milestones);
         let (end, on_time) = (Instant(scenario.until.0), scenario.bounds.on_time);
-        let (toll, history, losses) = Default::default();
-        Some(Playing { trial, toll, history, losses, end, on_time })
+        let (impact, history, losses) = Default::default();
+        Some(Playing { trial, impact, history, losses, end, on_time })
     }
 
     /// Finds the seed for which toggling a mechanism made the largest difference under a failure
@@ -223,14 +223,14 @@ impl Runs {
         (mechanism, class): (usize, usize),
         runs: &[Played],
     ) -> Option<(Scenario, u64)> {
-        let (_, on) = *self.turned.get(mechanism)?;
+        let (_, on) = *self.switches.get(mechanism)?;
         let number = |seed: usize, change: usize| {
             (seed * GROUPS_PER_SEED + class + 1) * self.runs_per_group() + change
         };
-        let weight = |seed, change| Some(runs.get(number(seed, change))?.run()?.weight);
+        let weight = |seed, change| Some(runs.get(number(seed, change))?.run()?.impact_score);
         let seeds = (0..self.trials.count as usize).filter_map(|seed| {
-            let (as_it_is, turned) = (weight(seed, 0)?, weight(seed, mechanism + 1)?);
-            Some((as_it_is.abs_diff(turned), std::cmp::Reverse(seed)))
+            let (default_score, turned) = (weight(seed, 0)?, weight(seed, mechanism + 1)?);
+            Some((default_score.abs_diff(turned), std::cmp::Reverse(seed)))
         });
         let (_, std::cmp::Reverse(seed)) = seeds.max()?;
         self.scenario(number(seed, if on { mechanism + 1 } else { 0 }))
@@ -271,7 +271,7 @@ impl Runs {
     /// Returns the finished pairs of runs with and without a mechanism. `column` is 0 for the
     /// fault-free runs, or else the index of a failure class plus one.
     fn pairs(&self, runs: &[Played], mechanism: usize, column: usize) -> Vec<Pair> {
-        let Some((_, on)) = self.turned.get(mechanism) else { return Vec::new() };
+        let Some((_, on)) = self.switches.get(mechanism) else { return Vec::new() };
         let variants = column.checked_sub(1).map_or(1, |class| FAULTS[class].variants.len());
         let pair = |group: usize| {
             let first = group * self.runs_per_group();
@@ -306,7 +306,7 @@ impl Runs {
 
     /// Runs every combination of seed, failure class and toggled mechanism, in parallel.
     pub(crate) fn play_all(&self) -> Vec<Played> {
-        spread(self.count(), self.trials.threads, |number| {
+        parallel_map(self.count(), self.trials.threads, |number| {
             let run = self.begin(number).and_then(|mut playing| playing.work(RUN_LENGTH));
             run.map_or(Played::Never, Played::Done)
         })
@@ -320,10 +320,10 @@ impl Runs {
                 |(with, without), pair: &Pair| (with + of(&pair.with), without + of(&pair.without));
             pairs.iter().fold((0, 0), sum)
         };
-        let lines = self.turned.iter().enumerate().map(|(place, (switch, on))| {
+        let lines = self.switches.iter().enumerate().map(|(place, (switch, on))| {
             let cells = FAULTS.iter().enumerate().map(|(k, class)| {
                 let pairs = self.pairs(runs, place, k + 1);
-                let (with, without) = sums(&pairs, |run| run.weight);
+                let (with, without) = sums(&pairs, |run| run.impact_score);
                 Cell { class: class.name, with, without, effect: Comparison::of(&pairs).effect() }
             });
             let fault_free = self.pairs(runs, place, 0);
@@ -333,7 +333,7 @@ impl Runs {
                 on: *on,
                 cells: cells.collect(),
                 events_percent: percent(sums(&fault_free, |run| run.events)),
-                time_percent: percent(sums(&fault_free, |run| run.answer_us)),
+                time_percent: percent(sums(&fault_free, |run| run.response_time_us)),
             }
         });
         lines.collect()
@@ -345,7 +345,7 @@ impl Runs {
 #[derive(Debug)]
 pub struct Playing {
     trial: Trial,
-    toll: FailureImpact,
+    impact: FailureImpact,
     history: History,
     losses: Losses,
     end: Instant,
@@ -356,10 +356,10 @@ impl Playing {
     /// Advances by `slice` of simulated time, or to the next event if that is later. Returns the
     /// result once the run is over.
     pub fn work(&mut self, slice: Span) -> Option<Run> {
-        let (world, toll, end) = (self.trial.world(), &mut self.toll, self.end);
+        let (world, impact, end) = (self.trial.world(), &mut self.impact, self.end);
         let next = world.next_at().map_or(end, |at| at.max(world.now() + slice).min(end));
         self.trial.run(next, |record, signals| {
-            toll.hear(record, signals);
+            impact.hear(record, signals);
             self.history.observe(record);
             if let Some(request) = self.history.closed() {
                 self.losses.add(request, self.on_time);
@@ -369,19 +369,20 @@ impl Playing {
         if next < end {
             return None;
         }
-        toll.close(self.trial.panel().truth(), (end, self.on_time));
+        impact.close(self.trial.panel().truth(), (end, self.on_time));
         let mut losses = self.losses;
         self.history.open().for_each(|request| losses.add_open(request, end, self.on_time));
         let verdicts = self.trial.panel().verdicts(end);
         let violated = || verdicts.iter().filter(|v| v.state != State::Held || v.count > 0);
-        let is_safety = |v: &Verdict| display_names::of(v.property).category() == Category::Safety;
+        let is_safety =
+            |v: &Verdict| display_names::for_property(v.property).category() == Category::Safety;
         Some(Run {
             is_unsafe: violated().any(is_safety),
             stalled: violated().any(|verdict| verdict.grade == Severity::Stall),
             losses,
-            weight: u64::from(toll.weight()),
+            impact_score: u64::from(impact.weight()),
             events: self.trial.world().events(),
-            answer_us: toll.answer_time().0,
+            response_time_us: impact.answer_time().0,
         })
     }
 }

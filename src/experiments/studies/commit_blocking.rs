@@ -74,16 +74,16 @@ struct Hold {
 #[derive(Clone, Debug, Default)]
 struct Tally {
     /// Transactions with a participant in doubt at the coordinator's crash or restart.
-    struck: u64,
+    in_doubt: u64,
     /// Transactions with a participant still in doubt when the coordinator restarted.
     blocked: u64,
     /// Transactions with every participant still in doubt when the coordinator restarted.
     all_in_doubt: u64,
     /// Hold times of the locks that were released before the crash.
-    usual: Vec<Span>,
+    normal_hold_times: Vec<Span>,
     /// For locks still held when the coordinator restarted, the time from the restart to their
     /// release.
-    beyond: Vec<Span>,
+    release_delays: Vec<Span>,
 }
 
 fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
@@ -147,7 +147,7 @@ fn run(scenario: &Scenario, seed: u64, participants: u16) -> Tally {
     let mut watch = LockObserver::default();
     let mut trial = Trial::new(&scenario, seed, TraceLevel::Milestones);
     trial.run(Instant(scenario.until.0), |record, _| {
-        watch.see(record);
+        watch.observe(record);
         ControlFlow::Continue(())
     });
     watch.tally(usize::from(participants))
@@ -157,12 +157,12 @@ fn run(scenario: &Scenario, seed: u64, participants: u16) -> Tally {
 #[derive(Debug, Default)]
 struct LockObserver {
     holds: BTreeMap<(CallId, Address), Hold>,
-    away: Option<Instant>,
-    back: Option<Instant>,
+    crashed_at: Option<Instant>,
+    restarted_at: Option<Instant>,
 }
 
 impl LockObserver {
-    fn see(&mut self, record: &Record) {
+    fn observe(&mut self, record: &Record) {
         let Some(who) = record.who else { return };
         match record.what {
             EventKind::Noted(ProtocolEvent::TransactionVoted { transaction, yes: true }) => {
@@ -174,29 +174,35 @@ impl LockObserver {
                     hold.until.get_or_insert(record.at);
                 }
             }
-            EventKind::Life(ProcessState::Down) => self.away = Some(record.at),
-            EventKind::Life(ProcessState::Up) => self.back = Some(record.at),
+            EventKind::Life(ProcessState::Down) => self.crashed_at = Some(record.at),
+            EventKind::Life(ProcessState::Up) => self.restarted_at = Some(record.at),
             _ => {}
         }
     }
 
     fn tally(&self, participants: usize) -> Tally {
         let mut tally = Tally::default();
-        let (Some(away), Some(back)) = (self.away, self.back) else { return tally };
+        let (Some(crashed_at), Some(restarted_at)) = (self.crashed_at, self.restarted_at) else {
+            return tally;
+        };
         let held_at =
             |hold: &Hold, at: Instant| hold.from <= at && hold.until.is_none_or(|until| until > at);
         let mut transactions: BTreeMap<CallId, (bool, usize)> = BTreeMap::new();
         for ((transaction, _), hold) in &self.holds {
             let entry = transactions.entry(*transaction).or_default();
-            entry.0 |= held_at(hold, away);
-            entry.1 += usize::from(held_at(hold, back));
+            entry.0 |= held_at(hold, crashed_at);
+            entry.1 += usize::from(held_at(hold, restarted_at));
             match hold.until {
-                Some(until) if until <= away => tally.usual.push(until.since(hold.from)),
-                Some(until) if held_at(hold, back) => tally.beyond.push(until.since(back)),
+                Some(until) if until <= crashed_at => {
+                    tally.normal_hold_times.push(until.since(hold.from))
+                }
+                Some(until) if held_at(hold, restarted_at) => {
+                    tally.release_delays.push(until.since(restarted_at))
+                }
                 _ => {}
             }
         }
-        tally.struck = transactions.values().filter(|t| t.0 || t.1 > 0).count() as u64;
+        tally.in_doubt = transactions.values().filter(|t| t.0 || t.1 > 0).count() as u64;
         tally.blocked = transactions.values().filter(|t| t.1 > 0).count() as u64;
         tally.all_in_doubt = transactions.values().filter(|t| t.1 == participants).count() as u64;
         tally
@@ -208,11 +214,12 @@ fn row(name: &str, tallies: &[Tally]) -> Row {
     let sample = |of: fn(&Tally) -> &Vec<Span>| {
         Sample::new(tallies.iter().flat_map(of).map(|span| Some(*span)))
     };
-    let (usual, beyond) = (sample(|tally| &tally.usual), sample(|tally| &tally.beyond));
+    let (usual, beyond) =
+        (sample(|tally| &tally.normal_hold_times), sample(|tally| &tally.release_delays));
     let millis = |span: Option<Span>| Cell::from(span.map(Span::as_millis_f64));
     Row(vec![
         ("protocol", Cell::Text(name.to_owned())),
-        ("struck", Cell::Whole(sum(|tally| tally.struck))),
+        ("struck", Cell::Whole(sum(|tally| tally.in_doubt))),
         ("blocked", Cell::Whole(sum(|tally| tally.blocked))),
         ("helpless", Cell::Whole(sum(|tally| tally.all_in_doubt))),
         ("hold_min_ms", millis(usual.min())),

@@ -52,7 +52,7 @@ const PARAMETERS: &[Parameter] = &[
 const UNTIL: Span = Span::secs(10);
 /// Key for the random draw of the common-cause failure. It exceeds every server number, so that the
 /// draw is independent of each server's own.
-const SERVERS_MAX: u64 = 64;
+const COMMON_CAUSE_KEY: u64 = 64;
 
 #[expect(clippy::unnecessary_wraps, reason = "what every experiment returns")]
 fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
@@ -88,7 +88,7 @@ fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
 fn down(servers: u16, unavailable: f64, beta: f64, seed: u64) -> Vec<Address> {
     let rate = |share: f64| Rate::ppm(libm::round(share * 1e6) as u32);
     let rng = KeyedRng::new(seed);
-    if rng.hits(Identity(SERVERS_MAX), Purpose::Own, rate(unavailable * beta)) {
+    if rng.hits(Identity(COMMON_CAUSE_KEY), Purpose::Own, rate(unavailable * beta)) {
         return (1..=servers).map(Address::Node).collect();
     }
     let own = rate(unavailable * (1.0 - beta));

@@ -2,7 +2,7 @@
 //! incident file defines.
 
 use crate::experiments::support::table::{Cell, Row};
-use crate::experiments::support::trials::spread;
+use crate::experiments::support::trials::parallel_map;
 use crate::experiments::{Experiment, Measured, Trials};
 use crate::lab::incidents::{Day, Incident, Rerun, Statistic};
 use crate::lab::{Scenario, incidents};
@@ -46,11 +46,11 @@ impl Course {
 pub(crate) fn measure(incident: &'static Incident, trials: &Trials) -> Result<Measured, String> {
     let mut variations = incident.variations();
     variations.insert(0, (UNCHANGED.to_owned(), Vec::new()));
-    let scenarios = variations.iter().map(|(_, what_ifs)| incident.with(what_ifs));
+    let scenarios = variations.iter().map(|(_, what_ifs)| incident.scenario_with(what_ifs));
     let scenarios: Vec<Scenario> =
         scenarios.collect::<Result<_, _>>().map_err(|e| e.to_string())?;
     let count = trials.count as usize;
-    let runs = spread(count * scenarios.len(), trials.threads, |piece| {
+    let runs = parallel_map(count * scenarios.len(), trials.threads, |piece| {
         let seed = trials.seed_of((piece % count) as u64);
         Course::read(&Rerun::new(incident, scenarios[piece / count].clone(), seed).finish())
     });

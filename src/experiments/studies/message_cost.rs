@@ -183,7 +183,7 @@ struct Trace {
     began: Option<Instant>,
     /// Timers that already fired before the measured request, such as heartbeats. They are
     /// background activity and are not counted.
-    beats: BTreeSet<(Option<Address>, &'static str)>,
+    background_timers: BTreeSet<(Option<Address>, &'static str)>,
     /// The events caused by the request, each with its depth in message delays.
     caused: BTreeMap<EventId, u64>,
 }
@@ -198,7 +198,7 @@ impl Trace {
             return ControlFlow::Break(());
         }
         if let EventKind::Fired { timer } = record.what
-            && self.beats.contains(&(record.who, timer))
+            && self.background_timers.contains(&(record.who, timer))
         {
             return ControlFlow::Continue(());
         }
@@ -217,7 +217,7 @@ impl Trace {
     fn wait(&mut self, record: &Record) {
         match &record.what {
             EventKind::Fired { timer } => {
-                self.beats.insert((record.who, timer));
+                self.background_timers.insert((record.who, timer));
             }
             EventKind::Client(ClientReport::Called { .. }) if self.earlier > 0 => self.earlier -= 1,
             EventKind::Client(ClientReport::Called { .. }) => self.began = Some(record.at),

@@ -84,17 +84,19 @@ fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
             if let Err(problem) = scenario.check() {
                 return Err(format!("{}; expected {}", problem.message, problem.expected));
             }
-            let apart = trials.run(|seed| play(&scenario, PARTITION_AT + cut, seed));
+            let divergence = trials.run(|seed| play(&scenario, PARTITION_AT + cut, seed));
             let mean = |count: fn(&Divergence) -> u64| {
-                Cell::Number(apart.iter().map(count).sum::<u64>() as f64 / apart.len() as f64)
+                Cell::Number(
+                    divergence.iter().map(count).sum::<u64>() as f64 / divergence.len() as f64,
+                )
             };
             rows.push(Row(vec![
                 ("form", Cell::Text(form.to_owned())),
                 ("cut_s", Cell::Number(*seconds)),
                 ("trials", Cell::Whole(trials.count)),
-                ("diverged", mean(|apart| apart.diverged())),
-                ("minority_only", mean(|apart| apart.minority)),
-                ("majority_only", mean(|apart| apart.majority)),
+                ("diverged", mean(|divergence| divergence.diverged())),
+                ("minority_only", mean(|divergence| divergence.minority)),
+                ("majority_only", mean(|divergence| divergence.majority)),
                 (
                     "rate_times_duration",
                     Cell::Number(settings.whole("writes_per_s") as f64 * seconds),
@@ -150,9 +152,9 @@ fn play(scenario: &Scenario, end: Span, seed: u64) -> Divergence {
                 writes.insert(*value, WriteStatus::default());
             }
             (EventKind::Noted(ProtocolEvent::Holds(held)), Some(Address::Node(who))) => {
-                if let Some(fate) = writes.get_mut(&held.value) {
-                    fate.minority |= who <= MINORITY;
-                    fate.majority |= who > MINORITY;
+                if let Some(status) = writes.get_mut(&held.value) {
+                    status.minority |= who <= MINORITY;
+                    status.majority |= who > MINORITY;
                 }
             }
             (
@@ -163,17 +165,17 @@ fn play(scenario: &Scenario, end: Span, seed: u64) -> Divergence {
                 }),
                 _,
             ) => {
-                if let Some(fate) = writes.get_mut(value) {
-                    fate.acknowledged = true;
+                if let Some(status) = writes.get_mut(value) {
+                    status.acknowledged = true;
                 }
             }
             _ => {}
         }
         ControlFlow::Continue(())
     });
-    let acknowledged = || writes.values().filter(|fate| fate.acknowledged);
+    let acknowledged = || writes.values().filter(|status| status.acknowledged);
     Divergence {
-        minority: acknowledged().filter(|fate| !fate.majority).count() as u64,
-        majority: acknowledged().filter(|fate| !fate.minority).count() as u64,
+        minority: acknowledged().filter(|status| !status.majority).count() as u64,
+        majority: acknowledged().filter(|status| !status.minority).count() as u64,
     }
 }

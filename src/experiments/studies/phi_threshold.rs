@@ -97,7 +97,7 @@ const PARAMETERS: &[Parameter] = &[
 ];
 
 /// The φ accrual detector implementations to compare, each with its label in the results.
-const FORMS: [(&str, Detector); 3] =
+const DETECTORS: [(&str, Detector); 3] =
     [("normal", Detector::Normal), ("akka", Detector::Akka), ("cassandra", Detector::Cassandra)];
 /// Warm-up time in which the sampling window fills and false suspicions are not counted.
 const WARM_UP: Span = Span::secs(5);
@@ -112,13 +112,13 @@ const WATCHED: Address = Address::Node(2);
 /// The result of one trial: the number of false suspicions, and the time taken to detect the crash.
 #[derive(Clone, Copy, Debug, Default)]
 struct Detection {
-    mistakes: u64,
+    false_suspicions: u64,
     detected: Option<Span>,
 }
 
 fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
     let mut rows = Vec::new();
-    for (name, detector) in FORMS {
+    for (name, detector) in DETECTORS {
         for threshold in settings.numbers("threshold") {
             let level = Level::thousandths(libm::round(threshold * 1e3) as u32);
             let scenario = scenario(settings, detector, level)?;
@@ -189,7 +189,7 @@ fn watch(scenario: &Scenario, seed: u64) -> Detection {
             (EventKind::Noted(ProtocolEvent::Suspects(WATCHED)), Some(WATCHER)) => {
                 suspected = true;
                 if crashed.is_none() && record.at.0 >= WARM_UP.0 {
-                    seen.mistakes += 1;
+                    seen.false_suspicions += 1;
                 }
             }
             (EventKind::Noted(ProtocolEvent::Trusts(WATCHED)), Some(WATCHER)) => suspected = false,
@@ -216,7 +216,7 @@ fn row(
     settings: &Settings,
     seen: &[Detection],
 ) -> Row {
-    let mistakes: u64 = seen.iter().map(|seen| seen.mistakes).sum();
+    let mistakes: u64 = seen.iter().map(|seen| seen.false_suspicions).sum();
     let watched_s = number(settings, "watch_s") * seen.len() as f64;
     let detected = Sample::new(seen.iter().map(|seen| seen.detected));
     let at = |percent| Cell::from(detected.percentile(percent).map(Span::as_millis_f64));

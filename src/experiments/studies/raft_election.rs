@@ -266,8 +266,8 @@ impl Trial<'_> {
         let down =
             FaultPrimitive::Power { node: NodeSelector::Only(others), to: ProcessState::Down };
         self.inject(Instant::ZERO, HEAD_START, down);
-        let stands = self.world.next_at()?;
-        self.world.apply(stands, &Input::Heal(HEAD_START), &mut self.sink);
+        let first_timeout = self.world.next_at()?;
+        self.world.apply(first_timeout, &Input::Heal(HEAD_START), &mut self.sink);
         loop {
             self.step()?;
             let leads = |who: &Address| self.world.state(*who).role == Role::Leader;
@@ -306,9 +306,9 @@ impl Trial<'_> {
     }
 
     /// Runs until a survivor is the leader and all other survivors follow it.
-    fn recover(&mut self, gone: Address, crashed: Instant) -> Option<Instant> {
+    fn recover(&mut self, old_leader: Address, crashed: Instant) -> Option<Instant> {
         self.limit = crashed + self.cluster.cap;
-        let survivors: Vec<Address> = self.nodes().filter(|who| *who != gone).collect();
+        let survivors: Vec<Address> = self.nodes().filter(|who| *who != old_leader).collect();
         loop {
             self.step()?;
             let state = |who: &Address| self.world.state(*who);

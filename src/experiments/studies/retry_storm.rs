@@ -165,7 +165,7 @@ impl Storm {
             world.advance(&mut sink);
         }
         let servers = (1..=self.servers).map(|k| world.client(Address::Client(k)));
-        servers.filter(|server| server.out).count() as u64
+        servers.filter(|server| server.is_unavailable).count() as u64
     }
 
     /// Picks the servers that take part in the burst, based on the seed.
@@ -188,9 +188,9 @@ impl Storm {
             refresh: self.refresh,
             timeout: self.timeout,
             backs_off: self.policy == Policy::Backoff,
-            asked: CallId { client: Address::Client(k + 1), serial: 0, attempt: 0 },
-            waits: false,
-            out: false,
+            latest_request: CallId { client: Address::Client(k + 1), serial: 0, attempt: 0 },
+            is_waiting: false,
+            is_unavailable: false,
             failures: 0,
         });
         let setup = Setup {
@@ -223,24 +223,24 @@ struct Server {
     timeout: Span,
     backs_off: bool,
     /// The latest request. Responses to earlier ones are ignored.
-    asked: CallId,
-    waits: bool,
+    latest_request: CallId,
+    is_waiting: bool,
     /// Whether the server is unavailable: a request timed out and none has succeeded since.
-    out: bool,
+    is_unavailable: bool,
     failures: u32,
 }
 
 impl Server {
     fn send_request(&mut self, out: &mut ClientOutbox) {
-        self.waits = true;
-        self.asked.serial += 1;
-        out.call(Address::Node(1), self.asked, Op::Read { key: 1 });
-        let serial = self.asked.serial;
+        self.is_waiting = true;
+        self.latest_request.serial += 1;
+        out.call(Address::Node(1), self.latest_request, Op::Read { key: 1 });
+        let serial = self.latest_request.serial;
         out.arm(ClientTimer::Patience { serial }, self.timeout..=self.timeout);
     }
 
     fn request_if_idle(&mut self, out: &mut ClientOutbox) {
-        if !self.waits {
+        if !self.is_waiting {
             out.disarm(ClientTimer::Next);
             self.failures = 0;
             self.send_request(out);
@@ -248,13 +248,13 @@ impl Server {
     }
 
     fn timed_out(&mut self, out: &mut ClientOutbox) {
-        (self.out, self.failures) = (true, self.failures + 1);
+        (self.is_unavailable, self.failures) = (true, self.failures + 1);
         if !self.backs_off {
             return self.send_request(out);
         }
         // Invalidate the pending request, so that a late response is ignored.
-        self.asked.serial += 1;
-        let serial = self.asked.serial;
+        self.latest_request.serial += 1;
+        let serial = self.latest_request.serial;
         let most = Span(self.timeout.0 << self.failures.min(DOUBLINGS_MAX));
         out.arm(ClientTimer::Retry { serial }, Span::ZERO..=most);
     }
@@ -269,15 +269,17 @@ impl Client for Server {
         match event {
             ClientEvent::Timeout(ClientTimer::Next) => self.request_if_idle(out),
             ClientEvent::Timeout(ClientTimer::Patience { serial })
-                if self.waits && serial == self.asked.serial =>
+                if self.is_waiting && serial == self.latest_request.serial =>
             {
                 self.timed_out(out);
             }
-            ClientEvent::Timeout(ClientTimer::Retry { serial }) if serial == self.asked.serial => {
+            ClientEvent::Timeout(ClientTimer::Retry { serial })
+                if serial == self.latest_request.serial =>
+            {
                 self.send_request(out);
             }
-            ClientEvent::Answer { call, .. } if self.waits && call == self.asked => {
-                (self.waits, self.out) = (false, false);
+            ClientEvent::Answer { call, .. } if self.is_waiting && call == self.latest_request => {
+                (self.is_waiting, self.is_unavailable) = (false, false);
                 out.disarm(ClientTimer::Patience { serial: call.serial });
                 out.arm(ClientTimer::Next, self.refresh..=self.refresh);
             }

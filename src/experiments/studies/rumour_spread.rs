@@ -98,9 +98,9 @@ struct Epidemic {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Tally {
     /// Number of sites that never received the update.
-    left_out: u64,
+    unreached: u64,
     /// Number of times the update was sent.
-    told: u64,
+    sent: u64,
     /// The cycle in which the last site received the update.
     last: u64,
 }
@@ -168,8 +168,8 @@ fn mean(tallies: &[Tally], of: impl Fn(&Tally) -> u64) -> f64 {
 /// apply: residue = e^-traffic only for push, and their differential equation only for push with
 /// feedback.
 fn rumour_row(sites: u64, k: u64, tallies: &[Tally], pushed: bool, feedback: bool) -> Row {
-    let residue = mean(tallies, |tally| tally.left_out) / sites as f64;
-    let traffic = mean(tallies, |tally| tally.told) / sites as f64;
+    let residue = mean(tallies, |tally| tally.unreached) / sites as f64;
+    let traffic = mean(tallies, |tally| tally.sent) / sites as f64;
     Row(vec![
         ("sites", Cell::Whole(sites)),
         ("k", Cell::Whole(k)),
@@ -188,7 +188,7 @@ fn exchange_row(sites: u64, tallies: &[Tally], way: Way) -> Row {
         ("sites", Cell::Whole(sites)),
         ("trials", Cell::Whole(tallies.len() as u64)),
         ("cycles", Cell::Number(mean(tallies, |tally| tally.last))),
-        ("residue", Cell::Number(mean(tallies, |tally| tally.left_out) / sites as f64)),
+        ("residue", Cell::Number(mean(tallies, |tally| tally.unreached) / sites as f64)),
         ("log2_plus_ln", Cell::from(push)),
     ])
 }
@@ -225,12 +225,12 @@ impl Epidemic {
                 break;
             }
         }
-        let mut tally = Tally { left_out: 0, told: 0, last: 0 };
+        let mut tally = Tally { unreached: 0, sent: 0, last: 0 };
         for site in (1..=self.sites).map(|k| world.state(Address::Node(k))) {
-            tally.told += site.told;
+            tally.sent += site.told;
             match site.items.get(&KEY) {
                 Some(item) => tally.last = tally.last.max(item.learnt.0 / CYCLE.0),
-                None => tally.left_out += 1,
+                None => tally.unreached += 1,
             }
         }
         tally

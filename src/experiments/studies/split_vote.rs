@@ -62,7 +62,7 @@ const TIMEOUT_MIN: Span = Span(10 * TIMEOUT_RANGE.0);
 
 /// The cluster size, number of crashed servers and latency range for one election trial.
 #[derive(Clone, Copy, Debug)]
-struct Vote {
+struct Election {
     servers: u16,
     failed: u16,
     latency: Bounds,
@@ -84,8 +84,8 @@ fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
         ));
     }
     let latency = settings.ranges("latency")[0];
-    let vote = Vote { servers: servers as u16, failed: failed as u16, latency };
-    let tallies = trials.run(|seed| vote.hold(seed));
+    let vote = Election { servers: servers as u16, failed: failed as u16, latency };
+    let tallies = trials.run(|seed| vote.run_trial(seed));
     let split = tallies.iter().filter(|tally| tally.split).count() as u64;
     let (p_split, p_split_stderr) = share(split, trials.count);
     let first: u64 = tallies.iter().map(|tally| tally.first.0).sum();
@@ -109,9 +109,9 @@ fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
     Ok(Measured { rows: vec![row], published })
 }
 
-impl Vote {
+impl Election {
     /// Runs one election.
-    fn hold(self, seed: u64) -> Tally {
+    fn run_trial(self, seed: u64) -> Tally {
         let mut sink = TraceSink::new(TraceLevel::Nothing);
         let mut world = self.world(seed, &mut sink);
         if self.failed > 0 {
@@ -129,11 +129,11 @@ impl Vote {
         let up: Vec<Address> = (1..=self.servers - self.failed).map(Address::Node).collect();
         let mut first = None;
         loop {
-            let went_on = world.advance(&mut sink);
-            assert!(went_on, "a server that is up has a timer or a message to come");
+            let has_advanced = world.advance(&mut sink);
+            assert!(has_advanced, "a server that is up has a timer or a message to come");
             let at = world.now();
-            let stood = |who: &Address| world.state(*who).term > 0;
-            if first.is_none() && up.iter().any(stood) {
+            let has_timed_out = |who: &Address| world.state(*who).term > 0;
+            if first.is_none() && up.iter().any(has_timed_out) {
                 first = Some(at.since(Instant::ZERO + TIMEOUT_MIN));
             }
             let led = |who: &Address| world.state(*who).role == Role::Leader;

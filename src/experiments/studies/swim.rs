@@ -84,10 +84,10 @@ struct Tally {
     /// Number of messages sent by all members before the crash.
     sent: u64,
     /// The period, counted from the crash, in which the crashed member was first probed.
-    noticed: u64,
+    first_detection: u64,
     /// The protocol period, counted from the crash, by which no member still considered the crashed
     /// member alive.
-    known: u64,
+    full_detection: u64,
 }
 
 fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
@@ -112,7 +112,7 @@ fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
                 loss: Rate::from_share(loss)?,
                 periods: settings.whole("periods"),
             };
-            let tallies = trials.run(|seed| group.live(seed));
+            let tallies = trials.run(|seed| group.run_trial(seed));
             rows.push(group.row(loss, &tallies));
         }
     }
@@ -144,8 +144,8 @@ impl Group {
             ("members", Cell::Whole(u64::from(self.members))),
             ("helpers", Cell::Whole(u64::from(self.spec.helpers))),
             ("trials", Cell::Whole(tallies.len() as u64)),
-            ("first_detection", Cell::Number(sum(|tally| tally.noticed) / trials)),
-            ("all_know", Cell::Number(sum(|tally| tally.known) / trials)),
+            ("first_detection", Cell::Number(sum(|tally| tally.first_detection) / trials)),
+            ("all_know", Cell::Number(sum(|tally| tally.full_detection) / trials)),
             (
                 "sent",
                 Cell::Number(sum(|tally| tally.sent) / trials / members / self.periods as f64),
@@ -173,7 +173,7 @@ impl Group {
 
     /// Runs a group, crashes its last member, and counts periods until all others have detected the
     /// crash.
-    fn live(&self, seed: u64) -> Tally {
+    fn run_trial(&self, seed: u64) -> Tally {
         let mut sink = TraceSink::new(TraceLevel::Nothing);
         let mut world = self.world(seed, &mut sink);
         let run_to = |world: &mut World<Swim, Silent>, sink: &mut TraceSink, end: Instant| {
@@ -186,7 +186,8 @@ impl Group {
         // the crash.
         let crash = Instant((self.periods + 1) * PERIOD.0);
         run_to(&mut world, &mut sink, crash);
-        let mut tally = Tally { probes: 0, unanswered: 0, sent: 0, noticed: 0, known: 0 };
+        let mut tally =
+            Tally { probes: 0, unanswered: 0, sent: 0, first_detection: 0, full_detection: 0 };
         for member in (1..=self.members).map(|k| world.state(Address::Node(k))) {
             tally.probes += member.probes;
             tally.unanswered += member.unanswered;
@@ -202,15 +203,17 @@ impl Group {
             // from before the crash do not count.
             run_to(&mut world, &mut sink, crash + Span(period * PERIOD.0));
             let probes = |k| world.state(Address::Node(k)).probe.map(|probe| probe.target);
-            if tally.noticed == 0 && (1..self.members).any(|k| probes(k) == Some(self.members)) {
-                tally.noticed = period;
+            if tally.first_detection == 0
+                && (1..self.members).any(|k| probes(k) == Some(self.members))
+            {
+                tally.first_detection = period;
             }
             // Run just past the end of the period, because a probe is evaluated only when the next
             // period begins.
             run_to(&mut world, &mut sink, crash + Span(period * PERIOD.0 + 1));
             let knows = |k| world.state(Address::Node(k)).health(self.members) != Health::Alive;
-            if tally.noticed > 0 && (1..self.members).all(knows) {
-                tally.known = period;
+            if tally.first_detection > 0 && (1..self.members).all(knows) {
+                tally.full_detection = period;
                 break;
             }
         }

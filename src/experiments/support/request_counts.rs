@@ -5,7 +5,7 @@ use crate::sim::{Instant, Outcome, Span};
 
 /// How a request ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Ending {
+pub(crate) enum RequestOutcome {
     /// The client received a successful response after this long.
     Ok(Span),
     /// The service rejected or aborted the request.
@@ -14,13 +14,13 @@ pub(crate) enum Ending {
     GaveUp,
 }
 
-impl Ending {
+impl RequestOutcome {
     /// Classifies a request that has ended.
-    pub(crate) fn of(request: &Operation) -> Ending {
+    pub(crate) fn of(request: &Operation) -> RequestOutcome {
         match request.returned {
-            Some((_, Outcome::Refused | Outcome::Busy)) => Ending::Rejected,
-            Some((at, _)) => Ending::Ok(at.since(request.called_at)),
-            None => Ending::GaveUp,
+            Some((_, Outcome::Refused | Outcome::Busy)) => RequestOutcome::Rejected,
+            Some((at, _)) => RequestOutcome::Ok(at.since(request.called_at)),
+            None => RequestOutcome::GaveUp,
         }
     }
 }
@@ -37,9 +37,9 @@ pub(crate) struct Losses {
 impl Losses {
     /// Counts a request that has ended.
     pub(crate) fn add(&mut self, request: &Operation, slo: Span) {
-        match Ending::of(request) {
-            Ending::Ok(latency) => self.slow += u64::from(latency > slo),
-            Ending::Rejected | Ending::GaveUp => self.failed += 1,
+        match RequestOutcome::of(request) {
+            RequestOutcome::Ok(latency) => self.slow += u64::from(latency > slo),
+            RequestOutcome::Rejected | RequestOutcome::GaveUp => self.failed += 1,
         }
     }
 

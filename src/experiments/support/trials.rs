@@ -31,7 +31,7 @@ pub struct Trials {
 impl Trials {
     /// Runs every trial and returns the results in trial order.
     pub fn run<T: Send>(&self, trial: impl Fn(u64) -> T + Sync) -> Vec<T> {
-        spread(self.count as usize, self.threads, |number| trial(self.seed_of(number as u64)))
+        parallel_map(self.count as usize, self.threads, |number| trial(self.seed_of(number as u64)))
     }
 
     /// Returns the seed of the trial with the given zero-based index.
@@ -42,10 +42,10 @@ impl Trials {
 
 /// Runs `count` jobs on `threads` threads and returns the results in job order. Each thread takes
 /// the next job as soon as it is free, which balances the load.
-pub(crate) fn spread<T: Send>(
+pub(crate) fn parallel_map<T: Send>(
     count: usize,
     threads: usize,
-    piece: impl Fn(usize) -> T + Sync,
+    job: impl Fn(usize) -> T + Sync,
 ) -> Vec<T> {
     QUEUED.fetch_add(count as u64, Ordering::Relaxed);
     let next = AtomicUsize::new(0);
@@ -56,7 +56,7 @@ pub(crate) fn spread<T: Send>(
             if number >= count {
                 return done;
             }
-            done.push((number, piece(number)));
+            done.push((number, job(number)));
             COMPLETED.fetch_add(1, Ordering::Relaxed);
         }
     };

@@ -8,7 +8,7 @@
 
 use crate::faults::spec::{FaultSpec, Target};
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
-use crate::faults::to_primitives::{cue, whom};
+use crate::faults::to_primitives::{node_selector, start_condition};
 use crate::sim::{FaultPrimitive, Lie, LieKind, NodeSelector, Plan, Rate};
 
 const SOURCE: &str = "L. Lamport, R. Shostak and M. Pease, The Byzantine generals problem, ACM \
@@ -124,24 +124,25 @@ fn lie(target: &Target, says: LieKind) -> FaultSpec {
 }
 
 fn plan(nodes: &Target, lie: Lie) -> Plan {
-    let steps = vec![(cue(nodes), FaultPrimitive::Lie { node: whom(nodes), lie })];
+    let steps =
+        vec![(start_condition(nodes), FaultPrimitive::Lie { node: node_selector(nodes), lie })];
     Plan { steps, ..Plan::default() }
 }
 
 /// Selects the peers that a Byzantine node misbehaves towards: those given, or by default half of
 /// the other nodes.
 fn audience(some: Option<&Target>) -> NodeSelector {
-    some.map_or(NodeSelector::OtherHalf, whom)
+    some.map_or(NodeSelector::OtherHalf, node_selector)
 }
 
 pub(crate) fn equivocate(nodes: &Target, second: Option<&Target>) -> Plan {
     plan(nodes, Lie::Equivocate { second: audience(second) })
 }
 
-pub(crate) fn tell(nodes: &Target, says: LieKind, to: Option<&Target>) -> Plan {
+pub(crate) fn alter_messages(nodes: &Target, says: LieKind, to: Option<&Target>) -> Plan {
     let to = match (to, says) {
         (None, LieKind::Contrary) => Some(NodeSelector::OtherHalf),
-        (to, _) => to.map(whom),
+        (to, _) => to.map(node_selector),
     };
     plan(nodes, Lie::Tell { says, to })
 }

@@ -6,7 +6,7 @@
 
 use crate::faults::spec::{Change, FaultSpec, Target};
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
-use crate::faults::to_primitives::{cue, whom};
+use crate::faults::to_primitives::{node_selector, start_condition};
 use crate::sim::{
     Address, Fate, FaultPrimitive, NodeSelector, Plan, Setting, Span, StartCondition,
 };
@@ -104,7 +104,7 @@ pub const MIXED: Variant = Variant {
 
 /// Returns a one-line description of a fault that gives an on/off protocol setting a different
 /// value on some nodes.
-pub(crate) fn turned(nodes: &Target, switch: Option<&str>, on: Option<bool>) -> String {
+pub(crate) fn own_setting_label(nodes: &Target, switch: Option<&str>, on: Option<bool>) -> String {
     let Some(switch) = switch else { return format!("different settings on {nodes}") };
     let how = match on {
         Some(true) => "enabled",
@@ -114,8 +114,11 @@ pub(crate) fn turned(nodes: &Target, switch: Option<&str>, on: Option<bool>) -> 
     format!("{} {how} only on {nodes}", switch.replace('_', " "))
 }
 
-pub(crate) fn turn(nodes: &Target, switch: Option<String>, on: Option<bool>) -> Plan {
-    let steps = vec![(cue(nodes), FaultPrimitive::Turn { node: whom(nodes), switch, on })];
+pub(crate) fn own_setting_plan(nodes: &Target, switch: Option<String>, on: Option<bool>) -> Plan {
+    let steps = vec![(
+        start_condition(nodes),
+        FaultPrimitive::Turn { node: node_selector(nodes), switch, on },
+    )];
     Plan { steps, ..Plan::default() }
 }
 
@@ -155,12 +158,12 @@ pub(crate) fn plan(
     let one_by_one: Vec<NodeSelector> = match target {
         Target::All => (1..=nodes).map(|k| NodeSelector::Only(vec![Address::Node(k)])).collect(),
         Target::Nodes(group) => group.iter().map(|node| NodeSelector::Only(vec![*node])).collect(),
-        _ => vec![whom(target)],
+        _ => vec![node_selector(target)],
     };
     let wait = every.unwrap_or(Span::ZERO);
     let mut steps = Vec::new();
     for (k, node) in (0..).zip(one_by_one) {
-        let when = match cue(target) {
+        let when = match start_condition(target) {
             StartCondition::OnLeader => StartCondition::OnLeader,
             StartCondition::After(_) => StartCondition::After(Span(wait.0 * k)),
         };

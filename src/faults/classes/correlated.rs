@@ -6,7 +6,7 @@
 
 use crate::faults::spec::{Effect, FaultSpec, Target};
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
-use crate::faults::to_primitives::{cue, members};
+use crate::faults::to_primitives::{listed_addresses, start_condition};
 use crate::sim::{
     Address, CrashDurability, Domain, Fate, FaultPrimitive, NodeSelector, Of, Plan, ProcessState,
     Setting,
@@ -112,16 +112,16 @@ pub(crate) fn plan(
     effect: Effect,
     disk: Option<CrashDurability>,
 ) -> Plan {
-    let cue = of.map_or(crate::sim::StartCondition::NOW, cue);
+    let cue = of.map_or(crate::sim::StartCondition::NOW, start_condition);
     let of = match (name, of) {
         (Some(name), _) => Of::Name(name.to_owned()),
         (None, Some(target)) => {
-            members(target).map_or(Of::Leader, |nodes| Of::Nodes(nodes.to_vec()))
+            listed_addresses(target).map_or(Of::Leader, |nodes| Of::Nodes(nodes.to_vec()))
         }
         (None, None) => Of::Nodes(Vec::<Address>::new()),
     };
     let peer = || NodeSelector::Domain(domain, of.clone());
-    let levers = match effect {
+    let primitives = match effect {
         Effect::PowerLoss => {
             let durability = disk.unwrap_or(CrashDurability::UnsyncedLost);
             let disk = (durability != CrashDurability::Durable)
@@ -139,7 +139,7 @@ pub(crate) fn plan(
         Effect::Poison => vec![FaultPrimitive::Setting { node: peer(), setting: Setting::Poison }],
     };
     Plan {
-        steps: levers.into_iter().map(|primitive| (cue, primitive)).collect(),
+        steps: primitives.into_iter().map(|primitive| (cue, primitive)).collect(),
         ..Plan::default()
     }
 }

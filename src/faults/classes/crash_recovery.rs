@@ -6,7 +6,7 @@
 use super::configuration::FLUSH_AFTER;
 use crate::faults::spec::{FaultSpec, Target};
 use crate::faults::taxonomy_types::{CRISTIAN, Class, TargetKind, Variant};
-use crate::faults::to_primitives::{cue, whom};
+use crate::faults::to_primitives::{node_selector, start_condition};
 use crate::sim::{CrashDurability, FaultPrimitive, Plan, ProcessState, Setting, Span};
 
 /// Default downtime of a crashed node.
@@ -113,14 +113,19 @@ fn recovery(target: &Target, disk: CrashDurability) -> FaultSpec {
 pub(crate) fn plan(node: &Target, disk: CrashDurability, down: Span) -> Plan {
     let mut plan =
         if disk == CrashDurability::Durable { Plan::default() } else { set_durability(node, disk) };
-    plan.steps
-        .push((cue(node), FaultPrimitive::Power { node: whom(node), to: ProcessState::Down }));
+    plan.steps.push((
+        start_condition(node),
+        FaultPrimitive::Power { node: node_selector(node), to: ProcessState::Down },
+    ));
     plan.holds_for = Some(down);
     plan
 }
 
 fn set_durability(node: &Target, durability: CrashDurability) -> Plan {
-    let steps = vec![(cue(node), FaultPrimitive::Disk { node: whom(node), mood: durability })];
+    let steps = vec![(
+        start_condition(node),
+        FaultPrimitive::Disk { node: node_selector(node), mood: durability },
+    )];
     Plan { steps, ..Plan::default() }
 }
 
@@ -131,7 +136,10 @@ pub(crate) fn forgetful(node: &Target, durability: CrashDurability) -> Plan {
     let mut plan = set_durability(node, durability);
     if durability == CrashDurability::UnsyncedLost {
         let setting = Setting::Flush { after: FLUSH_AFTER };
-        plan.steps.push((cue(node), FaultPrimitive::Setting { node: whom(node), setting }));
+        plan.steps.push((
+            start_condition(node),
+            FaultPrimitive::Setting { node: node_selector(node), setting },
+        ));
     }
     plan
 }

@@ -2,7 +2,7 @@
 
 use crate::faults::spec::{FaultSpec, Target};
 use crate::faults::taxonomy_types::{CRISTIAN, Class, TargetKind, Variant};
-use crate::faults::to_primitives::{cue, whom};
+use crate::faults::to_primitives::{node_selector, start_condition};
 use crate::sim::{FaultPrimitive, Plan, ProcessState};
 
 /// The catalogue entry for the crash-stop failure class.
@@ -30,7 +30,9 @@ pub const HALTING: Variant = Variant {
 };
 
 pub(crate) fn plan(node: &Target) -> Plan {
-    let steps =
-        vec![(cue(node), FaultPrimitive::Power { node: whom(node), to: ProcessState::Down })];
+    let steps = vec![(
+        start_condition(node),
+        FaultPrimitive::Power { node: node_selector(node), to: ProcessState::Down },
+    )];
     Plan { steps, ..Plan::default() }
 }

@@ -5,7 +5,7 @@
 use super::{crash_recovery, crash_stop, gray};
 use crate::faults::spec::{FaultSpec, Target};
 use crate::faults::taxonomy_types::{CRISTIAN, Class, TargetKind, Variant};
-use crate::faults::to_primitives::{cue, whom};
+use crate::faults::to_primitives::{node_selector, start_condition};
 use crate::sim::{FaultPrimitive, Plan, ProcessState, Rate, Rejection, Span};
 
 /// The fault variants that apply only to service graphs, each paired with its failure class.
@@ -50,14 +50,17 @@ pub(crate) const ERRORS: Variant = Variant {
 };
 
 pub(crate) fn kill(node: &Target, down: Option<Span>) -> Plan {
-    let refuse =
-        FaultPrimitive::Reject { node: whom(node), rate: Rate::ALWAYS, how: Rejection::Refused };
-    let crash = FaultPrimitive::Power { node: whom(node), to: ProcessState::Down };
-    let steps = vec![(cue(node), refuse), (cue(node), crash)];
+    let refuse = FaultPrimitive::Reject {
+        node: node_selector(node),
+        rate: Rate::ALWAYS,
+        how: Rejection::Refused,
+    };
+    let crash = FaultPrimitive::Power { node: node_selector(node), to: ProcessState::Down };
+    let steps = vec![(start_condition(node), refuse), (start_condition(node), crash)];
     Plan { steps, holds_for: down, ..Plan::default() }
 }
 
 pub(crate) fn errors(node: &Target, rate: Rate) -> Plan {
-    let fail = FaultPrimitive::Reject { node: whom(node), rate, how: Rejection::Error };
-    Plan { steps: vec![(cue(node), fail)], ..Plan::default() }
+    let fail = FaultPrimitive::Reject { node: node_selector(node), rate, how: Rejection::Error };
+    Plan { steps: vec![(start_condition(node), fail)], ..Plan::default() }
 }

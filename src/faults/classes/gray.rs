@@ -7,7 +7,7 @@
 
 use crate::faults::spec::{FaultSpec, Target};
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
-use crate::faults::to_primitives::{cue, whom};
+use crate::faults::to_primitives::{node_selector, start_condition};
 use crate::sim::{Content, Fate, FaultPrimitive, NodeSelector, Plan, ProcessState, Rate, Span};
 
 /// Default fraction of client requests that a gray node drops.
@@ -139,13 +139,19 @@ pub const WRONG: Variant = Variant {
 };
 
 pub(crate) fn content(node: &Target, keys: Rate, content: Content) -> Plan {
-    let steps = vec![(cue(node), FaultPrimitive::Content { node: whom(node), keys, content })];
+    let steps = vec![(
+        start_condition(node),
+        FaultPrimitive::Content { node: node_selector(node), keys, content },
+    )];
     Plan { steps, ..Plan::default() }
 }
 
 pub(crate) fn plan(node: &Target, rate: Rate, delay: Option<Span>) -> Plan {
     let delay = delay.unwrap_or(Span::ZERO);
-    let steps = vec![(cue(node), FaultPrimitive::Gray { node: whom(node), rate, delay })];
+    let steps = vec![(
+        start_condition(node),
+        FaultPrimitive::Gray { node: node_selector(node), rate, delay },
+    )];
     Plan { steps, ..Plan::default() }
 }
 
@@ -153,7 +159,7 @@ pub(crate) fn plan(node: &Target, rate: Rate, delay: Option<Span>) -> Plan {
 /// `latent`. It then delays and drops more and more client requests for `lasts`, and finally
 /// crashes.
 pub(crate) fn leak(node: &Target, latent: Span, lasts: Span, delay: Span) -> Plan {
-    let gray = |rate, delay| FaultPrimitive::Gray { node: whom(node), rate, delay };
+    let gray = |rate, delay| FaultPrimitive::Gray { node: node_selector(node), rate, delay };
     let mut then = Vec::new();
     for step in 0..LEAK_STAGES {
         let at = latent + Span(lasts.0 * step / LEAK_STAGES);
@@ -164,15 +170,24 @@ pub(crate) fn leak(node: &Target, latent: Span, lasts: Span, delay: Span) -> Pla
             then.push((at, gray(Rate::ppm(LOSS_STEP.as_ppm() * steps), Span::ZERO)));
         }
     }
-    then.push((latent + lasts, FaultPrimitive::Power { node: whom(node), to: ProcessState::Down }));
-    let steps = vec![(cue(node), gray(Rate::NEVER, Span::ZERO))];
+    then.push((
+        latent + lasts,
+        FaultPrimitive::Power { node: node_selector(node), to: ProcessState::Down },
+    ));
+    let steps = vec![(start_condition(node), gray(Rate::NEVER, Span::ZERO))];
     Plan { steps, then, ..Plan::default() }
 }
 
 pub(crate) fn link(node: &Target, loss: Rate) -> Plan {
     let fate = Fate { loss, ..Fate::default() };
-    let there =
-        FaultPrimitive::Link { from: NodeSelector::Clients, to: whom(node), fate: fate.clone() };
-    let back = FaultPrimitive::Link { from: whom(node), to: NodeSelector::Clients, fate };
-    Plan { steps: vec![(cue(node), there), (cue(node), back)], ..Plan::default() }
+    let there = FaultPrimitive::Link {
+        from: NodeSelector::Clients,
+        to: node_selector(node),
+        fate: fate.clone(),
+    };
+    let back = FaultPrimitive::Link { from: node_selector(node), to: NodeSelector::Clients, fate };
+    Plan {
+        steps: vec![(start_condition(node), there), (start_condition(node), back)],
+        ..Plan::default()
+    }
 }

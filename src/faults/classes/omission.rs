@@ -5,7 +5,7 @@
 
 use crate::faults::spec::{FaultSpec, Target};
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
-use crate::faults::to_primitives::{cue, either, whom};
+use crate::faults::to_primitives::{link_start_condition, node_selector, start_condition};
 use crate::sim::{Address, Direction, Fate, FaultPrimitive, Plan, Rate};
 
 /// Default drop rate. High enough to be visible, but too low to look like a crash.
@@ -63,14 +63,14 @@ pub const CHANNEL: Variant = Variant {
     source: SOURCE,
     make: |target, nodes| FaultSpec::ChannelOmission {
         from: target.clone(),
-        to: peer(target, nodes),
+        to: default_receiver(target, nodes),
         rate: RATE,
     },
 };
 
 /// Returns the default receiver for a link fault whose sender is `target`: the node with the next
 /// number if `target` is a single named node, otherwise all nodes.
-pub(super) fn peer(target: &Target, nodes: u16) -> Target {
+pub(super) fn default_receiver(target: &Target, nodes: u16) -> Target {
     let next = |k: u16| Target::Node(Address::Node(k % nodes.max(1) + 1));
     match target {
         Target::Node(Address::Node(k)) => next(*k),
@@ -79,12 +79,15 @@ pub(super) fn peer(target: &Target, nodes: u16) -> Target {
 }
 
 pub(crate) fn plan(node: &Target, way: Direction, rate: Rate) -> Plan {
-    let steps = vec![(cue(node), FaultPrimitive::Omit { node: whom(node), way, rate })];
+    let steps = vec![(
+        start_condition(node),
+        FaultPrimitive::Omit { node: node_selector(node), way, rate },
+    )];
     Plan { steps, ..Plan::default() }
 }
 
 pub(crate) fn channel(from: &Target, to: &Target, loss: Rate) -> Plan {
     let fate = Fate { loss, ..Fate::default() };
-    let primitive = FaultPrimitive::Link { from: whom(from), to: whom(to), fate };
-    Plan { steps: vec![(either(from, to), primitive)], ..Plan::default() }
+    let primitive = FaultPrimitive::Link { from: node_selector(from), to: node_selector(to), fate };
+    Plan { steps: vec![(link_start_condition(from, to), primitive)], ..Plan::default() }
 }

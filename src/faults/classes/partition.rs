@@ -5,7 +5,7 @@
 
 use crate::faults::spec::{Cut, FaultSpec, Target};
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
-use crate::faults::to_primitives::{cue, members, whom};
+use crate::faults::to_primitives::{listed_addresses, node_selector, start_condition};
 use crate::sim::{Address, Fate, FaultPrimitive, NodeSelector, Plan};
 
 const KEPT: &str = "Every node with its state, and the links within each side.";
@@ -83,8 +83,8 @@ fn make(target: &Target, kind: Cut) -> FaultSpec {
 
 pub(crate) fn plan(kind: Cut, isolate: &Target, nodes: u16) -> Plan {
     let (here, there) = sides(kind, isolate, nodes);
-    let out = (cue(isolate), cut(&here, &there));
-    let back = (cue(isolate), cut(&there, &here));
+    let out = (start_condition(isolate), cut(&here, &there));
+    let back = (start_condition(isolate), cut(&there, &here));
     let steps = match kind {
         Cut::Complete | Cut::Partial => vec![out, back],
         Cut::CannotSend => vec![out],
@@ -98,10 +98,10 @@ fn sides(kind: Cut, isolate: &Target, nodes: u16) -> (NodeSelector, NodeSelector
     if let Target::Chosen(choice) = isolate {
         return (NodeSelector::Chosen(*choice), NodeSelector::Unchosen(*choice));
     }
-    let Some(named) = members(isolate) else {
+    let Some(named) = listed_addresses(isolate) else {
         let there =
             if kind == Cut::Partial { NodeSelector::BeyondBridge } else { NodeSelector::NotLeader };
-        return (whom(isolate), there);
+        return (node_selector(isolate), there);
     };
     let all = (1..=nodes).map(Address::Node);
     let mut here = named.to_vec();
@@ -144,10 +144,10 @@ mod tests {
     #[test]
     fn a_one_way_partition_cuts_one_direction() {
         let node = Target::Node(Address::Node(2));
-        let mute = plan(Cut::CannotSend, &node, 3);
-        assert_eq!(mute.steps, [(StartCondition::NOW, cut(&only(&[2]), &only(&[1, 3])))]);
-        let deaf = plan(Cut::CannotReceive, &node, 3);
-        assert_eq!(deaf.steps, [(StartCondition::NOW, cut(&only(&[1, 3]), &only(&[2])))]);
+        let outbound = plan(Cut::CannotSend, &node, 3);
+        assert_eq!(outbound.steps, [(StartCondition::NOW, cut(&only(&[2]), &only(&[1, 3])))]);
+        let inbound = plan(Cut::CannotReceive, &node, 3);
+        assert_eq!(inbound.steps, [(StartCondition::NOW, cut(&only(&[1, 3]), &only(&[2])))]);
     }
 
     #[test]

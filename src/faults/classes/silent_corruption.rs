@@ -6,7 +6,7 @@
 
 use crate::faults::spec::{FaultSpec, Target};
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
-use crate::faults::to_primitives::{cue, whom};
+use crate::faults::to_primitives::{node_selector, start_condition};
 use crate::sim::{CorruptionSite, FaultPrimitive, Plan, Rate};
 
 const HOCHSCHILD: &str = "P. Hochschild et al., Cores that don't count, HotOS 2021";
@@ -87,6 +87,9 @@ fn flip(target: &Target, place: CorruptionSite) -> FaultSpec {
 }
 
 pub(crate) fn plan(node: &Target, site: CorruptionSite, rate: Rate) -> Plan {
-    let steps = vec![(cue(node), FaultPrimitive::Corrupt { node: whom(node), spot: site, rate })];
+    let steps = vec![(
+        start_condition(node),
+        FaultPrimitive::Corrupt { node: node_selector(node), spot: site, rate },
+    )];
     Plan { steps, ..Plan::default() }
 }

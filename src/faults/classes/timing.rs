@@ -3,10 +3,10 @@
 //! Lateness is a fault only relative to a bound. An asynchronous system guarantees none, so there
 //! the violated assumption is a configured timeout.
 
-use super::omission::peer;
+use super::omission::default_receiver;
 use crate::faults::spec::{FaultSpec, Shift, Target};
 use crate::faults::taxonomy_types::{CRISTIAN, Class, TargetKind, Variant};
-use crate::faults::to_primitives::{cue, either, whom};
+use crate::faults::to_primitives::{link_start_condition, node_selector, start_condition};
 use crate::sim::{DiskFault, Fate, FaultPrimitive, Latency, Plan, ProcessState, Span};
 
 /// Default processing time per event on a slow node.
@@ -103,7 +103,7 @@ pub const SLOW_LINK: Variant = Variant {
              synchrony, JACM 35(2), 1988",
     make: |target, nodes| FaultSpec::SlowLink {
         from: target.clone(),
-        to: peer(target, nodes),
+        to: default_receiver(target, nodes),
         by: LINK_BY,
         jitter: Span::ZERO,
     },
@@ -163,33 +163,40 @@ pub const FROZEN_DISK: Variant = Variant {
 };
 
 pub(crate) fn disk(node: &Target, trouble: DiskFault) -> Plan {
-    let steps = vec![(cue(node), FaultPrimitive::Write { node: whom(node), trouble })];
+    let steps =
+        vec![(start_condition(node), FaultPrimitive::Write { node: node_selector(node), trouble })];
     Plan { steps, ..Plan::default() }
 }
 
 pub(crate) fn early(node: &Target) -> Plan {
-    let steps = vec![(cue(node), FaultPrimitive::Early { node: whom(node) })];
+    let steps = vec![(start_condition(node), FaultPrimitive::Early { node: node_selector(node) })];
     Plan { steps, ..Plan::default() }
 }
 
 pub(crate) fn slow(node: &Target, time: Span) -> Plan {
-    let steps = vec![(cue(node), FaultPrimitive::Service { node: whom(node), time })];
+    let steps =
+        vec![(start_condition(node), FaultPrimitive::Service { node: node_selector(node), time })];
     Plan { steps, ..Plan::default() }
 }
 
 pub(crate) fn pause(node: &Target, lasts: Option<Span>) -> Plan {
-    let steps =
-        vec![(cue(node), FaultPrimitive::Power { node: whom(node), to: ProcessState::Paused })];
+    let steps = vec![(
+        start_condition(node),
+        FaultPrimitive::Power { node: node_selector(node), to: ProcessState::Paused },
+    )];
     Plan { steps, holds_for: lasts, ..Plan::default() }
 }
 
 pub(crate) fn clock(node: &Target, step_us: i64, drift_ppm: i32) -> Plan {
-    let steps = vec![(cue(node), FaultPrimitive::Clock { node: whom(node), step_us, drift_ppm })];
+    let steps = vec![(
+        start_condition(node),
+        FaultPrimitive::Clock { node: node_selector(node), step_us, drift_ppm },
+    )];
     Plan { steps, ..Plan::default() }
 }
 
 pub(crate) fn slow_link(from: &Target, to: &Target, by: Span, jitter: Span) -> Plan {
     let fate = Fate { delay: Some(Latency::Uniform(by, by + jitter)), ..Fate::default() };
-    let primitive = FaultPrimitive::Link { from: whom(from), to: whom(to), fate };
-    Plan { steps: vec![(either(from, to), primitive)], ..Plan::default() }
+    let primitive = FaultPrimitive::Link { from: node_selector(from), to: node_selector(to), fate };
+    Plan { steps: vec![(link_start_condition(from, to), primitive)], ..Plan::default() }
 }

@@ -128,7 +128,7 @@ impl Clock {
 
     /// Returns the index of the first period in `then` whose start is invalid. Each must start a
     /// positive whole number of sample intervals after the previous period.
-    pub(super) fn misplaced(&self) -> Option<usize> {
+    pub(super) fn first_misaligned_period(&self) -> Option<usize> {
         self.scales().zip(self.scales().skip(1)).position(|((_, from, step), (_, next, _))| {
             next <= from || !(next - from).is_multiple_of(step)
         })
@@ -229,8 +229,8 @@ mod tests {
         {
             assert_eq!((clock.time(sample), clock.sample(time(text))), (time(text), sample));
         }
-        assert_eq!((clock.minutes(0, 93) as u64, clock.misplaced()), (152, None));
+        assert_eq!((clock.minutes(0, 93) as u64, clock.first_misaligned_period()), (152, None));
         clock.then[1].from = time("00:30:10");
-        assert_eq!(clock.misplaced(), Some(1));
+        assert_eq!(clock.first_misaligned_period(), Some(1));
     }
 }

@@ -25,7 +25,7 @@ pub struct Day {
     totals: Vec<Option<u16>>,
     /// For each event in the incident's timeline, the index of the sample at which it occurred, or
     /// `None` if it has not.
-    appeared: Vec<Option<usize>>,
+    occurred_at: Vec<Option<usize>>,
 }
 
 impl Day {
@@ -44,16 +44,16 @@ impl Day {
         let actions =
             actions(graph).map(|(id, team, index)| (id.to_owned(), team, index)).collect();
         let mut day =
-            Day { incident, samples, faults, actions, values, totals, appeared: Vec::new() };
+            Day { incident, samples, faults, actions, values, totals, occurred_at: Vec::new() };
         for step in incident.steps() {
             let first = (0..day.samples.len()).find(|at| day.holds(&step.when, *at));
-            day.appeared.push(first);
+            day.occurred_at.push(first);
         }
         day
     }
 
     /// Evaluates a session's run, up to the session's current position.
-    pub fn of(incident: &'static Incident, session: &Session) -> Day {
+    pub fn from_session(incident: &'static Incident, session: &Session) -> Day {
         Day::new(incident, session.scenario(), session.samples())
     }
 
@@ -61,7 +61,7 @@ impl Day {
     #[must_use]
     pub fn until(mut self, now: usize) -> Day {
         self.samples.truncate(self.samples.len().min(now + 1));
-        for at in &mut self.appeared {
+        for at in &mut self.occurred_at {
             at.take_if(|at| *at > now);
         }
         self
@@ -87,18 +87,18 @@ impl Day {
         self.totals[self.gauge(gauge)]
     }
 
-    pub fn appeared(&self, step: usize) -> Option<usize> {
-        *self.appeared.get(step)?
+    pub fn occurred_at(&self, step: usize) -> Option<usize> {
+        *self.occurred_at.get(step)?
     }
 
-    fn appeared_by_id(&self, id: &str) -> Option<usize> {
-        self.appeared(self.incident.step_index(id)?)
+    fn occurred_at_by_id(&self, id: &str) -> Option<usize> {
+        self.occurred_at(self.incident.step_index(id)?)
     }
 
     /// Lists the timeline steps that have occurred, as pairs of step index and sample index, in
     /// chronological order.
     pub fn timeline(&self) -> Vec<(usize, usize)> {
-        let steps = self.appeared.iter().enumerate();
+        let steps = self.occurred_at.iter().enumerate();
         let mut steps: Vec<_> = steps.filter_map(|(step, at)| Some((step, (*at)?))).collect();
         // If two events occur at the same sample, list the scripted one first, since it is the
         // cause.
@@ -118,7 +118,7 @@ impl Day {
             Condition::Action(id) => self.actions.iter().any(|(known, team, index)| {
                 known == id && self.samples[at].services[*team].totals.actions > *index
             }),
-            Condition::After(step) => self.appeared_by_id(step).is_some_and(|since| since <= at),
+            Condition::After(step) => self.occurred_at_by_id(step).is_some_and(|since| since <= at),
             Condition::All(parts) => parts.iter().all(|part| self.holds(part, at)),
             Condition::Any(parts) => parts.iter().any(|part| self.holds(part, at)),
             Condition::Not(part) => !self.holds(part, at),
@@ -157,8 +157,8 @@ impl Day {
                 let holding = (0..self.now()).filter(|at| self.holds(when, *at));
                 holding.map(|at| clock.minutes(at, at + 1)).sum()
             }
-            Statistic::Between(from, to) => self.appeared_by_id(from).map_or(0.0, |from| {
-                clock.minutes(from, self.appeared_by_id(to).unwrap_or(self.now()).max(from))
+            Statistic::Between(from, to) => self.occurred_at_by_id(from).map_or(0.0, |from| {
+                clock.minutes(from, self.occurred_at_by_id(to).unwrap_or(self.now()).max(from))
             }),
             Statistic::Median(gauge, when) => {
                 let ever = samples.clone().any(|at| self.holds(when, at));
@@ -167,7 +167,7 @@ impl Day {
                 values.sort_by(f64::total_cmp);
                 values[values.len() / 2]
             }
-            Statistic::Occurs(step) => self.appeared_by_id(step).map_or(0.0, |_| 100.0),
+            Statistic::Occurs(step) => self.occurred_at_by_id(step).map_or(0.0, |_| 100.0),
         };
         // An empty sum is negative zero, which would be displayed with its sign.
         libm::round(value) + 0.0

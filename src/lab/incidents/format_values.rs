@@ -209,21 +209,21 @@ impl Day {
     /// documents.
     pub fn is_on_time(&self, step: usize) -> bool {
         let time = self.incident.step(step).time.as_ref();
-        let times = self.appeared(step).zip(time);
+        let times = self.occurred_at(step).zip(time);
         times.is_some_and(|(at, time)| self.incident.clock.minutes_off(at, time.at) == 0)
     }
 
     /// Returns the time of a timeline event, prefixed with `~` if it is simulated rather than
     /// documented.
     pub fn time_label(&self, step: usize) -> String {
-        let is_inferred = self.appeared(step) > Some(0) && !self.is_on_time(step);
+        let is_inferred = self.occurred_at(step) > Some(0) && !self.is_on_time(step);
         format!("{}{}", if is_inferred { "~" } else { "" }, self.plain_time(step))
     }
 
     /// Returns the time of a timeline step without the `~` that marks simulated times. Used for
     /// runs that no source documents.
     pub fn plain_time(&self, step: usize) -> String {
-        match self.appeared(step) {
+        match self.occurred_at(step) {
             None => String::new(),
             Some(0) => "before".to_owned(),
             Some(at) => self.incident.clock.time(at).to_string(),

@@ -8,7 +8,8 @@ use super::{Day, Rerun, find};
 fn day(name: &str, what_if: Option<&str>, seed: u64) -> Day {
     let incident = find(name).expect("it is built in");
     let index = |name| incident.what_ifs.iter().position(|it| it.name == name).expect("it exists");
-    let scenario = incident.with(what_if.map(index).as_slice()).expect("its settings are valid");
+    let scenario =
+        incident.scenario_with(what_if.map(index).as_slice()).expect("its settings are valid");
     Rerun::new(incident, scenario, seed).finish()
 }
 

@@ -34,9 +34,9 @@ impl World {
     pub fn put_in_place(&mut self, path: &[Step]) -> Result<(), Problem> {
         let scenario = match self {
             World::Named(name) => {
-                let known = builtin::SCENARIOS.iter().map(|(known, _)| *known);
+                let valid_names = builtin::SCENARIOS.iter().map(|(valid_names, _)| *valid_names);
                 let text = builtin::find(name)
-                    .ok_or_else(|| unknown(path, name, "a built-in scenario", known))?;
+                    .ok_or_else(|| unknown(path, name, "a built-in scenario", valid_names))?;
                 read_scenario(name, text).expect("built-in scenarios are valid")
             }
             World::WhatIf(name, what_ifs) => {
@@ -44,7 +44,7 @@ impl World {
                     unknown(path, name, "a built-in incident", incidents::names())
                 })?;
                 let chosen = incident.what_ifs_named(what_ifs, path)?;
-                incident.with(&chosen).map_err(|wrong| {
+                incident.scenario_with(&chosen).map_err(|wrong| {
                     Problem::at(path, wrong.wording.message, wrong.wording.expected)
                 })?
             }
@@ -88,11 +88,11 @@ pub(crate) fn unknown<'a>(
     path: &[Step],
     name: &str,
     what: &str,
-    known: impl IntoIterator<Item = &'a str>,
+    valid_names: impl IntoIterator<Item = &'a str>,
 ) -> Problem {
-    let known: Vec<&str> = known.into_iter().collect();
-    let expected = if known.is_empty() { what.to_owned() } else { one_of(&known) };
+    let valid_names: Vec<&str> = valid_names.into_iter().collect();
+    let expected = if valid_names.is_empty() { what.to_owned() } else { one_of(&valid_names) };
     let mut problem = Problem::at(path, format!("`{name}` isn't {what}"), expected);
-    problem.help = did_you_mean(name, &known);
+    problem.help = did_you_mean(name, &valid_names);
     problem
 }

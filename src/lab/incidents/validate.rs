@@ -26,7 +26,7 @@ fn require(holds: bool, path: &[Step], message: impl Into<String>, expected: &st
     if holds { Ok(()) } else { Err(Problem::at(path, message, expected)) }
 }
 
-fn known<'a>(
+fn require_known<'a>(
     path: &[Step],
     name: &str,
     what: &str,
@@ -74,7 +74,7 @@ pub(super) fn incident(incident: &Incident) -> Checked {
         require(is_count || gauge.each == 1, &[Field("each")], "this is a ratio", "a count")?;
         measure(&gauge.is, graph).map_err(|problem| problem.under(&[Field("is")]))
     })?;
-    let names = Names { incident, steps: incident.steps().count() };
+    let names = NameChecker { incident, steps: incident.steps().count() };
     names.cascade()?;
     names.display()?;
     entries("figures", &incident.figures.0, |figure| names.statistic(&figure.is))?;
@@ -93,7 +93,7 @@ fn clock(clock: &Clock) -> Checked {
     };
     scale(clock.second_is)?;
     each(&[Field("then")], &clock.then, |stretch| scale(stretch.second_is))?;
-    let Some(index) = clock.misplaced() else { return Ok(()) };
+    let Some(index) = clock.first_misaligned_period() else { return Ok(()) };
     let message = format!("no sample is taken at {}", clock.then[index].from);
     let expected = "a whole number of simulated seconds after the start of the previous stretch";
     require(false, &[Field("then"), Item(index), Field("from")], message, expected)
@@ -108,14 +108,14 @@ impl Incident {
 }
 
 fn measure(measure: &Measure, graph: &MeshSpec) -> Checked {
-    let service = |item, name| known(&[Item(item)], name, "a service", graph.parts.names());
+    let service = |item, name| require_known(&[Item(item)], name, "a service", graph.parts.names());
     let client = |name| {
         let clients = graph.parts.iter().filter(|(_, part)| part.calls.is_some());
-        known(&[Item(0)], name, "a client", clients.map(|(name, _)| name))
+        require_known(&[Item(0)], name, "a client", clients.map(|(name, _)| name))
     };
     let dependency = |of: &str, name| {
         let needs = graph.parts.get(of).map(|part| part.needs.names()).unwrap_or_default();
-        known(&[Item(1)], name, &format!("a dependency of `{of}`"), needs)
+        require_known(&[Item(1)], name, &format!("a dependency of `{of}`"), needs)
     };
     match measure {
         Measure::Served(name) | Measure::Timely(name) | Measure::Fresh(name) => client(name),
@@ -135,22 +135,22 @@ fn measure(measure: &Measure, graph: &MeshSpec) -> Checked {
 /// Validates that a section of an incident file refers only to gauges, timeline events and sources
 /// that the file defines.
 #[derive(Clone, Copy)]
-struct Names<'a> {
+struct NameChecker<'a> {
     incident: &'a Incident,
     /// How many timeline events, counted from the first, may be referred to. An event may refer
     /// only to events before it.
     steps: usize,
 }
 
-impl Names<'_> {
+impl NameChecker<'_> {
     fn gauge(self, path: &[Step], name: &str) -> Checked {
-        known(path, name, "a gauge", self.incident.gauges.names())
+        require_known(path, name, "a gauge", self.incident.gauges.names())
     }
 
     fn fraction(self, path: &[Step], name: &str) -> Checked {
         let gauges = self.incident.gauges.iter();
         let fractions = gauges.filter(|(_, g)| g.is.is_fraction());
-        known(path, name, "a gauge of a fraction", fractions.map(|(name, _)| name))
+        require_known(path, name, "a gauge of a fraction", fractions.map(|(name, _)| name))
     }
 
     fn number(self, path: &[Step], name: &str) -> Checked {
@@ -162,11 +162,16 @@ impl Names<'_> {
 
     fn step(self, path: &[Step], id: &str) -> Checked {
         let earlier = self.incident.steps().take(self.steps);
-        known(path, id, "an earlier step", earlier.map(|step| step.id.as_str()))
+        require_known(path, id, "an earlier step", earlier.map(|step| step.id.as_str()))
     }
 
     fn source(self, path: &[Step], by: &str) -> Checked {
-        known(path, by, "a source", self.incident.sources.iter().map(|source| source.by.as_str()))
+        require_known(
+            path,
+            by,
+            "a source",
+            self.incident.sources.iter().map(|source| source.by.as_str()),
+        )
     }
 
     fn time(self, path: &[Step], time: Time) -> Checked {
@@ -181,13 +186,18 @@ impl Names<'_> {
             Condition::Above(name, _) | Condition::Below(name, _) => self.gauge(&first, name),
             Condition::Fault(id) => {
                 let faults = self.incident.scenario().faults.iter();
-                known(&first, id, "a fault of the scenario", faults.map(|fault| fault.id.as_str()))
+                require_known(
+                    &first,
+                    id,
+                    "a fault of the scenario",
+                    faults.map(|fault| fault.id.as_str()),
+                )
             }
             Condition::Action(id) => {
                 let ProtocolSpec::Mesh(graph) = &self.incident.scenario().protocol else {
                     return Ok(());
                 };
-                known(&first, id, "an action", actions(graph).map(|action| action.0))
+                require_known(&first, id, "an action", actions(graph).map(|action| action.0))
             }
             Condition::After(id) => self.step(&first, id),
             Condition::All(parts) | Condition::Any(parts) => {
@@ -207,7 +217,7 @@ impl Names<'_> {
 
     /// Checks a list of alternative texts that must end with a default, so that one of them always
     /// applies.
-    fn complete(self, field: &'static str, cases: &[Case]) -> Checked {
+    fn cases_with_default(self, field: &'static str, cases: &[Case]) -> Checked {
         let has_default = cases.last().is_some_and(|case| matches!(case.when, Condition::Always));
         let expected = "a last case without `when`";
         require(has_default, &[Field(field)], "there is no default case", expected)?;
@@ -228,7 +238,7 @@ impl Names<'_> {
                 .is_some_and(|gauge| !gauge.is.counts_instances() || gauge.each > 1);
             let message = format!("`{gauge}` does not count instances, so it has no `{field}`");
             require(!is_rate, path, message, &format!("`{{{gauge}}}`"))?;
-            known(path, field, "a field of a gauge", ["total", "squares"])
+            require_known(path, field, "a field of a gauge", ["total", "squares"])
         })
     }
 
@@ -245,7 +255,9 @@ impl Names<'_> {
                 Some(_) => ("a recovery step is classified", "no `class` or `role`"),
             };
             require(has == [later.is_none(); 2], &path, message, expected)?;
-            Names { steps: index, ..self }.fields(step).map_err(|problem| problem.under(&path))
+            NameChecker { steps: index, ..self }
+                .fields(step)
+                .map_err(|problem| problem.under(&path))
         })
     }
 
@@ -255,7 +267,9 @@ impl Names<'_> {
         self.condition(&[Field("when")], &step.when)?;
         each(&[Field("because")], &step.because, |id| self.step(&[], id))?;
         let terms = self.incident.terms.names();
-        each(&[Field("terms")], &step.terms, |term| known(&[], term, "a term", terms.clone()))?;
+        each(&[Field("terms")], &step.terms, |term| {
+            require_known(&[], term, "a term", terms.clone())
+        })?;
         step.source.iter().try_for_each(|by| self.source(&[Field("source")], by))?;
         step.time.iter().try_for_each(|time| {
             self.time(&[Field("time"), Field("at")], time.at)?;
@@ -270,9 +284,9 @@ impl Names<'_> {
         count(&[Field("indicators")], incident.indicators.len(), 3, "indicators")?;
         each(&[Field("indicators")], &incident.indicators, |indicator| {
             self.fraction(&[Field("gauge")], &indicator.gauge)?;
-            self.complete("states", &indicator.states)
+            self.cases_with_default("states", &indicator.states)
         })?;
-        self.complete("headlines", &incident.headlines)?;
+        self.cases_with_default("headlines", &incident.headlines)?;
         count(&[Field("map")], incident.map.len(), 15, "places and links")?;
         each(&[Field("map")], &incident.map, |element| match element {
             Element::Place { lines, .. } => {
@@ -313,7 +327,7 @@ impl Names<'_> {
                 self.time(&[Field("at")], *at).and(self.condition(&[Field("when")], when))
             }
             Test::Figure { name, .. } => {
-                known(&[Field("name")], name, "a figure", self.incident.figures.names())
+                require_known(&[Field("name")], name, "a figure", self.incident.figures.names())
             }
         }
     }
@@ -322,7 +336,7 @@ impl Names<'_> {
         let (incident, path) = (self.incident, [Field("what_ifs")]);
         count(&path, incident.what_ifs.len().max(1), WHAT_IFS_MAX, "what-ifs")?;
         let applies = |indices: &[usize], path: &[Step]| {
-            let scenario = incident.with(indices).map_err(|wrong| {
+            let scenario = incident.scenario_with(indices).map_err(|wrong| {
                 let problem = Problem::at(path, wrong.wording.message, wrong.wording.expected);
                 Problem { help: wrong.wording.help, ..problem }
             })?;

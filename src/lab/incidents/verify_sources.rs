@@ -7,7 +7,7 @@ use crate::lab::parse::source_map::Step::{Field, Item};
 impl Day {
     /// Lists the documented times and facts that the run fails to reproduce. The run must be
     /// complete.
-    pub fn misses(&self) -> Vec<Problem> {
+    pub fn source_mismatches(&self) -> Vec<Problem> {
         let steps = (0..self.incident.steps().count()).filter_map(|step| self.missed_step(step));
         let facts = self.incident.facts.iter().enumerate().filter_map(|(index, fact)| {
             let (found, expected) = self.missed_fact(&fact.test)?;
@@ -28,7 +28,7 @@ impl Day {
             let message = format!("the step `{}` {found}", step.id);
             Some(Problem::at(&[Field(field)], message, expected).under(&place))
         };
-        let Some(at) = self.appeared(index) else {
+        let Some(at) = self.occurred_at(index) else {
             let expected = "a condition that becomes true, or `only_in_what_ifs: true`".to_owned();
             return problem("when", "never appears".into(), expected)
                 .filter(|_| !step.only_in_what_ifs);
@@ -38,7 +38,7 @@ impl Day {
             return problem("when", found, "it not to appear on the real day".to_owned());
         }
         let is_later = |id: &&String| {
-            incident.step_index(id).and_then(|cause| self.appeared(cause)).is_none_or(|c| c > at)
+            incident.step_index(id).and_then(|cause| self.occurred_at(cause)).is_none_or(|c| c > at)
         };
         if let Some(cause) = step.because.iter().find(is_later) {
             return problem("because", found, format!("it after its cause `{cause}`"));

@@ -62,21 +62,21 @@ impl Rerun {
 impl Incident {
     /// Returns the complete run that models the actual outage: no what-ifs, and the seed from the
     /// incident file.
-    pub fn real_day(&'static self) -> Day {
+    pub fn actual_run(&'static self) -> Day {
         let run = || Rerun::new(self, self.scenario().clone(), self.seed).samples();
         Day::new(self, self.scenario(), self.samples.get_or_init(run).clone())
     }
 
     /// Returns whether a session replays the actual outage: the incident's own scenario and seed,
     /// with no user commands.
-    pub fn is_real_day(&self, session: &Session) -> bool {
+    pub fn is_actual_run(&self, session: &Session) -> bool {
         session.seed() == self.seed
             && session.acts().is_empty()
             && session.scenario() == self.scenario()
     }
 
     /// Applies the what-ifs with the given indices to the scenario.
-    pub fn with(&self, what_ifs: &[usize]) -> Result<Scenario, Unsettable> {
+    pub fn scenario_with(&self, what_ifs: &[usize]) -> Result<Scenario, Unsettable> {
         let apply = |scenario, index: &usize| overrides::set(&scenario, &self.what_ifs[*index].set);
         what_ifs.iter().try_fold(self.scenario().clone(), apply)
     }
@@ -91,7 +91,7 @@ impl Incident {
             overrides::set(scenario, &self.what_ifs[*index].set).is_ok_and(|same| same == *scenario)
         };
         let applied: Vec<usize> = (0..self.what_ifs.len()).filter(is_applied).collect();
-        self.with(&applied).is_ok_and(|same| same == *scenario).then_some(applied)
+        self.scenario_with(&applied).is_ok_and(|same| same == *scenario).then_some(applied)
     }
 
     /// Lists every single what-if and every combination of them that the file defines, each as a

@@ -167,7 +167,7 @@ pub fn a(noun: &str) -> String {
 /// `RaftSpec`.
 pub(super) fn type_name(of_type: &str) -> &str {
     let plain = of_type.strip_suffix("Spec").unwrap_or(of_type);
-    if plain == "PlannedFault" { "Fault" } else { field_names::title(plain) }
+    if plain == "PlannedFault" { "Fault" } else { field_names::display_name(plain) }
 }
 
 fn name(of_type: &str) -> String {

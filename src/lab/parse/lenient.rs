@@ -36,11 +36,11 @@ struct Piece<'a> {
     /// Byte range in the original text.
     range: Range<usize>,
     /// The text passed to the deserializer, including corrections.
-    form: Cow<'a, str>,
+    corrected: Cow<'a, str>,
 }
 
 /// A file split into tokens and gaps, each of which can be corrected individually.
-pub(crate) struct Draft<'a> {
+pub(crate) struct LenientParser<'a> {
     text: &'a str,
     pieces: Vec<Piece<'a>>,
 }
@@ -54,19 +54,19 @@ struct ErrorLocation {
     within: bool,
 }
 
-impl Draft<'_> {
+impl LenientParser<'_> {
     /// Splits a text into tokens and the gaps between them.
-    pub(crate) fn new(text: &str) -> Draft<'_> {
+    pub(crate) fn new(text: &str) -> LenientParser<'_> {
         let mut pieces = Vec::new();
         let mut end = 0;
         for token in source_map::tokens(text) {
-            pieces.push(between(text, end..token.range.start));
+            pieces.push(gap(text, end..token.range.start));
             end = token.range.end;
-            let form = normalize_token(&text[token.range.clone()], token.kind);
-            pieces.push(Piece { kind: Some(token.kind), range: token.range, form });
+            let corrected = normalize_token(&text[token.range.clone()], token.kind);
+            pieces.push(Piece { kind: Some(token.kind), range: token.range, corrected });
         }
-        pieces.push(between(text, end..text.len()));
-        Draft { text, pieces }
+        pieces.push(gap(text, end..text.len()));
+        LenientParser { text, pieces }
     }
 
     /// Parses a value. On failure, returns the source range of the error and a diagnostic.
@@ -78,10 +78,10 @@ impl Draft<'_> {
                 Ok(value) => return Ok(value),
                 Err(error) => error,
             };
-            let site = self.spot(&draft, &error);
-            let code = self.named::<T>(&site, &error.code).unwrap_or(error.code);
+            let site = self.locate_error(&draft, &error);
+            let code = self.error_with_valid_names::<T>(&site, &error.code).unwrap_or(error.code);
             let Some(correction) = self.correction(&site, &code) else {
-                return Err(self.word(&site, &code));
+                return Err(self.diagnose(&site, &code));
             };
             left = left.saturating_sub(draft.len());
             if left == 0 {
@@ -91,23 +91,23 @@ impl Draft<'_> {
                 return Err((self.pieces[correction[0].0].range.clone(), wording));
             }
             for (piece, form) in correction {
-                self.pieces[piece].form = form.into();
+                self.pieces[piece].corrected = form.into();
             }
         }
     }
 
     fn assemble(&self) -> String {
-        self.pieces.iter().map(|piece| &*piece.form).collect()
+        self.pieces.iter().map(|piece| &*piece.corrected).collect()
     }
 
     /// Finds the token that an error refers to.
-    fn spot(&self, draft: &str, error: &ron::error::SpannedError) -> ErrorLocation {
+    fn locate_error(&self, draft: &str, error: &ron::error::SpannedError) -> ErrorLocation {
         let consumed = diagnostics::is_about_what_was_read(&error.code);
         let position = if consumed { error.span.start } else { error.span.end };
         let offset = source_map::offset(draft, position.line, position.col);
         let mut start = 0;
         for (number, piece) in self.pieces.iter().enumerate() {
-            let end = start + piece.form.len();
+            let end = start + piece.corrected.len();
             if piece.kind.is_some() && end > offset {
                 return ErrorLocation { piece: number, within: start < offset };
             }
@@ -118,18 +118,22 @@ impl Draft<'_> {
 
     /// Finds the valid names at a position where a name was expected but something else, such as
     /// `"n1"`, was found. It parses again with `NO_NAME` there and returns the resulting error.
-    fn named<T: DeserializeOwned>(&self, site: &ErrorLocation, error: &Error) -> Option<Error> {
+    fn error_with_valid_names<T: DeserializeOwned>(
+        &self,
+        site: &ErrorLocation,
+        error: &Error,
+    ) -> Option<Error> {
         let piece = self.pieces.get(site.piece)?;
-        let is_value = !matches!(piece.kind?, Kind::Mark(mark) if mark != '[');
+        let is_value = !matches!(piece.kind?, Kind::Punctuation(mark) if mark != '[');
         let no_name = matches!(error, Error::ExpectedIdentifier | Error::SuggestRawIdentifier(_));
         if !is_value || !no_name {
             return None;
         }
         let forms = self.pieces.iter().enumerate();
         let asked: String = forms
-            .map(|(number, piece)| if number == site.piece { NO_NAME } else { &*piece.form })
+            .map(|(number, piece)| if number == site.piece { NO_NAME } else { &*piece.corrected })
             .collect();
-        let found = unquoted(&piece.form).to_owned();
+        let found = unquoted(&piece.corrected).to_owned();
         match options().from_str::<T>(&asked).err()?.code {
             Error::NoSuchEnumVariant { expected, outer, .. } => {
                 Some(Error::NoSuchEnumVariant { expected, found, outer })
@@ -144,7 +148,7 @@ impl Draft<'_> {
     /// Returns the correction for an error if it is unambiguous, as pairs of token index and
     /// replacement text.
     fn correction(&self, site: &ErrorLocation, error: &Error) -> Option<Vec<(usize, String)>> {
-        let Piece { kind, form, .. } = self.pieces.get(site.piece)?;
+        let Piece { kind, corrected, .. } = self.pieces.get(site.piece)?;
         let here = |correction: String| vec![(site.piece, correction)];
         let around = |open: &str, close: &str| {
             let end = self.closing(site.piece)?;
@@ -165,43 +169,46 @@ impl Draft<'_> {
                 unique_match(found, &[expected]).or(unique_match(found, &[type_name(expected)]))?;
                 here((*expected).to_owned())
             }
-            Error::ExpectedStructLike | Error::ExpectedNamedStructLike(_) if form == "{" => {
+            Error::ExpectedStructLike | Error::ExpectedNamedStructLike(_) if corrected == "{" => {
                 around("(", ")")?
             }
             // A variant without settings may omit the parentheses: `Raft` for `Raft()`.
             Error::ExpectedStructLike => {
                 let name =
                     self.pieces[..site.piece].iter().rposition(|piece| piece.kind.is_some())?;
-                let is_name = self.pieces[name].kind == Some(Kind::Word) && self.is_alone(name);
-                is_name.then(|| vec![(name, format!("{}()", self.pieces[name].form))])?
+                let is_name =
+                    self.pieces[name].kind == Some(Kind::Word) && self.is_complete_value(name);
+                is_name.then(|| vec![(name, format!("{}()", self.pieces[name].corrected))])?
             }
-            Error::ExpectedMapColon if form == "=" => here(":".to_owned()),
-            Error::ExpectedString if *kind != Some(Kind::Quoted) && self.is_alone(site.piece) => {
-                here(format!("{form:?}"))
+            Error::ExpectedMapColon if corrected == "=" => here(":".to_owned()),
+            Error::ExpectedString
+                if *kind != Some(Kind::Quoted) && self.is_complete_value(site.piece) =>
+            {
+                here(format!("{corrected:?}"))
             }
             Error::InvalidValueForType { expected, .. }
                 if expected == SERVICE_TIME_SYNTAX && *kind == Some(Kind::Number) =>
             {
-                here(format!("{form:?}"))
+                here(format!("{corrected:?}"))
             }
-            Error::ExpectedBoolean => here(unique_match(unquoted(form), &["true", "false"])?),
+            Error::ExpectedBoolean => here(unique_match(unquoted(corrected), &["true", "false"])?),
             Error::ExpectedInteger | Error::ExpectedFloat if *kind == Some(Kind::Quoted) => {
-                let number = number(unquoted(form).trim()).into_owned();
+                let number = number(unquoted(corrected).trim()).into_owned();
                 here(number.parse::<f64>().is_ok().then_some(number)?)
             }
-            Error::ExpectedIdentifier if form == "(" && self.is_only_argument(site.piece) => {
+            Error::ExpectedIdentifier if corrected == "(" && self.is_only_argument(site.piece) => {
                 around(" ", " ")?
             }
             // Rewrite an integer such as `0x1f` in decimal, because some integer fields are parsed
             // as floats, which accept no other notation.
-            _ if *kind == Some(Kind::Number) => here(integer(form)?.to_string()),
+            _ if *kind == Some(Kind::Number) => here(integer(corrected)?.to_string()),
             _ => return None,
         };
         // Reject a correction that leaves a token unchanged: the error must have another cause, and
         // parsing again would only repeat it.
         correction
             .iter()
-            .all(|(piece, form)| self.pieces[*piece].form != *form)
+            .all(|(piece, corrected)| self.pieces[*piece].corrected != *corrected)
             .then_some(correction)
     }
 
@@ -210,8 +217,8 @@ impl Draft<'_> {
         let mut depth = 0_usize;
         let closes = |piece: &Piece| {
             match piece.kind {
-                Some(Kind::Mark('(' | '[' | '{')) => depth += 1,
-                Some(Kind::Mark(')' | ']' | '}')) => depth -= 1,
+                Some(Kind::Punctuation('(' | '[' | '{')) => depth += 1,
+                Some(Kind::Punctuation(')' | ']' | '}')) => depth -= 1,
                 _ => {}
             }
             depth == 0
@@ -224,20 +231,22 @@ impl Draft<'_> {
     fn is_only_argument(&self, open: usize) -> bool {
         let before = self.pieces[..open].iter().rev().filter_map(|piece| piece.kind);
         let after = self.closing(open).map(|close| &self.pieces[close + 1..]).unwrap_or_default();
-        before.take(2).eq([Kind::Mark('('), Kind::Word])
-            && after.iter().find_map(|piece| piece.kind) == Some(Kind::Mark(')'))
+        before.take(2).eq([Kind::Punctuation('('), Kind::Word])
+            && after.iter().find_map(|piece| piece.kind) == Some(Kind::Punctuation(')'))
     }
 
     /// Returns whether the token at this index is a complete value, that is, whether a comma, a
     /// closing bracket or the end of the file follows it.
-    fn is_alone(&self, piece: usize) -> bool {
+    fn is_complete_value(&self, piece: usize) -> bool {
         let next = self.pieces[piece + 1..].iter().find_map(|piece| piece.kind);
-        matches!(next, None | Some(Kind::Mark(',' | ')' | ']' | '}')))
+        matches!(next, None | Some(Kind::Punctuation(',' | ')' | ']' | '}')))
     }
 
     /// Returns the source range and the diagnostic for an error.
-    fn word(&self, site: &ErrorLocation, error: &Error) -> (Range<usize>, Wording) {
-        if let Some(cause) = self.quotes(site.piece).or_else(|| self.decimal_comma(site.piece)) {
+    fn diagnose(&self, site: &ErrorLocation, error: &Error) -> (Range<usize>, Wording) {
+        if let Some(cause) =
+            self.unbalanced_quotes(site.piece).or_else(|| self.decimal_comma(site.piece))
+        {
             return cause;
         }
         let end = self.text.len()..self.text.len();
@@ -248,7 +257,7 @@ impl Draft<'_> {
         let first = found.chars().next().unwrap_or_default();
         let before = self.pieces[..site.piece].iter().rev().find_map(|piece| piece.kind);
         let wording = match error {
-            _ if source_map::is_foreign_quote(first) => {
+            _ if source_map::is_typographic_quote(first) => {
                 let named =
                     format!("`{first}` (U+{:04X}) isn't a valid quotation mark", u32::from(first));
                 Wording::new(named, "`\"`")
@@ -260,7 +269,7 @@ impl Draft<'_> {
             Error::ExpectedComma if site.within && piece.kind == Some(Kind::Number) => {
                 Wording::new("this isn't a whole number", "a whole number")
             }
-            Error::ExpectedIdentifier if found == "(" && before == Some(Kind::Mark('(')) => {
+            Error::ExpectedIdentifier if found == "(" && before == Some(Kind::Punctuation('(')) => {
                 Wording::new("there is an extra pair of parentheses", "one pair of parentheses")
             }
             error => diagnostics::word(error),
@@ -275,8 +284,8 @@ impl Draft<'_> {
         // apart.
         let kind = |at: usize| self.pieces.get(at).and_then(|piece| piece.kind);
         let starts = (piece.saturating_sub(6)..=piece).filter(|start| {
-            let is_field_value = *start >= 2 && kind(start - 2) == Some(Kind::Mark(':'));
-            let number = [Kind::Number, Kind::Mark(','), Kind::Number].map(Some);
+            let is_field_value = *start >= 2 && kind(start - 2) == Some(Kind::Punctuation(':'));
+            let number = [Kind::Number, Kind::Punctuation(','), Kind::Number].map(Some);
             [0, 2, 4].map(|after| kind(start + after)) == number
                 && (is_field_value || start + 4 == piece)
         });
@@ -298,7 +307,7 @@ impl Draft<'_> {
 
     /// Detects an error caused by unbalanced quotes, where the quote that ends a string was meant
     /// to start another. The deserializer itself only reports the text after it.
-    fn quotes(&self, piece: usize) -> Option<(Range<usize>, Wording)> {
+    fn unbalanced_quotes(&self, piece: usize) -> Option<(Range<usize>, Wording)> {
         let until = self.pieces.len().min(piece + 1);
         let is_text = |piece: &Piece| piece.kind == Some(Kind::Quoted);
         let number = self.pieces[..until].iter().rposition(is_text)?;
@@ -321,8 +330,8 @@ impl Draft<'_> {
 }
 
 /// Creates the `Piece` for the whitespace and comments between two tokens.
-fn between(text: &str, range: Range<usize>) -> Piece<'_> {
-    Piece { kind: None, form: with_ascii_blanks(&text[range.clone()]), range }
+fn gap(text: &str, range: Range<usize>) -> Piece<'_> {
+    Piece { kind: None, corrected: with_ascii_blanks(&text[range.clone()]), range }
 }
 
 /// Replaces non-ASCII whitespace and invisible characters with spaces.
@@ -335,12 +344,12 @@ pub(super) fn with_ascii_blanks(text: &str) -> Cow<'_, str> {
 fn normalize_token(found: &str, kind: Kind) -> Cow<'_, str> {
     match kind {
         Kind::Quoted
-            if found.starts_with('\'') || found.starts_with(source_map::is_foreign_quote) =>
+            if found.starts_with('\'') || found.starts_with(source_map::is_typographic_quote) =>
         {
             double_quoted(unquoted(found)).into()
         }
         Kind::Number => number(found),
-        Kind::Mark(mark) if !found.starts_with(mark) => mark.to_string().into(),
+        Kind::Punctuation(mark) if !found.starts_with(mark) => mark.to_string().into(),
         _ => found.into(),
     }
 }
@@ -371,7 +380,7 @@ fn integer(found: &str) -> Option<i64> {
 fn number(found: &str) -> Cow<'_, str> {
     let plain: Cow<str> = match found.chars().next() {
         Some(sign) if !sign.is_ascii() => {
-            format!("{}{}", source_map::plain(sign), &found[sign.len_utf8()..]).into()
+            format!("{}{}", source_map::to_ascii(sign), &found[sign.len_utf8()..]).into()
         }
         _ => found.into(),
     };

@@ -14,7 +14,7 @@ use std::ops::Range;
 
 use annotate_snippets::{AnnotationKind, Group, Level, Renderer, Snippet};
 use diagnostics::{Wording, word};
-use lenient::Draft;
+use lenient::LenientParser;
 use ron::extensions::Extensions;
 use serde::de::DeserializeOwned;
 use source_map::Step;
@@ -153,7 +153,7 @@ pub(super) fn read_part<T: DeserializeOwned>(
         return Ok(value);
     }
     check_header(name, text)?;
-    Draft::new(part).read().map_err(|(range, wording)| report(name, text, range, &wording))
+    LenientParser::new(part).read().map_err(|(range, wording)| report(name, text, range, &wording))
 }
 
 /// Checks the attributes before the value, such as `#![enable(implicit_some)]`.
@@ -205,7 +205,7 @@ pub(super) fn accepted_fields<T: DeserializeOwned>(
 }
 
 /// Reports that the top-level `Scenario` lacks a required field.
-pub(super) fn lacks(name: &str, text: &str, field: &'static str) -> Report {
+pub(super) fn missing_field_report(name: &str, text: &str, field: &'static str) -> Report {
     let outer = Some("Scenario".to_owned());
     let last = source_map::tokens(text).last().map_or(0..0, |token| token.range);
     report(name, text, last, &word(&ron::Error::MissingStructField { field, outer }))
@@ -229,9 +229,9 @@ fn report_as(
     let found = &text[start..end];
     let found = if found.is_empty() { "the end of the file".into() } else { shorten(found) };
     let wording = Wording {
-        message: plain(&wording.message),
-        expected: plain(&wording.expected),
-        help: wording.help.as_deref().map(plain),
+        message: replace_control_chars(&wording.message),
+        expected: replace_control_chars(&wording.expected),
+        help: wording.help.as_deref().map(replace_control_chars),
     };
     let rendered = render(level, name, text, start..end, &wording);
     Report {
@@ -261,7 +261,7 @@ fn render(
     let end = range.end.min(line_end).min(range.start + MARK_BYTES_MAX);
     let end = text.floor_char_boundary(end);
     let label = format!("expected {}", wording.expected);
-    let line = plain(line);
+    let line = replace_control_chars(line);
     let mark = range.start - line_start..end - line_start;
     let mark = AnnotationKind::Primary.span(mark).label(&label);
     let snippet = Snippet::source(&line).path(name).line_start(number).annotation(mark);
@@ -277,12 +277,12 @@ fn render(
 fn shorten(text: &str) -> String {
     let line = text.lines().next().unwrap_or_default();
     let short: String = line.chars().take(FOUND_CHARS_MAX).collect();
-    plain(&if short.len() < text.len() { format!("{short}…") } else { short })
+    replace_control_chars(&if short.len() < text.len() { format!("{short}…") } else { short })
 }
 
 /// Replaces control characters, which a terminal would interpret. Byte lengths are preserved so
 /// that underlines stay aligned.
-fn plain(text: &str) -> String {
+fn replace_control_chars(text: &str) -> String {
     let show = |c: char| match c {
         c if !c.is_control() => c,
         c if c.len_utf8() == 1 => ' ',

@@ -38,7 +38,7 @@ pub(crate) enum Kind {
     /// A string or character literal.
     Quoted,
     /// One of `( ) [ ] { } : ,`, or an unexpected character.
-    Mark(char),
+    Punctuation(char),
 }
 
 /// A token and its byte range.
@@ -57,9 +57,10 @@ pub(crate) fn tokens(text: &str) -> impl Iterator<Item = Token> {
 /// value. An attribute that is never closed does not count.
 pub(super) fn header_length(text: &str) -> usize {
     let (mut tokens, mut length) = (Tokens { text, at: 0 }, 0);
-    while tokens.by_ref().take(3).map(|token| token.kind).eq(['#', '!', '['].map(Kind::Mark)) {
-        match tokens.find(|token| matches!(token.kind, Kind::Mark('[' | ']' | ':'))) {
-            Some(Token { kind: Kind::Mark(']'), range }) => length = range.end,
+    while tokens.by_ref().take(3).map(|token| token.kind).eq(['#', '!', '['].map(Kind::Punctuation))
+    {
+        match tokens.find(|token| matches!(token.kind, Kind::Punctuation('[' | ']' | ':'))) {
+            Some(Token { kind: Kind::Punctuation(']'), range }) => length = range.end,
             _ => break,
         }
     }
@@ -83,11 +84,11 @@ pub fn token_at(text: &str, offset: usize) -> Range<usize> {
 pub fn too_deep(text: &str) -> Option<Range<usize>> {
     let mut depth = 0_usize;
     let mut deep = tokens(text).filter(|token| match token.kind {
-        Kind::Mark('(' | '[' | '{') => {
+        Kind::Punctuation('(' | '[' | '{') => {
             depth += 1;
             depth > DEPTH_MAX
         }
-        Kind::Mark(')' | ']' | '}') => {
+        Kind::Punctuation(')' | ']' | '}') => {
             depth = depth.saturating_sub(1);
             false
         }
@@ -145,7 +146,7 @@ pub(crate) fn field(text: &str, name: &'static str) -> Option<[Range<usize>; 2]>
     // The field's name and its colon are the two tokens before its value.
     let (name, colon) = (tokens[value - 2].range.start, tokens[value - 1].range.end);
     let end = tokens[after - 1].range.end;
-    let comma = tokens.get(after).filter(|token| token.kind == Kind::Mark(','));
+    let comma = tokens.get(after).filter(|token| token.kind == Kind::Punctuation(','));
     Some([name..comma.map_or(end, |comma| comma.range.end), colon..end])
 }
 
@@ -175,17 +176,17 @@ impl Finder<'_> {
         if self.kind(at) == Some(Kind::Word) {
             at += 1;
         }
-        if !matches!(self.kind(at)?, Kind::Mark('(' | '[' | '{')) {
+        if !matches!(self.kind(at)?, Kind::Punctuation('(' | '[' | '{')) {
             return None;
         }
         at += 1;
         let mut number = 0;
         loop {
-            if matches!(self.kind(at)?, Kind::Mark(')' | ']' | '}')) {
+            if matches!(self.kind(at)?, Kind::Punctuation(')' | ']' | '}')) {
                 return None;
             }
             let named = matches!(self.kind(at), Some(Kind::Word | Kind::Quoted))
-                && self.kind(at + 1) == Some(Kind::Mark(':'));
+                && self.kind(at + 1) == Some(Kind::Punctuation(':'));
             let hit = match step {
                 Step::Field(name) => {
                     let found = &self.text[self.tokens[at].range.clone()];
@@ -206,7 +207,7 @@ impl Finder<'_> {
             }
             at = self.skip_value(at);
             number += 1;
-            if self.kind(at) == Some(Kind::Mark(',')) {
+            if self.kind(at) == Some(Kind::Punctuation(',')) {
                 at += 1;
             }
         }
@@ -218,7 +219,7 @@ impl Finder<'_> {
         let is_some = self.text[self.value_head()] == *"Some";
         // Do not descend into a `Some` with named fields, such as `Some(time: "2ms")`: its
         // parentheses also serve as those of the struct.
-        (is_some && self.kind(self.at + 3) != Some(Kind::Mark(':'))).then_some(())?;
+        (is_some && self.kind(self.at + 3) != Some(Kind::Punctuation(':'))).then_some(())?;
         self.enter(Step::Item(0))
     }
 
@@ -228,9 +229,9 @@ impl Finder<'_> {
         loop {
             match self.kind(at) {
                 None => return at,
-                Some(Kind::Mark('(' | '[' | '{')) => depth += 1,
-                Some(Kind::Mark(')' | ']' | '}' | ',')) if depth == 0 => return at,
-                Some(Kind::Mark(')' | ']' | '}')) => depth -= 1,
+                Some(Kind::Punctuation('(' | '[' | '{')) => depth += 1,
+                Some(Kind::Punctuation(')' | ']' | '}' | ',')) if depth == 0 => return at,
+                Some(Kind::Punctuation(')' | ']' | '}')) => depth -= 1,
                 Some(_) => {}
             }
             at += 1;
@@ -281,12 +282,12 @@ impl Iterator for Tokens<'_> {
             (Kind::Quoted, length)
         } else if first.is_alphabetic() || first == '_' {
             (Kind::Word, word_length(rest))
-        } else if first.is_ascii_digit() || matches!(plain(first), '-' | '+' | '.') {
+        } else if first.is_ascii_digit() || matches!(to_ascii(first), '-' | '+' | '.') {
             let more = &rest[first.len_utf8()..];
-            let more = run(more, |c| c.is_alphanumeric() || matches!(c, '.' | '_' | '%'));
+            let more = prefix_length(more, |c| c.is_alphanumeric() || matches!(c, '.' | '_' | '%'));
             (Kind::Number, first.len_utf8() + more)
         } else {
-            (Kind::Mark(plain(first)), first.len_utf8())
+            (Kind::Punctuation(to_ascii(first)), first.len_utf8())
         };
         let range = self.at..self.at + length;
         self.at = range.end;
@@ -303,7 +304,7 @@ pub(crate) fn is_blank(c: char) -> bool {
 
 /// Maps a lookalike character to ASCII: dashes to `-`, and the full-width forms that Chinese and
 /// Japanese keyboards produce to their ASCII equivalents.
-pub(crate) fn plain(c: char) -> char {
+pub(crate) fn to_ascii(c: char) -> char {
     match c {
         '\u{2010}'..='\u{2015}' | '\u{2212}' => '-',
         '\u{ff01}'..='\u{ff5e}' => char::from_u32(u32::from(c) - 0xfee0).unwrap_or(c),
@@ -316,17 +317,17 @@ pub(crate) fn plain(c: char) -> char {
 fn word_length(text: &str) -> usize {
     let in_word = |c: char| c.is_alphanumeric() || c == '_';
     let name = text.strip_prefix(RAW_PREFIX).unwrap_or(text);
-    let mut length = text.len() - name.len() + run(name, in_word);
+    let mut length = text.len() - name.len() + prefix_length(name, in_word);
     while let Some(more) = text[length..].strip_prefix('-')
         && more.starts_with(char::is_alphabetic)
     {
-        length += 1 + run(more, in_word);
+        length += 1 + prefix_length(more, in_word);
     }
     length
 }
 
 /// Returns the byte length of the longest prefix whose characters all satisfy `belongs`.
-fn run(text: &str, belongs: impl Fn(char) -> bool) -> usize {
+fn prefix_length(text: &str, belongs: impl Fn(char) -> bool) -> usize {
     text.find(|c| !belongs(c)).unwrap_or(text.len())
 }
 
@@ -365,18 +366,18 @@ const QUOTES: [(char, &[char]); 9] = [
 ];
 
 /// Returns whether a character is a typographic quote, which RON does not accept.
-pub(super) fn is_foreign_quote(c: char) -> bool {
+pub(super) fn is_typographic_quote(c: char) -> bool {
     QUOTES.iter().any(|(open, _)| *open == c)
 }
 
 /// Returns whether a character is an ASCII or typographic quote.
 pub(crate) fn is_quote(c: char) -> bool {
-    matches!(c, '"' | '\'') || is_foreign_quote(c)
+    matches!(c, '"' | '\'') || is_typographic_quote(c)
 }
 
 /// Returns the length of the string in typographic quotes at the start of `text`, if it is closed
 /// before another one opens.
-fn foreign_string_length(text: &str) -> Option<usize> {
+fn typographic_string_length(text: &str) -> Option<usize> {
     let first = text.chars().next()?;
     let (open, close) = QUOTES.iter().find(|(open, _)| *open == first)?;
     let body = &text[open.len_utf8()..];
@@ -388,13 +389,13 @@ fn foreign_string_length(text: &str) -> Option<usize> {
 /// Returns the length of the string or character literal at the start of `text`, if any. An
 /// unclosed literal extends to the end of its line.
 fn string_length(text: &str) -> Option<usize> {
-    if let Some(length) = foreign_string_length(text) {
+    if let Some(length) = typographic_string_length(text) {
         return Some(length);
     }
     let prefix = usize::from(text.starts_with('b'));
     let body = &text[prefix..];
     if let Some(raw) = body.strip_prefix('r') {
-        let hashes = run(raw, |c| c == '#');
+        let hashes = prefix_length(raw, |c| c == '#');
         if raw[hashes..].starts_with('"') {
             let open = prefix + 1 + hashes + 1;
             let close = format!("\"{}", &raw[..hashes]);
@@ -412,7 +413,7 @@ fn string_length(text: &str) -> Option<usize> {
             _ => {}
         }
     }
-    Some(prefix + run(body, |c| c != '\n'))
+    Some(prefix + prefix_length(body, |c| c != '\n'))
 }
 
 #[cfg(test)]

@@ -28,19 +28,19 @@ pub struct Word {
 pub fn last_words(session: &Session, members: &[Address]) -> BTreeMap<Address, Word> {
     let others = session.scene().nodes.into_iter().map(|node| node.address);
     let others = others.filter(|node| !members.contains(node)).count();
-    let mut words: BTreeMap<Address, Word> = BTreeMap::new();
+    let mut latest: BTreeMap<Address, Word> = BTreeMap::new();
     for record in session.newest_records().take(RECORDS_MAX) {
-        if words.len() >= others {
+        if latest.len() >= others {
             break;
         }
         let EventKind::Delivered { from, detail } = &record.what else { continue };
         let Some(by) = record.who.filter(|who| members.contains(who)) else { continue };
         if from.is_node() && !members.contains(from) {
             let says = || message_label::without_value(detail, None);
-            words.entry(*from).or_insert_with(|| Word { by, says: says(), at: record.at });
+            latest.entry(*from).or_insert_with(|| Word { by, says: says(), at: record.at });
         }
     }
-    words
+    latest
 }
 
 /// Returns the earliest time covered by the search in [`last_words`], which scans only recent trace

@@ -197,20 +197,20 @@ fn first_at(session: &Session, fits: impl Fn(Instant) -> bool) -> u32 {
 /// Builds message paths from records in trace order. `lookup` finds earlier records by id.
 pub fn read<'a>(
     records: impl Iterator<Item = &'a Record>,
-    known: impl Fn(EventId) -> Option<&'a Record>,
+    lookup: impl Fn(EventId) -> Option<&'a Record>,
 ) -> Vec<MessagePath> {
     let mut paths: Vec<MessagePath> = Vec::new();
     let mut earlier: Vec<MessagePath> = Vec::new();
     for record in records {
         if let Some(path) = MessagePath::begin(record) {
             paths.push(path);
-        } else if end(&mut paths, record, &known).is_none()
-            && end(&mut earlier, record, &known).is_none()
-            && let Some(path) = sent(record).and_then(&known).and_then(MessagePath::begin)
+        } else if end(&mut paths, record, &lookup).is_none()
+            && end(&mut earlier, record, &lookup).is_none()
+            && let Some(path) = sent(record).and_then(&lookup).and_then(MessagePath::begin)
         {
             let place = earlier.partition_point(|other| other.sent < path.sent);
             earlier.insert(place, path);
-            end(&mut earlier, record, &known);
+            end(&mut earlier, record, &lookup);
         }
     }
     earlier.extend(paths);
@@ -229,7 +229,7 @@ fn sent(record: &Record) -> Option<EventId> {
 fn end<'a>(
     paths: &mut [MessagePath],
     record: &Record,
-    known: impl Fn(EventId) -> Option<&'a Record>,
+    lookup: impl Fn(EventId) -> Option<&'a Record>,
 ) -> Option<bool> {
     let sent = sent(record)?;
     let place = paths.binary_search_by_key(&sent, |path| path.sent).ok()?;
@@ -240,7 +240,7 @@ fn end<'a>(
     let (at, id) = (record.at, record.id);
     path.end = match record.what {
         EventKind::Withheld { why, .. } => {
-            let primitive = record.because.get(1).copied().map(CausalParent::id).and_then(known);
+            let primitive = record.because.get(1).copied().map(CausalParent::id).and_then(lookup);
             End::Lost { at, record: id, why, place: drop_location(why, primitive) }
         }
         _ => End::Arrived { at, record: id },
@@ -297,12 +297,12 @@ mod tests {
     fn lists_the_messages_of_a_write() {
         let session = steady();
         let window = Instant(634_000)..=Instant(658_000);
-        let told = words(&session, &between(&session, &window));
+        let labels = words(&session, &between(&session, &window));
         let write =
-            told.iter().position(|word| word == "c1→n1 write k2=5").expect("the write leaves");
+            labels.iter().position(|word| word == "c1→n1 write k2=5").expect("the write leaves");
         let copies = [2, 3, 4, 5].map(|node| format!("n1→n{node} AppendEntries"));
-        assert_eq!(told[write + 1..][..4], copies);
-        assert!(told[write + 5..].contains(&"n1→c1 ok".to_owned()), "{told:?}");
+        assert_eq!(labels[write + 1..][..4], copies);
+        assert!(labels[write + 5..].contains(&"n1→c1 ok".to_owned()), "{labels:?}");
     }
 
     #[test]

@@ -22,7 +22,7 @@ pub(crate) struct Call {
     pub sent: Instant,
     pub timeout: Span,
     /// Whether the caller may send this call again, as a retry, a hedged request or a redelivery.
-    pub is_retried: bool,
+    pub is_retryable: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -66,8 +66,8 @@ impl OpenCalls {
         let queue = from.spec.message_queue.as_ref();
         let timeout = queue.map_or(how.timeout, |queue| queue.visibility_timeout);
         let timeout = how.deadline.map_or(timeout, |deadline| deadline.min(timeout));
-        let is_retried = how.tries > 1 || queue.is_some() || how.hedge.is_some();
-        self.open.insert(key, Call { caller, callee, sent, timeout, is_retried });
+        let is_retryable = how.tries > 1 || queue.is_some() || how.hedge.is_some();
+        self.open.insert(key, Call { caller, callee, sent, timeout, is_retryable });
         self.by_age.insert((caller, callee, sent, key.1));
         *self.outbound.entry((caller, service)).or_default() += 1;
         *self.inbound.entry(callee).or_default() += 1;
@@ -99,7 +99,7 @@ impl OpenCalls {
         Some(Response { call, is_late: !is_awaited })
     }
 
-    fn of(&self, caller: Address) -> impl DoubleEndedIterator<Item = (&CallKey, &Call)> {
+    fn calls_from(&self, caller: Address) -> impl DoubleEndedIterator<Item = (&CallKey, &Call)> {
         self.open.range((caller, 0)..=(caller, u64::MAX))
     }
 
@@ -113,8 +113,8 @@ impl OpenCalls {
         let probes = self.layout.of(caller).into_iter().flat_map(|it| {
             it.spec.liveness.iter().map(|probe| probe.timeout).chain([it.spec.check.timeout])
         });
-        let took = now.since(call.sent);
-        call.timeout = probes.filter(|timeout| *timeout == took).fold(call.timeout, Span::min);
+        let elapsed = now.since(call.sent);
+        call.timeout = probes.filter(|timeout| *timeout == elapsed).fold(call.timeout, Span::min);
         if self.abandoned.len() < ABANDONED_MAX {
             self.abandoned.insert(key, call);
         }
@@ -123,7 +123,7 @@ impl OpenCalls {
 
     /// Closes the calls of an instance whose process has ended.
     pub fn forget(&mut self, caller: Address) {
-        for key in self.of(caller).map(|(key, _)| *key).collect::<Vec<_>>() {
+        for key in self.calls_from(caller).map(|(key, _)| *key).collect::<Vec<_>>() {
             self.close(key);
         }
     }
@@ -132,7 +132,7 @@ impl OpenCalls {
     /// `timeout`. If requests are queued at `node`, the call must have been open for at least a
     /// quarter of the timeout.
     pub fn blocking(&self, node: Address, timeout: Span, now: Instant) -> Option<Call> {
-        let oldest = *self.of(node).next()?.1;
+        let oldest = *self.calls_from(node).next()?.1;
         (now.since(oldest.sent).0 * 4 >= timeout.0 || self.queued(node) == 0).then_some(oldest)
     }
 
@@ -144,7 +144,8 @@ impl OpenCalls {
         let workers = self.blocked_workers(ending.caller).filter(|it| waiting * 2 > *it)?;
         // Ignore calls sent at `now`: the worker freed by `ending` may already have made its next
         // one.
-        let newest = self.of(ending.caller).rev().map(|(_, call)| call.sent).find(|at| *at < now);
+        let newest =
+            self.calls_from(ending.caller).rev().map(|(_, call)| call.sent).find(|at| *at < now);
         Some((workers, newest.unwrap_or(ending.sent)))
     }
 

@@ -94,7 +94,7 @@ impl Flow {
         Some(Flow {
             ways: calls.iter().map(|(edge, calls)| (*edge, way(calls))).collect(),
             visits: requests.iter().map(|(source, calls)| (*source, visits(calls))).collect(),
-            instances: members.map(|who| (who, meter.instance(who))).collect(),
+            instances: members.map(|address| (address, meter.instance(address))).collect(),
             layout,
             calls,
             requests,
@@ -102,12 +102,12 @@ impl Flow {
     }
 
     /// Returns the index of the service that an instance belongs to.
-    pub fn part(&self, who: Address) -> Option<usize> {
-        self.layout.index_of(who)
+    pub fn part(&self, address: Address) -> Option<usize> {
+        self.layout.index_of(address)
     }
 
-    pub(crate) fn instance(&self, who: Address) -> Instance {
-        self.instances.get(&who).copied().unwrap_or_default()
+    pub(crate) fn instance(&self, address: Address) -> Instance {
+        self.instances.get(&address).copied().unwrap_or_default()
     }
 
     /// Groups the services by call depth: clients first, storage last.

@@ -210,18 +210,18 @@ impl Source {
 fn find_version_by_hash<'a>(
     name: &str,
     kept: Digest,
-    forms: impl Iterator<Item = &'a (&'a str, &'a str)>,
+    versions: impl Iterator<Item = &'a (&'a str, &'a str)>,
 ) -> Result<Scenario, ReplayError> {
-    let mut refusal = ReplayError::UnknownScenario(name.to_owned());
-    for (_, text) in forms.filter(|(known, _)| *known == name) {
+    let mut error = ReplayError::UnknownScenario(name.to_owned());
+    for (_, text) in versions.filter(|(known, _)| *known == name) {
         let scenario =
             read_scenario(name, text).map_err(|e| ReplayError::Unreadable(Box::new(e)))?;
         if hash(name, &scenario) == kept {
             return Ok(scenario);
         }
-        refusal = ReplayError::ChangedScenario(name.to_owned());
+        error = ReplayError::ChangedScenario(name.to_owned());
     }
-    Err(refusal)
+    Err(error)
 }
 
 /// Hashes a scenario's content, ignoring comments and formatting.
@@ -329,7 +329,7 @@ impl Replay {
     /// # Errors
     /// Fails if the scenario is unknown or has changed, or if the run diverges.
     pub fn open(&self) -> Result<Session, ReplayError> {
-        let mut session = self.act(Instant(u64::MAX))?;
+        let mut session = self.apply_commands(Instant(u64::MAX))?;
         while session.frontier().moves < self.reached {
             if !session.step() {
                 let moves = session.frontier().moves;
@@ -356,13 +356,13 @@ impl Replay {
     /// # Errors
     /// Fails if the scenario is unknown or has changed.
     pub fn play_to(&self, until: Instant) -> Result<Session, ReplayError> {
-        let mut session = self.act(until)?;
+        let mut session = self.apply_commands(until)?;
         session.advance_to(until, MOVES_MAX);
         Ok(session)
     }
 
     /// Starts the run and applies the user's commands up to `until`.
-    pub(super) fn act(&self, until: Instant) -> Result<Session, ReplayError> {
+    pub(super) fn apply_commands(&self, until: Instant) -> Result<Session, ReplayError> {
         let mut session = Session::new(self.scenario.scenario()?, self.seed);
         for (at, command) in self.acts.iter().filter(|(at, _)| *at <= until) {
             // A command takes effect one microsecond after the session's current time, so stop one
@@ -445,14 +445,14 @@ mod tests {
     #[test]
     fn rejects_modified_replays() {
         let replay = Replay::of(&played(steady()));
-        let refusal = |change: &dyn Fn(&mut Replay)| {
+        let error = |change: &dyn Fn(&mut Replay)| {
             let mut changed = replay.clone();
             change(&mut changed);
             let read = Replay::from_token(&changed.to_token());
             read.and_then(|replay| replay.open()).expect_err("it was changed").to_string()
         };
         let says = |change: &dyn Fn(&mut Replay), expected: &str| {
-            let found = refusal(change);
+            let found = error(change);
             assert!(found.contains(expected), "{found}");
         };
         says(&|r| r.version = 9, &format!("version 9; expected version {VERSION}"));
@@ -480,14 +480,14 @@ mod tests {
     fn finds_the_former_version_of_a_changed_scenario() {
         let (was, is) = (steady(), Scenario { nodes: 3, ..steady() });
         let (old, new) = (was.to_ron(), is.to_ron());
-        let forms = [("steady", &*new), ("other", &*old), ("steady", &*old)];
+        let versions = [("steady", &*new), ("other", &*old), ("steady", &*old)];
         for scenario in [was, is] {
             assert_eq!(
-                find_version_by_hash("steady", hash("steady", &scenario), forms.iter()),
+                find_version_by_hash("steady", hash("steady", &scenario), versions.iter()),
                 Ok(scenario)
             );
         }
-        let changed = find_version_by_hash("steady", Digest(1), forms.iter());
+        let changed = find_version_by_hash("steady", Digest(1), versions.iter());
         assert_eq!(changed, Err(ReplayError::ChangedScenario("steady".to_owned())));
     }
 

@@ -47,14 +47,14 @@ impl Replay {
                 let parted = Some(Parted { by: self.clock });
                 Ok(Reopened { session: self.by_time()?, parted })
             }
-            Err(refusal) => Err(refusal),
+            Err(error) => Err(error),
         }
     }
 
     /// Replays the run up to its saved simulated time instead of its saved step count, because step
     /// counts depend on the engine version.
     fn by_time(&self) -> Result<Session, ReplayError> {
-        let mut session = self.act(Instant(u64::MAX))?;
+        let mut session = self.apply_commands(Instant(u64::MAX))?;
         session.advance_to(self.clock, MOVES_MAX);
         if self.moves < self.reached {
             // The user had rewound before saving. The furthest point reached is recorded only as a
@@ -87,15 +87,15 @@ mod tests {
             if in_past {
                 session.seek(Seek::Time(Instant(1_500_000)));
             }
-            let kept = Replay::of(&session);
-            let same = kept.reopen().expect("it opens");
+            let saved = Replay::of(&session);
+            let same = saved.reopen().expect("it opens");
             assert_eq!((same.parted, same.session.digest()), (None, session.digest()));
             // Scale the recorded step counts, to imitate a replay from a simulator version that
             // takes fewer or more steps for the same run.
             for share in [50, 130] {
-                let (moves, reached) = (kept.moves * share / 100, kept.reached * share / 100);
+                let (moves, reached) = (saved.moves * share / 100, saved.reached * share / 100);
                 let Reopened { session: opened, parted } =
-                    Replay { reached, moves, ..kept.clone() }.reopen().expect("it opens");
+                    Replay { reached, moves, ..saved.clone() }.reopen().expect("it opens");
                 assert_eq!(parted, Some(Parted { by: session.clock() }));
                 assert_eq!((opened.clock(), opened.in_past()), (session.clock(), in_past));
                 assert_eq!((opened.acts(), opened.digest()), (session.acts(), session.digest()));

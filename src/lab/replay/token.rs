@@ -99,14 +99,14 @@ impl std::error::Error for BadToken {}
 
 /// Returns whether a text looks like a token, valid or not, rather than a name or a path.
 pub fn is_meant(text: &str) -> bool {
-    let rest = bare(text).strip_prefix(PREFIX).unwrap_or("");
+    let rest = trim_punctuation(text).strip_prefix(PREFIX).unwrap_or("");
     let version = rest.len() - rest.trim_start_matches(|c: char| c.is_ascii_digit()).len();
     version > 0 && rest[version..].starts_with('-')
 }
 
 /// Strips the quotes, brackets and trailing punctuation around a token copied from an email or a
 /// web page. A path such as `./FL3-kept.ron` keeps its prefix, so it is not mistaken for a token.
-fn bare(text: &str) -> &str {
+fn trim_punctuation(text: &str) -> &str {
     let opens = |c: char| is_blank(c) || is_quote(c) || "<([`".contains(c);
     let text = text.trim_start_matches(|c| opens(c) || c == MAIL_QUOTE_MARK);
     text.trim_end_matches(|c| !is_token_char(c))
@@ -151,7 +151,7 @@ pub fn unwrap(text: &str) -> Result<Vec<u8>, BadToken> {
         return Err(BadToken::TooLong(text.chars().count()));
     }
     let token: String =
-        bare(text).chars().filter(|c| !is_blank(*c) && *c != MAIL_QUOTE_MARK).collect();
+        trim_punctuation(text).chars().filter(|c| !is_blank(*c) && *c != MAIL_QUOTE_MARK).collect();
     if !is_meant(&token) {
         return Err(BadToken::NoToken(token.chars().take(QUOTED_CHARS_MAX).collect()));
     }

@@ -43,65 +43,67 @@ pub fn world(scenario: &Scenario, seed: u64, sink: &mut TraceSink) -> Box<dyn Si
         ProtocolSpec::Raft(spec) => {
             let mut spec = spec.clone();
             spec.idempotency &= scenario.mechanisms.contains(&Mechanism::Idempotency);
-            assemble(Raft { nodes, spec }, scenario, seed, sink)
+            world_with_workload(Raft { nodes, spec }, scenario, seed, sink)
         }
         ProtocolSpec::Generals(spec) => {
-            assemble(Generals { nodes, spec: spec.clone() }, scenario, seed, sink)
+            world_with_workload(Generals { nodes, spec: spec.clone() }, scenario, seed, sink)
         }
         ProtocolSpec::PhiAccrual(spec) => {
-            assemble(PhiAccrual { nodes, spec: spec.clone() }, scenario, seed, sink)
+            world_with_workload(PhiAccrual { nodes, spec: spec.clone() }, scenario, seed, sink)
         }
         ProtocolSpec::QuorumStore(spec) => {
             let mut spec = spec.clone();
             spec.idempotency &= scenario.mechanisms.contains(&Mechanism::Idempotency);
-            assemble(QuorumStore { nodes, spec }, scenario, seed, sink)
+            world_with_workload(QuorumStore { nodes, spec }, scenario, seed, sink)
         }
         ProtocolSpec::Gossip(spec) => {
-            assemble(Gossip { nodes, spec: spec.clone() }, scenario, seed, sink)
+            world_with_workload(Gossip { nodes, spec: spec.clone() }, scenario, seed, sink)
         }
         ProtocolSpec::Swim(spec) => {
-            assemble(Swim { nodes, spec: spec.clone() }, scenario, seed, sink)
+            world_with_workload(Swim { nodes, spec: spec.clone() }, scenario, seed, sink)
         }
         ProtocolSpec::Paxos(spec) => {
-            assemble(Paxos::new(nodes, spec.clone()), scenario, seed, sink)
+            world_with_workload(Paxos::new(nodes, spec.clone()), scenario, seed, sink)
         }
         ProtocolSpec::MultiPaxos(spec) => {
             let mut spec = spec.clone();
             spec.idempotency &= scenario.mechanisms.contains(&Mechanism::Idempotency);
-            assemble(MultiPaxos::new(nodes, spec), scenario, seed, sink)
+            world_with_workload(MultiPaxos::new(nodes, spec), scenario, seed, sink)
         }
         ProtocolSpec::Tendermint(spec) => {
-            assemble(Tendermint { nodes, spec: spec.clone() }, scenario, seed, sink)
+            world_with_workload(Tendermint { nodes, spec: spec.clone() }, scenario, seed, sink)
         }
         ProtocolSpec::HotStuff(spec) => {
-            assemble(HotStuff { nodes, spec: spec.clone() }, scenario, seed, sink)
+            world_with_workload(HotStuff { nodes, spec: spec.clone() }, scenario, seed, sink)
         }
         ProtocolSpec::TwoPhaseCommit(spec) => {
             let mut spec = spec.clone();
             spec.idempotency &= scenario.mechanisms.contains(&Mechanism::Idempotency);
-            assemble(TwoPhaseCommit::new(nodes, spec), scenario, seed, sink)
+            world_with_workload(TwoPhaseCommit::new(nodes, spec), scenario, seed, sink)
         }
         ProtocolSpec::ThreePhaseCommit(spec) => {
             let mut spec = spec.clone();
             spec.idempotency &= scenario.mechanisms.contains(&Mechanism::Idempotency);
-            assemble(ThreePhaseCommit::new(nodes, spec), scenario, seed, sink)
+            world_with_workload(ThreePhaseCommit::new(nodes, spec), scenario, seed, sink)
         }
         ProtocolSpec::PrimaryBackup(spec) => {
             let mut spec = spec.clone();
             spec.idempotency &= scenario.mechanisms.contains(&Mechanism::Idempotency);
-            assemble(PrimaryBackup::new(nodes, spec), scenario, seed, sink)
+            world_with_workload(PrimaryBackup::new(nodes, spec), scenario, seed, sink)
         }
-        ProtocolSpec::Pbft(spec) => assemble(Pbft::new(nodes, spec.clone()), scenario, seed, sink),
+        ProtocolSpec::Pbft(spec) => {
+            world_with_workload(Pbft::new(nodes, spec.clone()), scenario, seed, sink)
+        }
         ProtocolSpec::Mesh(spec) => {
             let mesh = Mesh::new(spec);
             let users = services::users(&mesh.layout).into_iter().map(Actor::Users).collect();
-            populate(mesh, users, scenario, seed, sink)
+            world_with_clients(mesh, users, scenario, seed, sink)
         }
     }
 }
 
 /// Builds the world for a protocol, with the clients of the scenario's workload.
-pub(super) fn assemble<P: Protocol>(
+pub(super) fn world_with_workload<P: Protocol>(
     protocol: P,
     scenario: &Scenario,
     seed: u64,
@@ -114,12 +116,15 @@ pub(super) fn assemble<P: Protocol>(
         breaker: on(Mechanism::CircuitBreaker),
     };
     let clients = scenario.workload.clients(scenario.nodes, protocol.calls(), with);
-    let clients = clients.into_iter().map(|client| watch(client, scenario)).map(Actor::Register);
-    populate(protocol, clients.collect(), scenario, seed, sink)
+    let clients = clients
+        .into_iter()
+        .map(|client| connect_to_monitors(client, scenario))
+        .map(Actor::Register);
+    world_with_clients(protocol, clients.collect(), scenario, seed, sink)
 }
 
 /// Builds the world for a protocol and the given clients.
-fn populate<P: Protocol>(
+fn world_with_clients<P: Protocol>(
     protocol: P,
     clients: Vec<Actor>,
     scenario: &Scenario,
@@ -176,24 +181,24 @@ fn service(scenario: &Scenario) -> Service {
 
 /// Connects a client to the scenario's monitors: it reports its outcomes to the anomaly detectors
 /// and, with `Ejection`, avoids unhealthy nodes.
-fn watch(client: RegisterClient, scenario: &Scenario) -> RegisterClient {
+fn connect_to_monitors(client: RegisterClient, scenario: &Scenario) -> RegisterClient {
     if scenario.monitors.is_empty() {
         return client;
     }
     let wants = scenario.monitors.iter().zip(1..).filter(|(spec, _)| spec.probe == Probe::Anomaly);
-    let tells = wants.map(|(_, number)| Address::Monitor(number)).collect();
-    client.watched(tells, scenario.mechanisms.contains(&Mechanism::Ejection))
+    let anomaly_monitors = wants.map(|(_, number)| Address::Monitor(number)).collect();
+    client.watched(anomaly_monitors, scenario.mechanisms.contains(&Mechanism::Ejection))
 }
 
 /// Creates the oracles that check a scenario.
 pub fn panel(scenario: &Scenario) -> OracleSet {
-    let borne = match scenario.protocol {
+    let tolerated = match scenario.protocol {
         // These protocols stay safe with a node down, but may make little progress meanwhile. The
         // oracles therefore do not expect them to tolerate any node being down.
         ProtocolSpec::ThreePhaseCommit(_) | ProtocolSpec::PrimaryBackup(_) => 0,
         _ => scenario.bound().down,
     };
-    OracleSet::new(&bounds(scenario), scenario.nodes, &judged(scenario)).tolerating(borne)
+    OracleSet::new(&bounds(scenario), scenario.nodes, &judged(scenario)).tolerating(tolerated)
 }
 
 impl Scenario {
@@ -224,15 +229,15 @@ pub fn judged(scenario: &Scenario) -> Vec<&'static str> {
 /// faults are injected.
 pub fn journal(scenario: &Scenario) -> Vec<TimedInput> {
     let known = if scenario.switches.is_empty() { Vec::new() } else { switches(scenario) };
-    let turned = scenario.switches.iter().filter_map(|planned| {
+    let switch_changes = scenario.switches.iter().filter_map(|planned| {
         let switch = *known.iter().find(|known| **known == planned.switch)?;
         Some(TimedInput { at: Instant(planned.at.0), input: Input::Set { switch, on: planned.on } })
     });
-    let asked = match &scenario.protocol {
+    let membership_changes = match &scenario.protocol {
         ProtocolSpec::Raft(spec) => spec.members.changes().collect(),
         _ => Vec::new(),
     };
-    let asked = asked.into_iter().map(|at: Span| TimedInput {
+    let membership_changes = membership_changes.into_iter().map(|at: Span| TimedInput {
         at: Instant(at.0),
         input: Input::Set { switch: NEXT_MEMBERS, on: true },
     });
@@ -241,7 +246,8 @@ pub fn journal(scenario: &Scenario) -> Vec<TimedInput> {
         let plan = plan(scenario, &fault.fault, heal_after);
         TimedInput { at: Instant(fault.at.0), input: Input::Inject(FaultId(id), plan) }
     });
-    let mut journal: Vec<TimedInput> = turned.chain(asked).chain(faults).collect();
+    let mut journal: Vec<TimedInput> =
+        switch_changes.chain(membership_changes).chain(faults).collect();
     journal.sort_by_key(|placed| placed.at);
     journal
 }
@@ -298,7 +304,7 @@ pub fn hampers_disks(scenario: &Scenario) -> bool {
 
 /// Builds the injection plan for a fault. `heal_after` overrides the fault's own duration.
 pub fn plan(scenario: &Scenario, fault: &FaultSpec, heal_after: Option<Span>) -> Plan {
-    let mut plan = faults::plan(&services::aimed(scenario, fault), scenario.nodes);
+    let mut plan = faults::plan(&services::resolve_targets(scenario, fault), scenario.nodes);
     for (_, primitive) in &mut plan.steps {
         if let FaultPrimitive::Turn { switch: Some(switch), .. } = primitive {
             *switch = switch_id(switch).to_owned();
@@ -312,7 +318,7 @@ pub fn plan(scenario: &Scenario, fault: &FaultSpec, heal_after: Option<Span>) ->
 pub fn bounds(scenario: &Scenario) -> Bounds {
     Bounds {
         deadline: match &scenario.protocol {
-            ProtocolSpec::Mesh(spec) => services::patience(spec),
+            ProtocolSpec::Mesh(spec) => services::client_deadline(spec),
             _ => scenario.workload.deadline(),
         },
         on_time: scenario.bounds.on_time,

@@ -40,7 +40,7 @@ impl CustomProtocol {
         make: impl Fn(&Scenario) -> P + Send + Sync + 'static,
     ) -> CustomProtocol {
         let world = move |scenario: &Scenario, seed, sink: &mut TraceSink| {
-            build::assemble(make(scenario), scenario, seed, sink)
+            build::world_with_workload(make(scenario), scenario, seed, sink)
         };
         CustomProtocol { name, description, oracles: Vec::new(), world: Arc::new(world) }
     }

@@ -84,7 +84,7 @@ pub fn read_described(name: &str, text: &str) -> Result<ScenarioFile, Report> {
 
 fn read(name: &str, text: &str, part: &str) -> Result<Scenario, Report> {
     let mut scenario: Scenario = parse::read_part(name, text, part)?;
-    services::count(&mut scenario, name, text)?;
+    services::infer_node_count(&mut scenario, name, text)?;
     scenario.expect.iter_mut().for_each(|one| one.resolve(scenario.protocol.entry().judged));
     scenario.check().map_err(|problem| problem.report(name, text))?;
     Ok(scenario)
@@ -124,10 +124,10 @@ fn changed(
     // Drop the base scenario's expectations and its place in the `faultlab matrix` table, which no
     // longer apply once its settings change.
     let plain = Scenario { cell: None, expect: Vec::new(), ..scenario.clone() };
-    let mut changed = overrides::set(&plain, change).map_err(|wrong| {
-        let message = format!("`{}`: {}", wrong.setting, wrong.wording.message);
-        let mut problem = Problem::at(&path[..2], message, wrong.wording.expected);
-        problem.help = wrong.wording.help;
+    let mut changed = overrides::set(&plain, change).map_err(|error| {
+        let message = format!("`{}`: {}", error.setting, error.wording.message);
+        let mut problem = Problem::at(&path[..2], message, error.wording.expected);
+        problem.help = error.wording.help;
         problem
     })?;
     changed.expect.push(expect.clone());

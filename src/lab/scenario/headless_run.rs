@@ -13,7 +13,7 @@ use crate::sim::{Instant, Record, Sim, TimedInput, TraceLevel, TraceSink};
 /// cannot rewind.
 #[derive(Clone, Debug)]
 pub struct Trial {
-    course: Driver,
+    driver: Driver,
     panel: OracleSet,
     sink: TraceSink,
     signals: Vec<Signal>,
@@ -45,13 +45,13 @@ impl Trial {
     ) -> Trial {
         let mut sink = TraceSink::new(keep);
         let (world, panel) = world_and_oracles(scenario, custom, seed, &mut sink);
-        Trial { course: Driver::new(world, journal), panel, sink, signals: vec![] }
+        Trial { driver: Driver::new(world, journal), panel, sink, signals: vec![] }
     }
 
     /// Reseeds the random number generators, so that the run continues differently from its current
     /// state.
     pub fn reseed(&mut self, salt: u64) {
-        self.course.reseed(salt);
+        self.driver.reseed(salt);
     }
 
     /// Runs to `until` and returns whether it got there. `watch` receives each traced record with
@@ -64,16 +64,16 @@ impl Trial {
         // Process pending trace records before each step, because building the world has already
         // produced the records of time zero.
         loop {
-            if self.read(&mut watch).is_break() {
+            if self.process_records(&mut watch).is_break() {
                 return false;
             }
-            if !self.course.stride(until, &mut self.sink) {
+            if !self.driver.advance_to_record(until, &mut self.sink) {
                 return true;
             }
         }
     }
 
-    fn read(
+    fn process_records(
         &mut self,
         watch: &mut impl FnMut(&Record, &[Signal]) -> ControlFlow<()>,
     ) -> ControlFlow<()> {
@@ -90,11 +90,11 @@ impl Trial {
     }
 
     pub fn position(&self) -> Position {
-        self.course.position()
+        self.driver.position()
     }
 
     pub fn world(&self) -> &dyn Sim {
-        self.course.world()
+        self.driver.world()
     }
 
     /// Returns the oracles.

@@ -47,7 +47,7 @@ pub struct Scenario {
     pub protocol: ProtocolSpec,
     /// Number of nodes, 1 to 1,000. For a service graph it is the total number of instances, and
     /// the file may omit it.
-    #[serde(default, deserialize_with = "whole_nodes")]
+    #[serde(default, deserialize_with = "deserialize_node_count")]
     pub nodes: u16,
     /// Placement of the nodes in regions, zones and racks.
     #[serde(default)]
@@ -71,7 +71,7 @@ pub struct Scenario {
     #[serde(default)]
     pub monitors: Vec<MonitorSpec>,
     /// The fault-tolerance mechanisms that are enabled. Any that are not listed are disabled.
-    #[serde(default = "every_mechanism")]
+    #[serde(default = "default_mechanisms")]
     pub mechanisms: Vec<Mechanism>,
     /// Scheduled feature toggle changes: `[(at: "5s", switch: "retry", on: false)]`.
     // Skip this field when it is empty, so that scenarios that do not use it keep the hash stored
@@ -91,7 +91,7 @@ pub struct Scenario {
     #[serde(default)]
     pub bounds: BoundsSpec,
     /// How much time to simulate when the scenario runs non-interactively.
-    #[serde(default = "twenty_seconds")]
+    #[serde(default = "default_duration")]
     pub until: Span,
 }
 
@@ -110,13 +110,13 @@ impl Scenario {
             service: None,
             workload: WorkloadSpec::default(),
             monitors: Vec::new(),
-            mechanisms: every_mechanism(),
+            mechanisms: default_mechanisms(),
             switches: Vec::new(),
             faults: Vec::new(),
             expect: Vec::new(),
             slo: slo::Slo::default(),
             bounds: BoundsSpec::default(),
-            until: twenty_seconds(),
+            until: default_duration(),
         }
     }
 }
@@ -483,7 +483,7 @@ impl Scenario {
     }
 }
 
-fn every_mechanism() -> Vec<Mechanism> {
+fn default_mechanisms() -> Vec<Mechanism> {
     vec![
         Mechanism::Retry,
         Mechanism::Idempotency,
@@ -496,7 +496,7 @@ fn every_mechanism() -> Vec<Mechanism> {
 
 /// Deserializes the node count. It accepts any number first, so that the error for a fractional or
 /// out-of-range one can state the valid range.
-fn whole_nodes<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u16, D::Error> {
+fn deserialize_node_count<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u16, D::Error> {
     let found = f64::deserialize(deserializer)?;
     if found.fract() == 0.0 && (0.0..=f64::from(u16::MAX)).contains(&found) {
         return Ok(found as u16);
@@ -505,6 +505,6 @@ fn whole_nodes<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u16, D::Err
     Err(de::Error::custom(format!("no cluster has that many nodes; expected {range}")))
 }
 
-fn twenty_seconds() -> Span {
+fn default_duration() -> Span {
     Span::secs(20)
 }

@@ -49,8 +49,8 @@ pub fn set(scenario: &Scenario, text: &str) -> Result<Scenario, Unsettable> {
     let wrong = |setting: &str, wording| Unsettable { setting: setting.trim().into(), wording };
     let mut changed = scenario.clone();
     for setting in settings(text) {
-        let (way, value) = parts(setting).map_err(|wording| wrong(setting, wording))?;
-        changed = one(&changed, way, value).map_err(|wording| wrong(setting, wording))?;
+        let (path, value) = parts(setting).map_err(|wording| wrong(setting, wording))?;
+        changed = apply_one(&changed, path, value).map_err(|wording| wrong(setting, wording))?;
     }
     // Validate only at the end, so that interdependent settings can be changed together.
     changed.check().map_err(|problem| {
@@ -62,11 +62,11 @@ pub fn set(scenario: &Scenario, text: &str) -> Result<Scenario, Unsettable> {
 
 /// Formats the current value of the first setting that `text` overrides: `api.db.pool = 10`.
 pub fn before(scenario: &Scenario, text: &str) -> String {
-    let way = settings(text).next().and_then(|first| first.split('=').next()).unwrap_or_default();
+    let path = settings(text).next().and_then(|first| first.split('=').next()).unwrap_or_default();
     let text = scenario.to_ron();
-    let written = Written { text: &text, tokens: source_map::tokens(&text).collect() };
-    let found = way.split('.').try_fold(0, |at, name| written.enter(at, name.trim()).ok());
-    found.map_or_else(String::new, |at| format!("{} = {}", way.trim(), &text[written.range(at)]))
+    let written = TokenizedScenario { text: &text, tokens: source_map::tokens(&text).collect() };
+    let found = path.split('.').try_fold(0, |at, name| written.enter(at, name.trim()).ok());
+    found.map_or_else(String::new, |at| format!("{} = {}", path.trim(), &text[written.range(at)]))
 }
 
 /// Splits an override into its path and its value.
@@ -74,8 +74,8 @@ pub fn before(scenario: &Scenario, text: &str) -> String {
 /// # Errors
 /// Fails if the path or the value is missing.
 pub fn parts(setting: &str) -> Result<(&str, &str), Wording> {
-    let cut = setting.split_once('=').map(|(way, value)| (way.trim(), value.trim()));
-    cut.filter(|(way, value)| !way.is_empty() && !value.is_empty()).ok_or_else(|| {
+    let cut = setting.split_once('=').map(|(path, value)| (path.trim(), value.trim()));
+    cut.filter(|(path, value)| !path.is_empty() && !value.is_empty()).ok_or_else(|| {
         Wording::new(
             "a name or a value is missing",
             "a setting and its value, such as `api.db.pool = 20`",
@@ -97,15 +97,15 @@ pub fn settings(text: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-fn one(scenario: &Scenario, way: &str, value: &str) -> Result<Scenario, Wording> {
-    let text = super::slo::with_entry_for(scenario, way).to_ron();
-    let written = Written { text: &text, tokens: source_map::tokens(&text).collect() };
-    let names: Vec<&str> = way.split('.').map(str::trim).collect();
+fn apply_one(scenario: &Scenario, path: &str, value: &str) -> Result<Scenario, Wording> {
+    let text = super::slo::with_entry_for(scenario, path).to_ron();
+    let written = TokenizedScenario { text: &text, tokens: source_map::tokens(&text).collect() };
+    let names: Vec<&str> = path.split('.').map(str::trim).collect();
     let (mut at, mut inside, mut omitted) = (0, 0, None);
     for name in &names {
         // Stop at an optional setting that is `None`. It has no fields to enter, so the code below
         // builds its value from the rest of the path.
-        if inside > 0 && written.is_nothing(at) {
+        if inside > 0 && written.is_none(at) {
             break;
         }
         inside += 1;
@@ -115,7 +115,7 @@ fn one(scenario: &Scenario, way: &str, value: &str) -> Result<Scenario, Wording>
         let is_time = is_time && written.fields(at).iter().any(|(known, _)| known == "takes");
         let name = if is_time { SERVICE_TIME } else { name };
         match written.enter(at, name) {
-            Ok(value) if !is_time || written.word(value - 2) == SERVICE_TIME => at = value,
+            Ok(value) if !is_time || written.token_text(value - 2) == SERVICE_TIME => at = value,
             found => {
                 omitted = written.omitted_field(at, name);
                 if let (None, Err(wording)) = (&omitted, found) {
@@ -135,7 +135,7 @@ fn one(scenario: &Scenario, way: &str, value: &str) -> Result<Scenario, Wording>
     let close = ")".repeat(names.len() - inside);
     let read = |value: &str| {
         let text = format!("{before}{open}{value}{close}{after}");
-        let read = parse::read_ron::<Scenario>(way, &text);
+        let read = parse::read_ron::<Scenario>(path, &text);
         read.map_err(|report| Wording::new(&*report.message, &*report.expected))
     };
     if !is_single_value(value) {
@@ -157,67 +157,70 @@ fn one(scenario: &Scenario, way: &str, value: &str) -> Result<Scenario, Wording>
 
 /// Returns whether a text is a single value.
 fn is_single_value(value: &str) -> bool {
-    let written = Written { text: value, tokens: source_map::tokens(value).collect() };
+    let written = TokenizedScenario { text: value, tokens: source_map::tokens(value).collect() };
     written.after(0) == written.tokens.len()
 }
 
 /// The RON text of a scenario and its tokens, used to find the value that a path such as
 /// `api.db.pool` refers to.
-struct Written<'a> {
+struct TokenizedScenario<'a> {
     text: &'a str,
     tokens: Vec<Token>,
 }
 
-impl Written<'_> {
+impl TokenizedScenario<'_> {
     fn kind(&self, at: usize) -> Option<Kind> {
         self.tokens.get(at).map(|token| token.kind)
     }
 
-    fn word(&self, at: usize) -> &str {
+    fn token_text(&self, at: usize) -> &str {
         self.tokens.get(at).map_or("", |token| self.text[token.range.clone()].trim_matches('"'))
     }
 
-    fn is_nothing(&self, at: usize) -> bool {
-        self.word(at) == "None"
+    fn is_none(&self, at: usize) -> bool {
+        self.token_text(at) == "None"
     }
 
     /// Lists the children of the value at token `at`, each as its name and first token. A list item
     /// is named by its `id` field, or else by its position from 1.
     fn fields(&self, at: usize) -> Vec<(String, usize)> {
         let open = at + usize::from(self.kind(at) == Some(Kind::Word));
-        let Some(Kind::Mark(bracket @ ('(' | '{' | '['))) = self.kind(open) else {
+        let Some(Kind::Punctuation(bracket @ ('(' | '{' | '['))) = self.kind(open) else {
             return Vec::new();
         };
         // In `Mesh({…})`, the parentheses wrap a single value, so list the fields of that inner
         // value.
-        if bracket == '(' && matches!(self.kind(open + 1), Some(Kind::Mark('(' | '{'))) {
+        if bracket == '(' && matches!(self.kind(open + 1), Some(Kind::Punctuation('(' | '{'))) {
             return self.fields(open + 1);
         }
         let (mut fields, mut next) = (Vec::new(), open + 1);
-        while !matches!(self.kind(next), None | Some(Kind::Mark(')' | '}' | ']'))) {
+        while !matches!(self.kind(next), None | Some(Kind::Punctuation(')' | '}' | ']'))) {
             let value = if bracket == '[' { next } else { next + 2 };
             let name = if bracket == '[' {
                 let id = self.fields(next).into_iter().find(|(name, _)| name == "id");
-                id.map_or_else(|| (fields.len() + 1).to_string(), |(_, id)| self.word(id).into())
-            } else if self.kind(next + 1) == Some(Kind::Mark(':')) {
-                self.word(next).to_owned()
+                id.map_or_else(
+                    || (fields.len() + 1).to_string(),
+                    |(_, id)| self.token_text(id).into(),
+                )
+            } else if self.kind(next + 1) == Some(Kind::Punctuation(':')) {
+                self.token_text(next).to_owned()
             } else {
                 break;
             };
             fields.push((name, value));
             next = self.after(value);
-            next += usize::from(self.kind(next) == Some(Kind::Mark(',')));
+            next += usize::from(self.kind(next) == Some(Kind::Punctuation(',')));
         }
         fields
     }
 
     /// Lists the names that can come next in a path: the value's children and, recursively, those
     /// of the fields that a path may omit.
-    fn known(&self, at: usize) -> Vec<(String, usize)> {
+    fn path_candidates(&self, at: usize) -> Vec<(String, usize)> {
         let own = self.fields(at);
         let passed =
             OMITTABLE_FIELDS.iter().filter_map(|name| own.iter().find(|(known, _)| known == name));
-        let passed: Vec<_> = passed.flat_map(|(_, value)| self.known(*value)).collect();
+        let passed: Vec<_> = passed.flat_map(|(_, value)| self.path_candidates(*value)).collect();
         own.into_iter().chain(passed).collect()
     }
 
@@ -227,10 +230,10 @@ impl Written<'_> {
     /// # Errors
     /// Fails if there is no such child, listing the valid names.
     fn enter(&self, at: usize, name: &str) -> Result<usize, Wording> {
-        let known = self.known(at);
+        let known = self.path_candidates(at);
         // At the top level, the protocol's fields take precedence over the scenario's.
         let protocol = known.iter().find(|(known, _)| at == 0 && known == "protocol");
-        let first = protocol.map_or_else(Vec::new, |(_, protocol)| self.known(*protocol));
+        let first = protocol.map_or_else(Vec::new, |(_, protocol)| self.path_candidates(*protocol));
         let find = |is_meant: &dyn Fn(&str) -> bool| {
             first.iter().chain(&known).find(|(known, _)| is_meant(known)).map(|(_, value)| *value)
         };
@@ -262,7 +265,8 @@ impl Written<'_> {
     fn first_field(&self, at: usize) -> Option<usize> {
         // A field's name is two tokens (name and colon) before its value.
         let (_, first) = self.fields(at).into_iter().next()?;
-        (self.kind(first - 1) == Some(Kind::Mark(':'))).then(|| self.tokens[first - 2].range.start)
+        (self.kind(first - 1) == Some(Kind::Punctuation(':')))
+            .then(|| self.tokens[first - 2].range.start)
     }
 
     /// Returns the name of the struct at token `at`, and all fields that a file may give it.
@@ -288,9 +292,9 @@ impl Written<'_> {
         loop {
             match self.kind(at) {
                 None => return at,
-                Some(Kind::Mark('(' | '[' | '{')) => depth += 1,
-                Some(Kind::Mark(')' | ']' | '}' | ',')) if depth == 0 => return at,
-                Some(Kind::Mark(')' | ']' | '}')) => depth -= 1,
+                Some(Kind::Punctuation('(' | '[' | '{')) => depth += 1,
+                Some(Kind::Punctuation(')' | ']' | '}' | ',')) if depth == 0 => return at,
+                Some(Kind::Punctuation(')' | ']' | '}')) => depth -= 1,
                 Some(_) => {}
             }
             at += 1;

@@ -44,7 +44,7 @@ impl Names {
     }
 
     /// Iterates over the names of services with several instances: `web` for `web.1`.
-    fn parts(&self) -> impl Iterator<Item = &str> {
+    fn replicated_services(&self) -> impl Iterator<Item = &str> {
         self.iter().filter_map(|(_, name)| name.strip_suffix(".1"))
     }
 
@@ -138,12 +138,16 @@ impl Scenario {
 ///
 /// # Errors
 /// Fails if `nodes` is omitted and the scenario is not a service graph.
-pub(crate) fn count(scenario: &mut Scenario, name: &str, text: &str) -> Result<(), Report> {
+pub(crate) fn infer_node_count(
+    scenario: &mut Scenario,
+    name: &str,
+    text: &str,
+) -> Result<(), Report> {
     if scenario.nodes > 0 || source_map::has_field(text, "nodes") {
         return Ok(());
     }
     let ProtocolSpec::Mesh(spec) = &scenario.protocol else {
-        return Err(parse::lacks(name, text, "nodes"));
+        return Err(parse::missing_field_report(name, text, "nodes"));
     };
     scenario.nodes = spec.parts.nodes();
     Ok(())
@@ -151,7 +155,7 @@ pub(crate) fn count(scenario: &mut Scenario, name: &str, text: &str) -> Result<(
 
 /// Replaces the service names in a fault's targets with node addresses. Names that match no service
 /// are left in a `Target::Named`.
-pub(crate) fn aimed(scenario: &Scenario, fault: &FaultSpec) -> FaultSpec {
+pub(crate) fn resolve_targets(scenario: &Scenario, fault: &FaultSpec) -> FaultSpec {
     if !fault.aims(|target| matches!(target, Target::Named(_))) {
         return fault.clone();
     }
@@ -171,7 +175,11 @@ pub(crate) fn aimed(scenario: &Scenario, fault: &FaultSpec) -> FaultSpec {
 }
 
 /// Reports the first unknown name among a fault's targets, if the scenario is a service graph.
-pub(super) fn misnamed(scenario: &Scenario, fault: &FaultSpec, path: &[Step]) -> Option<Problem> {
+pub(super) fn unknown_target(
+    scenario: &Scenario,
+    fault: &FaultSpec,
+    path: &[Step],
+) -> Option<Problem> {
     let names = Names::of(scenario);
     let name = names.iter().next().and_then(|_| {
         let named = std::cell::RefCell::new(None);
@@ -185,7 +193,7 @@ pub(super) fn misnamed(scenario: &Scenario, fault: &FaultSpec, path: &[Step]) ->
     })?;
     let mut known: Vec<&str> = names.iter().map(|(_, name)| name).collect();
     let expected = one_of(&known);
-    known.extend(names.parts());
+    known.extend(names.replicated_services());
     let message = format!("there is no service called `{name}`");
     let mut problem = Problem::at(path, message, expected);
     problem.help = did_you_mean(&name, &known);
@@ -194,7 +202,7 @@ pub(super) fn misnamed(scenario: &Scenario, fault: &FaultSpec, path: &[Step]) ->
 
 /// Validates a service graph, and reports any error at the path of the offending value in the
 /// scenario file.
-pub(crate) fn described(spec: &MeshSpec) -> Checked {
+pub(crate) fn validate_graph(spec: &MeshSpec) -> Checked {
     spec.fits().map_err(|misfit| {
         let Misfit { path, message, expected, unknown } = misfit;
         let step = |place: &Place| match *place {
@@ -217,7 +225,7 @@ const DEFAULT_WORKERS: u32 = 200;
 
 /// Lists overrides that often mitigate an outage: more of a limited resource, or less of a
 /// behaviour that amplifies it. Each entry is one change, which may involve several settings.
-pub(crate) fn worth_trying(spec: &MeshSpec) -> Vec<String> {
+pub(crate) fn candidate_mitigations(spec: &MeshSpec) -> Vec<String> {
     let mut tried = Vec::new();
     let mut tries = Vec::new();
     for (name, part) in spec.parts.iter() {
@@ -296,7 +304,7 @@ pub(crate) fn users(layout: &Layout) -> Vec<Users> {
             .calls
             .map_or(Span::LONGEST, crate::protocols::mesh::value_types::PerTime::gap);
         let needs = part.needs.iter().enumerate();
-        let asked = needs.map(|(at, place)| asked(part, at, &layout.parts[*place]));
+        let asked = needs.map(|(at, place)| client_dependency(part, at, &layout.parts[*place]));
         let asks = part.spec.asks.iter().filter_map(|(name, share)| {
             let place = layout.kinds.iter().position(|kind| kind == name)?;
             Some((Kind(place as u8 + 1).op(), share.as_ppm()))
@@ -306,7 +314,7 @@ pub(crate) fn users(layout: &Layout) -> Vec<Users> {
     outside.map(client).collect()
 }
 
-fn asked(who: &Part, at: usize, target: &Part) -> Asked {
+fn client_dependency(who: &Part, at: usize, target: &Part) -> Asked {
     let need = who.need(at);
     Asked {
         copies: target.load_balancer(),
@@ -320,7 +328,7 @@ fn asked(who: &Part, at: usize, target: &Part) -> Asked {
 }
 
 /// Returns an upper bound on how long a client waits for one request, including retries.
-pub(super) fn patience(spec: &MeshSpec) -> Span {
+pub(super) fn client_deadline(spec: &MeshSpec) -> Span {
     let outside = spec.parts.iter().filter(|(_, part)| part.calls.is_some());
     let waits = outside.map(|(_, part)| {
         let each = part.needs.iter();

@@ -69,12 +69,12 @@ pub(crate) fn scenario(scenario: &Scenario) -> Checked {
     validate_topology::topology(&scenario.topology, scenario.nodes)?;
     validate_topology::versions(scenario)?;
     let network = &scenario.network;
-    latency(&[Field("network"), Field("latency")], &network.latency, TIMER_MIN_LINK)?;
+    latency(&[Field("network"), Field("latency")], &network.latency, LATENCY_MIN)?;
     for (name, far) in
         [("cross_zone", &network.cross_zone), ("cross_region", &network.cross_region)]
     {
         if let Some(far) = far {
-            latency(&[Field("network"), Field(name)], far, TIMER_MIN_LINK)?;
+            latency(&[Field("network"), Field(name)], far, LATENCY_MIN)?;
         }
     }
     latency(&[Field("disk"), Field("sync")], &scenario.disk.sync, Span::ZERO)?;
@@ -95,14 +95,14 @@ pub(crate) fn scenario(scenario: &Scenario) -> Checked {
         span(&[Field("bounds"), Field(name)], bound, Span(1), RUN_MAX)?;
     }
     span(&[Field("until")], scenario.until, TIMER_MIN, RUN_MAX)?;
-    planned(scenario)?;
+    scheduled_faults(scenario)?;
     switches(scenario)?;
     super::slo::validate(scenario)?;
-    expected(scenario)
+    expectations(scenario)
 }
 
 /// Minimum message latency: one clock tick.
-const TIMER_MIN_LINK: Span = Span(1);
+const LATENCY_MIN: Span = Span(1);
 
 pub(crate) fn require(
     holds: bool,
@@ -182,7 +182,7 @@ fn cell_expectations(scenario: &Scenario) -> Checked {
 
 fn protocol(protocol: &ProtocolSpec, nodes: u16) -> Checked {
     if let ProtocolSpec::Mesh(spec) = protocol {
-        services::described(spec)?;
+        services::validate_graph(spec)?;
     }
     protocol.check(nodes).map_err(|wrong| {
         // `nodes` is a top-level field of the scenario, so an error about it is reported there
@@ -286,7 +286,7 @@ fn monitors(scenario: &Scenario) -> Checked {
     Ok(())
 }
 
-fn planned(scenario: &Scenario) -> Checked {
+fn scheduled_faults(scenario: &Scenario) -> Checked {
     let path = [Field("faults")];
     let message = format!("too many faults: {}", scenario.faults.len());
     let expected = format!("at most {FAULTS_MAX} faults");
@@ -324,7 +324,7 @@ pub(crate) fn injectable(planned: &PlannedFault, scenario: &Scenario) -> Checked
     let message = "this fault applies only to a service graph (`Mesh`)";
     let expected = "`CrashStop`, `CrashRecovery` or `Gray`";
     require(!fails_fast || scenario.services().is_some(), &[Field("fault")], message, expected)?;
-    let aimed = services::aimed(scenario, &planned.fault);
+    let aimed = services::resolve_targets(scenario, &planned.fault);
     faults::check(&aimed, scenario.nodes).map_err(|wrong| {
         let mut path = vec![Field("fault"), Field(wrong.field)];
         if let Some(member) = wrong.member {
@@ -332,7 +332,7 @@ pub(crate) fn injectable(planned: &PlannedFault, scenario: &Scenario) -> Checked
         } else if wrong.names_a_node {
             path.push(Item(0));
         }
-        let misnamed = services::misnamed(scenario, &aimed, &path);
+        let misnamed = services::unknown_target(scenario, &aimed, &path);
         misnamed.unwrap_or_else(|| Problem::at(&path, wrong.message, wrong.expected))
     })?;
     validate_topology::ends(planned, scenario)?;
@@ -369,7 +369,7 @@ fn before_the_end(path: &[Step], at: Span, until: Span) -> Checked {
     require(at < until, path, message, format!("a time before {until}"))
 }
 
-fn expected(scenario: &Scenario) -> Checked {
+fn expectations(scenario: &Scenario) -> Checked {
     let path = [Field("expect")];
     let message = format!("too many expectations: {}", scenario.expect.len());
     let expected = format!("at most {EXPECTATIONS_MAX} expectations");

@@ -105,7 +105,7 @@ impl ServiceLevels {
         // Compute each percentile both with and without the failed requests and take the worse, so
         // that neither omitting timeouts nor counting fast failures improves it.
         let decided = window.iter().filter(|request| request.state != State::Pending);
-        let mut waits: Vec<Span> = decided.map(|request| request.took).collect();
+        let mut waits: Vec<Span> = decided.map(|request| request.latency).collect();
         let p50 = stats.p50.max(percentile(&mut waits, 50)).map(Value::Time);
         let p99 = stats.p99.max(percentile(&mut waits, 99)).map(Value::Time);
         let [success, complete] =

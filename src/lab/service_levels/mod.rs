@@ -48,7 +48,7 @@ struct Request {
     kind: Kind,
     start: Instant,
     /// The latency, or the time that an open request has waited so far.
-    took: Span,
+    latency: Span,
     state: State,
     phase: Phase,
 }

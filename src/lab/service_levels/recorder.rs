@@ -146,7 +146,7 @@ impl Recorder {
                 _ if next == 0 => Phase::Before,
                 _ => Phase::After,
             };
-            Request { source, kind, start, took: end.since(start), state, phase }
+            Request { source, kind, start, latency: end.since(start), state, phase }
         });
         let requests = requests.collect();
         ServiceLevels::new(&self.groups, requests, faults, now)

@@ -73,10 +73,11 @@ pub(super) fn analyse(requests: &mut [Request], faults: &[FaultPeriod]) -> Vec<S
 /// Marks an unanswered request as overdue if it has waited far longer than usual, and longer than
 /// any response took. The second condition keeps a service that is merely slow at 100% success.
 fn mark_overdue(requests: &mut [&mut Request], baseline: &Stats) {
-    let slowest = requests.iter().filter(|it| it.is_success()).map(|it| it.took).max();
+    let slowest = requests.iter().filter(|it| it.is_success()).map(|it| it.latency).max();
     let usual = baseline.p99.map(|p99| Span(p99.0 * SLOW_FACTOR));
     let limit = slowest.max(usual).unwrap_or_default().max(OVERDUE_MIN);
-    for request in requests.iter_mut().filter(|it| it.state == State::Pending && it.took > limit) {
+    for request in requests.iter_mut().filter(|it| it.state == State::Pending && it.latency > limit)
+    {
         request.state = State::Overdue;
     }
 }
@@ -87,7 +88,7 @@ fn is_slow(request: &Request, baseline: &Stats) -> bool {
 
 fn exceeds(request: &Request, baseline: &Stats, factor: u64) -> bool {
     request.state != State::Failed
-        && baseline.p99.is_some_and(|p99| request.took.0 > p99.0 * factor)
+        && baseline.p99.is_some_and(|p99| request.latency.0 > p99.0 * factor)
 }
 
 /// Returns the worst recovery of `requests` from any fault period, and the start of the last

@@ -30,7 +30,7 @@ impl Stats {
             stats.overdue += u64::from(request.state == State::Overdue);
             stats.pending += u64::from(request.state == State::Pending);
             if request.is_success() {
-                latencies.push(request.took);
+                latencies.push(request.latency);
             }
         }
         let [p50, p99] = [50, 99].map(|percent| percentile(&mut latencies, percent));

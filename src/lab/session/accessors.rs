@@ -17,19 +17,19 @@ use crate::sim::{Address, EventId, FaultId, Inspection, Record, Utilisation, Wor
 impl Session {
     /// Returns a snapshot of the world at the current position.
     pub fn scene(&self) -> WorldSnapshot {
-        let mut scene = self.here().course.world().scene();
+        let mut scene = self.current_snapshot().driver.world().scene();
         scene.now = self.clock;
         scene
     }
 
     /// Returns the internal state of one node.
     pub fn inspect(&self, who: Address, rows: usize) -> Option<Inspection> {
-        self.here().course.world().inspect(who, rows)
+        self.current_snapshot().driver.world().inspect(who, rows)
     }
 
     /// Lists a node's running timers in order of expiry.
     pub(crate) fn timers(&self, who: Address) -> Vec<RunningTimer> {
-        self.here().course.world().timers(who)
+        self.current_snapshot().driver.world().timers(who)
     }
 
     /// Returns the finished client requests of the current branch, including those that finish
@@ -47,7 +47,11 @@ impl Session {
     /// Returns the per-second samples of a service graph up to the current position. The list is
     /// empty if the scenario is not a service graph.
     pub(crate) fn samples(&self) -> Samples {
-        self.here().meter.as_ref().map(|meter| meter.until(self.clock)).unwrap_or_default()
+        self.current_snapshot()
+            .meter
+            .as_ref()
+            .map(|meter| meter.until(self.clock))
+            .unwrap_or_default()
     }
 
     /// Returns the per-second samples of a service graph for the whole branch, including those
@@ -60,12 +64,12 @@ impl Session {
     /// Returns statistics on recent calls between services at the current position, or `None` if
     /// the scenario is not a service graph.
     pub(crate) fn call_meter(&self) -> Option<&CallMeter> {
-        self.here().meter.as_ref().map(|meter| &meter.calls)
+        self.current_snapshot().meter.as_ref().map(|meter| &meter.calls)
     }
 
     /// Returns a node's utilisation, or `None` if it is not a service instance.
     pub fn pressure(&self, who: Address) -> Option<Utilisation> {
-        self.here().course.world().pressure(who)
+        self.current_snapshot().driver.world().pressure(who)
     }
 
     /// Returns the trace record `id`, if it precedes the current position and is still in memory.
@@ -73,16 +77,16 @@ impl Session {
         if id >= self.next_record() {
             return None;
         }
-        let first = self.again.first().map(|record| record.id);
+        let first = self.regenerated.first().map(|record| record.id);
         match first {
-            Some(first) if id >= first => self.again.get((id.0 - first.0) as usize),
+            Some(first) if id >= first => self.regenerated.get((id.0 - first.0) as usize),
             _ => self.current.trace.get(id),
         }
     }
 
     /// Returns the id that the next record will have.
     pub fn next_record(&self) -> EventId {
-        self.here().course.world().next_record()
+        self.current_snapshot().driver.world().next_record()
     }
 
     /// Iterates over the in-memory trace records up to the session's current position, newest
@@ -94,7 +98,7 @@ impl Session {
 
     /// Returns the id of the oldest record that is available without replaying.
     pub fn memory_begins(&self) -> EventId {
-        let again = self.again.first().map(|record| record.id);
+        let again = self.regenerated.first().map(|record| record.id);
         again.unwrap_or_else(|| self.current.trace.first())
     }
 
@@ -129,7 +133,7 @@ impl Session {
 
     /// Returns the oracles, in their state at the session's current position.
     pub fn panel(&self) -> &OracleSet {
-        &self.here().panel
+        &self.current_snapshot().oracles
     }
 
     /// Iterates over the notable events (such as elections) of the current branch, including those
@@ -141,7 +145,7 @@ impl Session {
     /// Iterates over the fault injections and heals up to the session's current position.
     pub fn fates(&self) -> impl Iterator<Item = (EventId, FaultId, FaultStatus)> {
         let next = self.next_record();
-        self.current.fates.iter().copied().take_while(move |(record, ..)| *record < next)
+        self.current.status_changes.iter().copied().take_while(move |(record, ..)| *record < next)
     }
 
     /// Lists the faults injected up to the session's current position, each with its status:
@@ -165,13 +169,13 @@ impl Session {
     /// Returns the nodes that a fault affected when it first took effect, or `None` if it has not
     /// taken effect yet.
     pub fn targets_of(&self, fault: FaultId) -> Option<&[Address]> {
-        let (record, who) = self.current.struck.get(&fault)?;
+        let (record, who) = self.current.fault_targets.get(&fault)?;
         (*record < self.next_record()).then_some(who)
     }
 
     /// Returns the id of the first trace record that the fault helped to cause. At that record, the
     /// fault changes from latent to active.
     pub fn activation_of(&self, fault: FaultId) -> Option<EventId> {
-        self.current.frontier.touched.get(&fault).copied()
+        self.current.frontier.activations.get(&fault).copied()
     }
 }

@@ -17,7 +17,7 @@ pub struct ComparisonRun {
     pub shared: Shared,
     /// A replay of the primary run from its start. It is needed only if the primary run has already
     /// dropped its earliest records from memory.
-    again: Option<Box<Session>>,
+    primary_replay: Option<Box<Session>>,
 }
 
 /// The common prefix of two runs.
@@ -45,14 +45,14 @@ pub struct Divergence {
 /// Returns whether a record takes part in the comparison: it is a message delivery, timer, protocol
 /// event or client report at a participant that is not in `hidden`.
 pub fn is_lived(record: &Record, hidden: &[Address]) -> bool {
-    let told = matches!(
+    let is_observable = matches!(
         record.what,
         EventKind::Delivered { .. }
             | EventKind::Fired { .. }
             | EventKind::Noted(_)
             | EventKind::Client(_)
     );
-    told && record.who.is_some_and(|who| !hidden.contains(&who))
+    is_observable && record.who.is_some_and(|who| !hidden.contains(&who))
 }
 
 impl ComparisonRun {
@@ -61,7 +61,7 @@ impl ComparisonRun {
     pub fn new(session: Session, hidden: Vec<Address>, since: Instant) -> ComparisonRun {
         let next = [EventId(0); 2];
         let shared = Shared { hidden, since, next, events: 0, parting: None };
-        ComparisonRun { session, shared, again: None }
+        ComparisonRun { session, shared, primary_replay: None }
     }
 
     /// Prepares for comparison with the primary run `run`. If `run` has dropped its earliest
@@ -69,8 +69,8 @@ impl ComparisonRun {
     #[must_use]
     pub fn beside(self, run: &Session) -> ComparisonRun {
         let forgets = run.memory_begins() > EventId(0);
-        let again = forgets.then(|| Box::new(run.replanned(run.journal().to_vec())));
-        ComparisonRun { again, ..self }
+        let primary_replay = forgets.then(|| Box::new(run.replanned(run.journal().to_vec())));
+        ComparisonRun { primary_replay, ..self }
     }
 
     /// Moves this run to the simulated time of the primary run `run`, in at most `moves_max` steps,
@@ -81,14 +81,14 @@ impl ComparisonRun {
             self.session.seek(Seek::Time(clock));
         }
         let mut arrived = self.session.advance_to(clock, moves_max);
-        let Some(again) = &mut self.again else {
+        let Some(again) = &mut self.primary_replay else {
             self.shared.read([run, &self.session]);
             return arrived;
         };
         arrived &= again.advance_to(self.session.clock(), moves_max);
         self.shared.read([again, &self.session]);
         if arrived || self.shared.parting.is_some() {
-            self.again = None;
+            self.primary_replay = None;
         }
         arrived
     }

@@ -132,7 +132,7 @@ pub(crate) struct Reported {
     /// The highest log index that has been reported as committed.
     decided: u64,
     /// The latest epoch that had a leader.
-    led: u64,
+    leader_epoch: u64,
     /// Time of the last report about each node, keyed by property (empty for a suspicion) and node.
     last_reports: OrdMap<(&'static str, Address), Instant>,
 }
@@ -174,16 +174,16 @@ impl Milestone {
         record: &Record,
         moves: u64,
         truth: &GroundTruth,
-        told: &mut Reported,
+        reported: &mut Reported,
     ) -> Option<Milestone> {
         let who = record.who;
         let what = match &record.what {
             // A restarted node may still claim to be the leader of an old epoch. That is not an
             // election, so claims for old epochs are ignored.
             EventKind::Noted(ProtocolEvent::Role { role, epoch })
-                if role.is_alone() && *epoch >= told.led =>
+                if role.is_alone() && *epoch >= reported.leader_epoch =>
             {
-                told.led = *epoch;
+                reported.leader_epoch = *epoch;
                 MilestoneEvent::Leads {
                     who: who?,
                     role: *role,
@@ -191,12 +191,12 @@ impl Milestone {
                     epoch: *epoch,
                 }
             }
-            EventKind::Noted(ProtocolEvent::Decided { slot, .. }) if *slot > told.decided => {
-                told.decided = *slot;
+            EventKind::Noted(ProtocolEvent::Decided { slot, .. }) if *slot > reported.decided => {
+                reported.decided = *slot;
                 MilestoneEvent::Decided(*slot)
             }
             EventKind::Noted(ProtocolEvent::Suspects(about)) => {
-                told.is_first("", *about, record.at).then_some(())?;
+                reported.is_first("", *about, record.at).then_some(())?;
                 MilestoneEvent::Suspects(who?, *about)
             }
             EventKind::Client(ClientReport::Judged { node, healthy, by }) => {
@@ -253,11 +253,15 @@ impl Milestone {
 
     /// Returns the milestone for a finding that an oracle raised. Returns `None` for any other
     /// signal, and for a repeated anomaly about the same node.
-    pub(super) fn of_signal(signal: &Signal, moves: u64, told: &mut Reported) -> Option<Milestone> {
+    pub(super) fn of_signal(
+        signal: &Signal,
+        moves: u64,
+        reported: &mut Reported,
+    ) -> Option<Milestone> {
         let Signal::Raised(finding) = signal else { return None };
         if let Subject::Pair(_, of) = finding.subject
             && finding.grade == Severity::Deviation
-            && !told.is_first(finding.property, of, finding.at)
+            && !reported.is_first(finding.property, of, finding.at)
         {
             return None;
         }
@@ -281,7 +285,7 @@ impl fmt::Display for Milestone {
                 write!(f, "{monitor} reports {node} unhealthy ({by})")
             }
             MilestoneEvent::Gray { node, monitors, is, users } => {
-                gray(f, *node, monitors, *is, *users)
+                write_gray_transition(f, *node, monitors, *is, *users)
             }
             MilestoneEvent::Injected(fault) => write!(f, "{fault} injected"),
             MilestoneEvent::Healed(fault) => write!(f, "{fault} healed"),
@@ -297,15 +301,19 @@ impl fmt::Display for Milestone {
             MilestoneEvent::Life(who, process_state) => {
                 write!(f, "{who} is {}", process_state.word())
             }
-            MilestoneEvent::Found(property, _, subject) => found(f, property, *subject),
+            MilestoneEvent::Found(property, _, subject) => write_finding(f, property, *subject),
         }
     }
 }
 
 /// Writes the name of a violation and its subject. If the violation is visible to clients, its
 /// failure class comes first.
-fn found(f: &mut fmt::Formatter<'_>, property: &'static str, subject: Subject) -> fmt::Result {
-    let names = display_names::of(property);
+fn write_finding(
+    f: &mut fmt::Formatter<'_>,
+    property: &'static str,
+    subject: Subject,
+) -> fmt::Result {
+    let names = display_names::for_property(property);
     if let Some(class) = names.class {
         write!(f, "{}: ", class.title())?;
     }
@@ -319,7 +327,7 @@ fn found(f: &mut fmt::Formatter<'_>, property: &'static str, subject: Subject) -
 
 /// Describes the start or end of a disagreement between clients and monitors about a node. It does
 /// not call the node gray, because a crash looks the same until it is detected.
-fn gray(
+fn write_gray_transition(
     f: &mut fmt::Formatter<'_>,
     node: Address,
     monitors: &[(Address, &'static str)],
@@ -351,27 +359,27 @@ mod tests {
     /// gray-state milestones as text.
     fn gray_milestones(notes: &[(Address, ClientReport)]) -> Vec<String> {
         let mut truth = GroundTruth::new(3, &Bounds::default());
-        let mut said = Vec::new();
+        let mut texts = Vec::new();
         for (k, (who, note)) in (1..).zip(notes) {
             let (at, id) = (Instant(k * 1_000), EventId(k as u32));
             let what = EventKind::Client(*note);
             let record = Record { at, id, who: Some(*who), because: Causes::new(), what };
             truth.observe(&record);
             let milestones = Milestone::of_views(&record, k, &truth);
-            said.extend(milestones.iter().map(ToString::to_string));
+            texts.extend(milestones.iter().map(ToString::to_string));
         }
-        said
+        texts
     }
 
     #[test]
     fn a_stale_leader_is_not_an_election_milestone() {
         let truth = GroundTruth::new(3, &Bounds::default());
-        let mut told = Reported::default();
+        let mut reported = Reported::default();
         let mut leads = |number, epoch| {
             let what = EventKind::Noted(ProtocolEvent::Role { role: Role::Primary, epoch });
             let (who, because) = (Some(Address::Node(number)), Causes::new());
             let record = Record { at: Instant(1), id: EventId(1), who, because, what };
-            Milestone::of_record(&record, 1, &truth, &mut told).is_some()
+            Milestone::of_record(&record, 1, &truth, &mut reported).is_some()
         };
         assert_eq!([leads(1, 0), leads(2, 1), leads(1, 0), leads(3, 2)], [true, true, false, true]);
     }

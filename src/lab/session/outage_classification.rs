@@ -13,7 +13,7 @@ use crate::sim::{Address, EventId, FaultId, Instant, ProcessState, Span};
 
 /// How long after an outage ends clients and monitors may still report it: the period over which
 /// recent client requests are counted, plus one second for the last attempts to time out.
-const RECOVERY: Span = Span(LATELY.0 + 1_000_000);
+const RECOVERY_PERIOD: Span = Span(LATELY.0 + 1_000_000);
 
 /// The reason why a node cannot serve.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,8 +58,8 @@ pub(crate) fn is_bystander(session: &Session, node: Address) -> bool {
 }
 
 fn at(session: &Session, node: Address, instant: Instant) -> Option<Outage> {
-    let is_recent = |end: Instant| instant.since(end) <= RECOVERY;
-    let mut is_recovering = match last_life_change(session, node, instant) {
+    let is_recent = |end: Instant| instant.since(end) <= RECOVERY_PERIOD;
+    let mut is_recovering = match last_state_change(session, node, instant) {
         Some((ProcessState::Down, _)) => return Some(Outage::Crashed),
         Some((ProcessState::Paused, _)) => return Some(Outage::Paused),
         Some((ProcessState::Up, since)) => is_recent(since),
@@ -82,7 +82,7 @@ fn at(session: &Session, node: Address, instant: Instant) -> Option<Outage> {
 }
 
 /// Returns the last crash, pause, restart or resumption of a node up to an instant.
-fn last_life_change(
+fn last_state_change(
     session: &Session,
     node: Address,
     instant: Instant,

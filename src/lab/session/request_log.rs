@@ -93,27 +93,29 @@ impl RequestLog {
 
     /// Forgets the requests that finished at record `next` or later.
     pub(crate) fn truncate(&mut self, next: EventId) {
-        self.finished.truncate(self.leading(|request| request.record < next));
+        self.finished.truncate(self.partition_point(|request| request.record < next));
     }
 
     /// Counts the requests that finished at `since` or later, and before record `next`.
     pub(crate) fn counts(&self, since: Instant, next: EventId) -> Counts {
-        let end = self.leading(|request| request.record < next);
-        let start = self.leading(|request| request.at < since).min(end);
+        let end = self.partition_point(|request| request.record < next);
+        let start = self.partition_point(|request| request.at < since).min(end);
         self.totals(end).since(self.totals(start))
     }
 
     /// Lists the requests that finished before record `next`, newest first.
     pub(crate) fn newest(&self, next: EventId) -> impl Iterator<Item = &Finished> {
-        let end = self.leading(|request| request.record < next);
+        let end = self.partition_point(|request| request.record < next);
         self.finished.focus().narrow(..end).into_iter().rev()
     }
 
     /// Returns the newest slow or failed request before record `next`.
     pub(crate) fn last_bad(&self, next: EventId) -> Option<&Finished> {
         let bad = |totals: Counts| totals.slow + totals.failed;
-        let all = bad(self.totals(self.leading(|request| request.record < next)));
-        self.finished.get(self.leading(|request| bad(request.totals) < all)).filter(|_| all > 0)
+        let all = bad(self.totals(self.partition_point(|request| request.record < next)));
+        self.finished
+            .get(self.partition_point(|request| bad(request.totals) < all))
+            .filter(|_| all > 0)
     }
 
     fn totals(&self, first: usize) -> Counts {
@@ -122,7 +124,7 @@ impl RequestLog {
 
     /// Counts the requests at the start of the log that satisfy `holds`. This is a binary search,
     /// so once `holds` is false it must stay false for all later requests.
-    fn leading(&self, holds: impl Fn(&Finished) -> bool) -> usize {
+    fn partition_point(&self, holds: impl Fn(&Finished) -> bool) -> usize {
         let side =
             |request: &Finished| if holds(request) { Ordering::Less } else { Ordering::Greater };
         self.finished.binary_search_by(side).unwrap_or_else(|index| index)

@@ -108,17 +108,17 @@ impl Change {
         // A service graph's mechanisms are configured by settings rather than feature toggles, so
         // try changing those.
         if let ProtocolSpec::Mesh(spec) = &scenario.protocol {
-            let settings = services::worth_trying(spec).into_iter().map(Change::Setting);
+            let settings = services::candidate_mitigations(spec).into_iter().map(Change::Setting);
             return settings.filter(|change| change.apply(scenario).is_some()).collect();
         }
-        let turned = switches.iter().map(|(switch, on)| Change::Switch { switch, on: !on });
-        let bears = |nodes| {
+        let toggled = switches.iter().map(|(switch, on)| Change::Switch { switch, on: !on });
+        let tolerance = |nodes| {
             let Bound { down, liars } = bound(&scenario.protocol, nodes);
             (down, liars)
         };
         let more = (scenario.nodes + 1..=scenario.nodes + MORE_NODES_MAX)
-            .find(|nodes| bears(*nodes) > bears(scenario.nodes));
-        turned
+            .find(|nodes| tolerance(*nodes) > tolerance(scenario.nodes));
+        toggled
             .chain([Change::Majorities, Change::Spread])
             .chain(more.map(Change::Nodes))
             .filter(|change| change.apply(scenario).is_some())
@@ -164,7 +164,7 @@ impl Change {
                 "a quorum larger than a majority".to_owned()
             }
             Change::Majorities => "quorums that may not overlap".to_owned(),
-            Change::Spread => crowded(scenario, "one zone"),
+            Change::Spread => describe_largest_zone(scenario, "one zone"),
             Change::Nodes(_) => format!("only {} nodes", scenario.nodes),
             Change::Setting(text) => overrides::before(scenario, text),
             Change::Algorithm(_) => scenario.protocol.entry().display_name().to_owned(),
@@ -191,7 +191,7 @@ impl Change {
             Change::Switch { switch, on: false } => format!("{} is on", name_of(switch)),
             Change::Majorities if has_overlap(scenario) => self.lack(scenario),
             Change::Majorities => "quorums that need not share a node".to_owned(),
-            Change::Spread => crowded(scenario, "one place"),
+            Change::Spread => describe_largest_zone(scenario, "one place"),
             Change::Nodes(_) => format!("{} nodes, which are too few for this", scenario.nodes),
             Change::Setting(text) => overrides::before(scenario, text),
             Change::Algorithm(_) => scenario.protocol.entry().name.to_owned(),
@@ -284,7 +284,7 @@ pub(crate) fn has_overlap(scenario: &Scenario) -> bool {
 }
 
 /// Returns the zone with the most nodes, and its node count.
-fn fullest(scenario: &Scenario) -> (String, u16) {
+fn largest_zone(scenario: &Scenario) -> (String, u16) {
     let mut zones: BTreeMap<String, u16> = BTreeMap::new();
     for place in build::places(scenario) {
         *zones.entry(place.zone).or_default() += 1;
@@ -294,8 +294,8 @@ fn fullest(scenario: &Scenario) -> (String, u16) {
 
 /// Describes how many nodes are in the largest zone: `3 of 5 nodes in zone a`. `unnamed` stands for
 /// the zone if it has no name.
-fn crowded(scenario: &Scenario, unnamed: &str) -> String {
-    let (zone, count) = fullest(scenario);
+fn describe_largest_zone(scenario: &Scenario, unnamed: &str) -> String {
+    let (zone, count) = largest_zone(scenario);
     let place = if zone.is_empty() { unnamed.to_owned() } else { format!("zone {zone}") };
     format!("{count} of {} nodes in {place}", scenario.nodes)
 }
@@ -313,7 +313,7 @@ fn zones(scenario: &Scenario) -> Option<Vec<String>> {
         FaultSpec::Correlated { domain, .. } => *domain != Domain::Version,
         _ => false,
     };
-    if !scenario.faults.iter().any(is_local) || fullest(scenario).1 * 2 <= scenario.nodes {
+    if !scenario.faults.iter().any(is_local) || largest_zone(scenario).1 * 2 <= scenario.nodes {
         return None;
     }
     let mut zones: Vec<String> = match &scenario.topology {
@@ -365,12 +365,12 @@ pub fn as_written(session: &Session) -> Scenario {
             scenario.faults.push(PlannedFault { id, at, until, fault });
         }
     }
-    let turned = session.acts().iter().filter_map(|(at, act)| match act {
+    let toggled = session.acts().iter().filter_map(|(at, act)| match act {
         RunCommand::Set { switch, on } => {
             Some(PlannedSwitch { at: Span(at.0), switch: switch.clone(), on: *on })
         }
         _ => None,
     });
-    scenario.switches.extend(turned);
+    scenario.switches.extend(toggled);
     scenario
 }

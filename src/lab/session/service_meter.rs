@@ -14,7 +14,7 @@ use crate::lab::scenario::Scenario;
 use crate::protocols::ProtocolSpec;
 use crate::protocols::mesh::Layout;
 use crate::sim::display_names::{
-    COLD, CRASH_LOOP, DEMOTED, DISCONNECTED, DIVERGED, LAGGING, NO_LEASE, PAUSED, RAMPING,
+    COLD_CACHE, CRASH_LOOP, DEMOTED, DISCONNECTED, DIVERGED, LAGGING, NO_LEASE, PAUSED, RAMPING,
     RESTORING, STOPPED,
 };
 use crate::sim::protocol::events::LOCKED_OUT;
@@ -162,7 +162,7 @@ impl Member {
             State::Running => !self.is_down && !has(STOPPED) && !has(CRASH_LOOP),
             State::Connected => self.is(State::Running) && !has(DISCONNECTED),
             State::Overloaded => self.is_overloaded,
-            State::ColdCache => has(COLD),
+            State::ColdCache => has(COLD_CACHE),
             State::Ramping => has(RAMPING),
             State::LockedOut => has(LOCKED_OUT),
             State::Promoted => self.is_promoted,
@@ -219,7 +219,7 @@ pub struct Meter {
     slo: Span,
     samples: Samples,
     /// The traffic since the last sample.
-    open: Sample,
+    current: Sample,
     members: BTreeMap<Address, Member>,
     /// Unfinished requests that were already counted as failed.
     retried: BTreeSet<(Address, u32)>,
@@ -232,12 +232,12 @@ impl Meter {
         let ProtocolSpec::Mesh(spec) = &scenario.protocol else { return None };
         let layout = Arc::new(Layout::new(spec));
         let members = layout.members().map(|(who, _)| (who, Member::default())).collect();
-        let open = Sample { services: idle(&layout), faults: BTreeSet::new() };
+        let current = Sample { services: idle(&layout), faults: BTreeSet::new() };
         Some(Meter {
             layout,
             slo: scenario.bounds.on_time,
             samples: Samples::new(),
-            open,
+            current,
             members,
             retried: BTreeSet::new(),
             calls: CallMeter::default(),
@@ -251,8 +251,8 @@ impl Meter {
         self.calls.observe(&self.layout, record);
         let member = |members| Meter::member(members, record.who);
         match &record.what {
-            EventKind::Injected(fault) => _ = self.open.faults.insert(*fault),
-            EventKind::Healed(fault) => _ = self.open.faults.remove(fault),
+            EventKind::Injected(fault) => _ = self.current.faults.insert(*fault),
+            EventKind::Healed(fault) => _ = self.current.faults.remove(fault),
             EventKind::Booted => _ = member(&mut self.members).map(std::mem::take),
             EventKind::Life(process_state) => {
                 _ = member(&mut self.members)
@@ -294,7 +294,7 @@ impl Meter {
     fn count(&mut self, client: Address, note: &ClientReport) -> Option<()> {
         let parts = &self.layout.parts;
         let index = parts.iter().position(|part| part.copies().next() == Some(client))?;
-        let counts = &mut self.open.services[index];
+        let counts = &mut self.current.services[index];
         match *note {
             ClientReport::Called { .. } => counts.started += 1,
             ClientReport::Retried { call, .. } => {
@@ -330,7 +330,7 @@ impl Meter {
     }
 
     fn take_sample(&mut self) {
-        let mut services = std::mem::replace(&mut self.open.services, idle(&self.layout));
+        let mut services = std::mem::replace(&mut self.current.services, idle(&self.layout));
         for (service, part) in services.iter_mut().zip(&self.layout.parts) {
             let members: Vec<&Member> = part.copies().map(|who| &self.members[&who]).collect();
             service.instances =
@@ -353,7 +353,7 @@ impl Meter {
                 dependency.in_rotation = if panics { all } else { used as u16 };
             }
         }
-        self.samples.push_back(Arc::new(Sample { services, faults: self.open.faults.clone() }));
+        self.samples.push_back(Arc::new(Sample { services, faults: self.current.faults.clone() }));
     }
 }
 

@@ -24,7 +24,7 @@ const STRIDE: u64 = 8_192;
 /// rounded up to a power of two.
 const STRIDE_NODES: usize = 128;
 /// Number of recent snapshots that are always kept, since most rewinds are short.
-const NEWEST: u64 = 4;
+const RECENT_SNAPSHOTS: u64 = 4;
 /// Maximum number of older snapshots, beyond the few most recent. When it is exceeded, every second
 /// older snapshot is dropped.
 const SNAPSHOTS_MAX: usize = 64;
@@ -42,11 +42,11 @@ const PENDING_MAX: usize = 50_000;
 /// The simulated world and its oracles at one position in a run.
 #[derive(Clone, Debug)]
 pub(crate) struct Snapshot {
-    pub course: Driver,
-    pub panel: OracleSet,
-    pub touched: OrdMap<FaultId, EventId>,
-    pub levers: OrdMap<EventId, FaultId>,
-    pub told: Reported,
+    pub driver: Driver,
+    pub oracles: OracleSet,
+    pub activations: OrdMap<FaultId, EventId>,
+    pub primitive_faults: OrdMap<EventId, FaultId>,
+    pub reported: Reported,
     /// Samples the state and traffic of a service graph. `None` for any other kind of scenario.
     pub meter: Option<Meter>,
 }
@@ -65,9 +65,9 @@ pub(crate) struct Timeline {
     /// service graph.
     pub service_levels: Option<Recorder>,
     /// Each fault injection and heal: its trace record, the fault, and the fault's new status.
-    pub fates: Vector<(EventId, FaultId, FaultStatus)>,
+    pub status_changes: Vector<(EventId, FaultId, FaultStatus)>,
     /// For each fault, the record at which it first took effect and the nodes that it affected.
-    pub struck: BTreeMap<FaultId, (EventId, Vec<Address>)>,
+    pub fault_targets: BTreeMap<FaultId, (EventId, Vec<Address>)>,
     pub snapshots: BTreeMap<u64, Arc<Snapshot>>,
     /// The state at the furthest position simulated so far.
     pub frontier: Arc<Snapshot>,
@@ -76,43 +76,43 @@ pub(crate) struct Timeline {
     /// Number of steps between older snapshots.
     spacing: u64,
     /// Maximum number of older snapshots.
-    most: usize,
+    older_snapshots_max: usize,
 }
 
 impl Snapshot {
     fn size(&self) -> usize {
-        self.course.world().pending_peak()
+        self.driver.world().pending_peak()
     }
 
     pub fn position(&self) -> Position {
-        self.course.position()
+        self.driver.position()
     }
 
     /// Feeds a trace record to the oracles and the other observers. Returns a milestone if the
     /// event is notable, such as an election.
-    fn read(&mut self, record: &Record, signals: &mut Vec<Signal>) -> Option<Milestone> {
+    fn observe(&mut self, record: &Record, signals: &mut Vec<Signal>) -> Option<Milestone> {
         self.track_activation(record);
         if let Some(meter) = &mut self.meter {
             meter.observe(record);
         }
-        self.panel.observe(record, signals);
+        self.oracles.observe(record, signals);
         let moves = self.position().moves;
-        Milestone::of_record(record, moves, self.panel.truth(), &mut self.told)
+        Milestone::of_record(record, moves, self.oracles.truth(), &mut self.reported)
     }
 
     /// Takes the next step if it is due by `until`, and passes its records to the oracles so that
     /// their state matches the position. Returns whether a step was taken.
     pub fn step(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
         debug_assert_eq!(sink.keep, TraceLevel::Everything);
-        let went_on = self.course.step(until, sink);
+        let stepped = self.driver.step(until, sink);
         for record in sink.records.drain(..) {
-            self.read(&record, &mut Vec::new());
+            self.observe(&record, &mut Vec::new());
         }
-        went_on
+        stepped
     }
 
     /// Advances until `moves` steps have been taken since the start of the run.
-    pub fn follow(&mut self, moves: u64) {
+    pub fn advance_to_step(&mut self, moves: u64) {
         let mut sink = TraceSink::new(TraceLevel::Everything);
         while self.position().moves < moves && self.step(Instant(u64::MAX), &mut sink) {}
     }
@@ -122,16 +122,16 @@ impl Snapshot {
     fn track_activation(&mut self, record: &Record) {
         match &record.what {
             EventKind::Pulled { fault, .. } => {
-                self.levers.insert(record.id, *fault);
+                self.primitive_faults.insert(record.id, *fault);
             }
             EventKind::Injected(_) | EventKind::Healed(_) => {}
-            _ if self.levers.is_empty() => {}
+            _ if self.primitive_faults.is_empty() => {}
             _ => {
                 for cause in &record.because {
-                    if let Some(fault) = self.levers.get(&cause.id())
-                        && !self.touched.contains_key(fault)
+                    if let Some(fault) = self.primitive_faults.get(&cause.id())
+                        && !self.activations.contains_key(fault)
                     {
-                        self.touched.insert(*fault, record.id);
+                        self.activations.insert(*fault, record.id);
                     }
                 }
             }
@@ -144,18 +144,18 @@ impl Timeline {
     pub fn begin(
         name: String,
         driver: Driver,
-        panel: OracleSet,
+        oracles: OracleSet,
         scenario: &Scenario,
         sink: &mut TraceSink,
     ) -> Timeline {
-        let nodes = usize::from(panel.truth().nodes()).max(1);
+        let nodes = usize::from(oracles.truth().nodes()).max(1);
         let stride = STRIDE * nodes.div_ceil(STRIDE_NODES).next_power_of_two() as u64;
         let start = Snapshot {
-            course: driver,
-            panel,
-            touched: OrdMap::new(),
-            levers: OrdMap::new(),
-            told: Reported::default(),
+            driver: driver,
+            oracles,
+            activations: OrdMap::new(),
+            primitive_faults: OrdMap::new(),
+            reported: Reported::default(),
             meter: Meter::new(scenario),
         };
         let mut timeline = Timeline {
@@ -166,13 +166,13 @@ impl Timeline {
             milestones: Vector::new(),
             requests: RequestLog::new(scenario.slo()),
             service_levels: Recorder::new(scenario),
-            fates: Vector::new(),
-            struck: BTreeMap::new(),
+            status_changes: Vector::new(),
+            fault_targets: BTreeMap::new(),
             snapshots: BTreeMap::new(),
             frontier: Arc::new(start),
             stride,
             spacing: stride,
-            most: (PAIRS_MAX / (nodes * nodes)).clamp(SNAPSHOTS_MIN, SNAPSHOTS_MAX),
+            older_snapshots_max: (PAIRS_MAX / (nodes * nodes)).clamp(SNAPSHOTS_MIN, SNAPSHOTS_MAX),
         };
         timeline.record_step(sink, |_, _| true);
         timeline.snapshots.insert(0, timeline.frontier.clone());
@@ -182,20 +182,21 @@ impl Timeline {
     /// Extends the branch by one simulation step, if one is due by `until`. Returns whether it did.
     pub fn extend(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
         debug_assert_eq!(sink.keep, TraceLevel::Everything);
-        let went_on = self.record_step(sink, |driver, sink| driver.step(until, sink));
+        let stepped = self.record_step(sink, |driver, sink| driver.step(until, sink));
         let moves = self.frontier.position().moves;
-        if went_on && moves.is_multiple_of(self.stride) && self.frontier.size() <= PENDING_MAX / 4 {
+        if stepped && moves.is_multiple_of(self.stride) && self.frontier.size() <= PENDING_MAX / 4 {
             self.snapshots.insert(moves, Arc::new((*self.frontier).clone()));
             self.thin_out(moves);
         }
-        went_on
+        stepped
     }
 
     fn thin_out(&mut self, moves: u64) {
-        if self.snapshots.len() > self.most + NEWEST as usize {
+        if self.snapshots.len() > self.older_snapshots_max + RECENT_SNAPSHOTS as usize {
             self.spacing *= 2;
         }
-        let (spacing, newest) = (self.spacing, moves.saturating_sub(NEWEST * self.stride));
+        let (spacing, newest) =
+            (self.spacing, moves.saturating_sub(RECENT_SNAPSHOTS * self.stride));
         self.snapshots.retain(|moves, _| *moves > newest || moves.is_multiple_of(spacing));
         while self.snapshots.values().map(|snapshot| snapshot.size()).sum::<usize>() > PENDING_MAX {
             // Drop the snapshot whose neighbours are closest together.
@@ -215,15 +216,15 @@ impl Timeline {
         play: impl FnOnce(&mut Driver, &mut TraceSink) -> bool,
     ) -> bool {
         let here = Arc::make_mut(&mut self.frontier);
-        if !play(&mut here.course, sink) {
+        if !play(&mut here.driver, sink) {
             return false;
         }
         let moves = here.position().moves;
         let mut signals = Vec::new();
         for record in sink.records.drain(..) {
-            let milestone = here.read(&record, &mut signals);
+            let milestone = here.observe(&record, &mut signals);
             self.milestones.extend(milestone);
-            let truth = here.panel.truth();
+            let truth = here.oracles.truth();
             self.milestones.extend(Milestone::of_views(&record, moves, truth));
             if let Some(request) = truth.history().closed().filter(|r| r.ended == Some(record.id)) {
                 self.requests.push(request, &record);
@@ -231,14 +232,14 @@ impl Timeline {
             self.service_levels.iter_mut().for_each(|recorder| recorder.observe(&record));
             match &record.what {
                 EventKind::Injected(fault) => {
-                    self.fates.push_back((record.id, *fault, FaultStatus::Dormant));
+                    self.status_changes.push_back((record.id, *fault, FaultStatus::Dormant));
                 }
                 EventKind::Healed(fault) => {
-                    self.fates.push_back((record.id, *fault, FaultStatus::Healed));
+                    self.status_changes.push_back((record.id, *fault, FaultStatus::Healed));
                 }
-                EventKind::Pulled { fault, lever } if !self.struck.contains_key(fault) => {
+                EventKind::Pulled { fault, lever } if !self.fault_targets.contains_key(fault) => {
                     let held = lever.held().map(|held| (record.id, held.to_vec()));
-                    self.struck.extend(held.map(|held| (*fault, held)));
+                    self.fault_targets.extend(held.map(|held| (*fault, held)));
                 }
                 _ => {}
             }
@@ -251,7 +252,7 @@ impl Timeline {
                 for id in kept.into_iter().flat_map(|finding| &finding.evidence) {
                     self.trace.keep_as_evidence(*id);
                 }
-                self.milestones.extend(Milestone::of_signal(&signal, moves, &mut here.told));
+                self.milestones.extend(Milestone::of_signal(&signal, moves, &mut here.reported));
                 self.signals.push_back(signal);
             }
         }
@@ -261,7 +262,7 @@ impl Timeline {
     /// Creates a branch that shares this timeline's history up to `here`.
     pub fn branch(&self, name: String, here: Snapshot) -> Timeline {
         let position = here.position();
-        let next = here.course.world().next_record();
+        let next = here.driver.world().next_record();
         let mut branch = self.clone();
         branch.name = name;
         branch.forked_at = Some(position);
@@ -272,9 +273,9 @@ impl Timeline {
         branch.signals.truncate(signals);
         let milestones = self.milestones.iter().take_while(|m| m.record < next).count();
         branch.milestones.truncate(milestones);
-        let fates = self.fates.iter().take_while(|(record, ..)| *record < next).count();
-        branch.fates.truncate(fates);
-        branch.struck.retain(|_, (record, _)| *record < next);
+        let fates = self.status_changes.iter().take_while(|(record, ..)| *record < next).count();
+        branch.status_changes.truncate(fates);
+        branch.fault_targets.retain(|_, (record, _)| *record < next);
         branch.snapshots.retain(|moves, _| *moves <= position.moves);
         branch.frontier = Arc::new(here);
         branch
@@ -282,19 +283,19 @@ impl Timeline {
 
     /// Returns a copy of the newest snapshot that satisfies `fits`, set up to replay this branch's
     /// remaining inputs.
-    pub fn start(&self, fits: impl Fn(&Snapshot) -> bool) -> Snapshot {
+    pub fn restore_snapshot(&self, fits: impl Fn(&Snapshot) -> bool) -> Snapshot {
         let newest_first = self.snapshots.values().rev();
         let found = std::iter::once(&self.frontier).chain(newest_first).find(|s| fits(s));
         let mut here = (**found.unwrap_or(&self.snapshots[&0])).clone();
-        let applied = here.course.applied();
-        let to_come = self.frontier.course.journal()[applied..].to_vec();
-        here.course.plan(to_come);
+        let applied = here.driver.applied();
+        let pending = self.frontier.driver.journal()[applied..].to_vec();
+        here.driver.plan(pending);
         here
     }
 
     /// Returns a copy of the newest snapshot at or before the position `moves`.
     pub fn before(&self, moves: u64) -> Snapshot {
-        self.start(|snapshot| snapshot.position().moves <= moves)
+        self.restore_snapshot(|snapshot| snapshot.position().moves <= moves)
     }
 }
 

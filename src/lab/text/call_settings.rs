@@ -82,7 +82,7 @@ impl<'a> Edge<'a> {
     }
 
     /// Describes the caller skipping an optional dependency, or using its fallback, `count` times.
-    pub fn done_without(self, count: u64) -> String {
+    pub fn describe_fallback(self, count: u64) -> String {
         let (caller, callee, times) = (&self.caller.name, &self.callee.name, times(count));
         match &self.caller.need(self.need).fallback {
             Some(other) => format!("{caller} falls back from {callee} to {other} {times}"),
@@ -93,7 +93,7 @@ impl<'a> Edge<'a> {
     /// Returns a sentence on the cause or consequence of these calls timing out after `timeout`, if
     /// the scenario's settings explain it.
     pub fn about_timeouts(self, timeout: Span) -> Option<String> {
-        if let Some(ttl) = self.caller.refuses_after() {
+        if let Some(ttl) = self.caller.strict_cache_ttl() {
             return Some(format!(
                 "Its cached entries expire after {}, and it then refuses them",
                 exact(ttl)

@@ -49,7 +49,7 @@ fn circuit(call: CallId, node: Option<Address>, state: Circuit) -> String {
 }
 
 /// Describes an operation: `write of k2`.
-fn of(op: Op) -> String {
+fn describe_op(op: Op) -> String {
     match op {
         Op::Read { key } => format!("read of k{key}"),
         Op::Write { key, .. } => format!("write of k{key}"),
@@ -59,7 +59,9 @@ fn of(op: Op) -> String {
 /// Describes a client's or monitor's report in a full sentence.
 pub(super) fn in_prose(note: &ClientReport) -> String {
     match note {
-        ClientReport::Called { call, op } => format!("{} requests a {}", call.client, of(*op)),
+        ClientReport::Called { call, op } => {
+            format!("{} requests a {}", call.client, describe_op(*op))
+        }
         ClientReport::Retried { call, to } => format!("request {call} was retried at {to}"),
         ClientReport::Returned { call, op, outcome } => {
             let result = match outcome {
@@ -67,7 +69,7 @@ pub(super) fn in_prose(note: &ClientReport) -> String {
                 Outcome::Read(None) => "found no value".to_owned(),
                 other => format!("returned \"{other}\""),
             };
-            format!("{}'s {} {result}", call.client, of(*op))
+            format!("{}'s {} {result}", call.client, describe_op(*op))
         }
         ClientReport::Spared { call, by } => {
             format!("the {} blocked an attempt at request {call}", title(by))
@@ -75,7 +77,9 @@ pub(super) fn in_prose(note: &ClientReport) -> String {
         ClientReport::Circuit { call, state, .. } => {
             format!("the circuit breaker of {} is {}", call.client, state.word())
         }
-        ClientReport::GaveUp { call, op } => format!("{}'s {} timed out", call.client, of(*op)),
+        ClientReport::GaveUp { call, op } => {
+            format!("{}'s {} timed out", call.client, describe_op(*op))
+        }
         ClientReport::Saw(saw) => {
             let word = if saw.answered { "a response" } else { "no response" };
             format!("a client got {word} from {}", saw.node)

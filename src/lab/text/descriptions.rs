@@ -46,7 +46,7 @@ pub fn broke(session: &Session, fault: &Fault) -> String {
 
 /// Describes a fault according to its status. A latent fault has had no effect yet, so it is
 /// described as pending: `n1 is set to leak memory`.
-pub(crate) fn at_stage(session: &Session, fault: &Fault, stage: FaultStatus) -> String {
+pub(crate) fn with_status(session: &Session, fault: &Fault, stage: FaultStatus) -> String {
     use FaultSpec as F;
     let targets = session.targets_of(fault.id).filter(|targets| !targets.is_empty());
     let (FaultStatus::Dormant, Some(targets)) = (stage, targets) else {

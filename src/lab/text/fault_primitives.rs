@@ -12,62 +12,70 @@ pub(super) fn effect(primitive: &FaultPrimitive) -> String {
     match primitive {
         FaultPrimitive::Link { from, to, fate } => {
             let verb = if *fate == Fate::CUT { "blocks" } else { "degrades" };
-            format!("{verb} the link {} → {}", whom(from), whom(to))
+            format!("{verb} the link {} → {}", describe_targets(from), describe_targets(to))
         }
         FaultPrimitive::Omit { node, rate, .. } => {
-            format!("drops {rate} of the messages of {}", whom(node))
+            format!("drops {rate} of the messages of {}", describe_targets(node))
         }
         FaultPrimitive::Power { node, to, .. } => match to {
-            ProcessState::Up => format!("brings {} back up", whom(node)),
-            ProcessState::Paused => format!("pauses {}", whom(node)),
-            ProcessState::Down => format!("crashes {}", whom(node)),
+            ProcessState::Up => format!("brings {} back up", describe_targets(node)),
+            ProcessState::Paused => format!("pauses {}", describe_targets(node)),
+            ProcessState::Down => format!("crashes {}", describe_targets(node)),
         },
         FaultPrimitive::Disk { node, mood, .. } => {
-            format!("sets the disk mode of {} to {}", whom(node), mood.word())
+            format!("sets the disk mode of {} to {}", describe_targets(node), mood.word())
         }
         FaultPrimitive::Write { node, trouble } => match trouble {
-            DiskFault::Slow(by) => format!("delays each disk write of {} by {by}", whom(node)),
-            DiskFault::Hangs => format!("stalls the disk of {}", whom(node)),
-            DiskFault::Full => format!("fills the disk of {}", whom(node)),
+            DiskFault::Slow(by) => {
+                format!("delays each disk write of {} by {by}", describe_targets(node))
+            }
+            DiskFault::Hangs => format!("stalls the disk of {}", describe_targets(node)),
+            DiskFault::Full => format!("fills the disk of {}", describe_targets(node)),
         },
-        FaultPrimitive::Clock { node, .. } => format!("skews the clock of {}", whom(node)),
+        FaultPrimitive::Clock { node, .. } => {
+            format!("skews the clock of {}", describe_targets(node))
+        }
         FaultPrimitive::Service { node, time } => {
-            format!("slows {} by {time} per event", whom(node))
+            format!("slows {} by {time} per event", describe_targets(node))
         }
         FaultPrimitive::Gray { rate: Rate::NEVER, node, .. } => {
-            format!("is latent in {}", whom(node))
+            format!("is latent in {}", describe_targets(node))
         }
         FaultPrimitive::Gray { node, rate, delay: Span::ZERO } => {
-            format!("drops {rate} of the requests to {}", whom(node))
+            format!("drops {rate} of the requests to {}", describe_targets(node))
         }
         FaultPrimitive::Gray { node, rate, delay } => {
-            format!("delays {rate} of the requests to {} by {delay}", whom(node))
+            format!("delays {rate} of the requests to {} by {delay}", describe_targets(node))
         }
         FaultPrimitive::Reject { node, how: Rejection::Refused, .. } => {
-            format!("refuses connections to {}", whom(node))
+            format!("refuses connections to {}", describe_targets(node))
         }
         FaultPrimitive::Reject { node, rate, .. } => {
-            format!("fails {rate} of the requests to {}", whom(node))
+            format!("fails {rate} of the requests to {}", describe_targets(node))
         }
         FaultPrimitive::Content { node, keys, content } => {
             let how = if *content == Content::Stale { "stale" } else { "corrupt" };
-            format!("makes {} return {how} values for {keys} of the keys", whom(node))
+            format!("makes {} return {how} values for {keys} of the keys", describe_targets(node))
         }
-        FaultPrimitive::Setting { node, setting } => set(node, *setting),
-        FaultPrimitive::Turn { node, .. } => format!("changes a setting on {} only", whom(node)),
+        FaultPrimitive::Setting { node, setting } => misconfiguration(node, *setting),
+        FaultPrimitive::Turn { node, .. } => {
+            format!("changes a setting on {} only", describe_targets(node))
+        }
         FaultPrimitive::Surge { factor, .. } => format!("multiplies the request rate by {factor}"),
         FaultPrimitive::Burst { calls, .. } => {
             format!("sends {} at once", counted(*calls, "request"))
         }
-        FaultPrimitive::Early { node } => format!("makes {} acknowledge before fsync", whom(node)),
+        FaultPrimitive::Early { node } => {
+            format!("makes {} acknowledge before fsync", describe_targets(node))
+        }
         FaultPrimitive::Lie { node, lie } => byzantine_behaviour(node, lie),
         FaultPrimitive::Corrupt { node, spot, .. } => {
-            format!("flips bits {} {}", spot.words(), whom(node))
+            format!("flips bits {} {}", spot.words(), describe_targets(node))
         }
     }
 }
 
-fn whom(target: &NodeSelector) -> String {
+fn describe_targets(target: &NodeSelector) -> String {
     match target {
         NodeSelector::Only(members) => group(members.iter().copied(), 5),
         NodeSelector::Leader => "the leader".to_owned(),
@@ -84,34 +92,47 @@ fn whom(target: &NodeSelector) -> String {
 }
 
 /// Describes the effect of a misconfiguration.
-fn set(node: &NodeSelector, setting: Setting) -> String {
+fn misconfiguration(node: &NodeSelector, setting: Setting) -> String {
     match setting {
         Setting::Timers { factor } => {
-            format!("multiplies the timeouts of {} by {factor}", whom(node))
+            format!("multiplies the timeouts of {} by {factor}", describe_targets(node))
         }
         Setting::Flush { after } => {
-            format!("delays disk flushes of {} by {after}", whom(node))
+            format!("delays disk flushes of {} by {after}", describe_targets(node))
         }
-        Setting::Bug => format!("gives {} a software bug", whom(node)),
-        Setting::Poison => format!("makes {} crash on any input", whom(node)),
+        Setting::Bug => format!("gives {} a software bug", describe_targets(node)),
+        Setting::Poison => format!("makes {} crash on any input", describe_targets(node)),
     }
 }
 
 /// Describes a node's Byzantine behaviour.
 fn byzantine_behaviour(node: &NodeSelector, lie: &Lie) -> String {
     match lie {
-        Lie::Tell { says, to: None } => format!("makes {} {}", whom(node), says.words()),
+        Lie::Tell { says, to: None } => {
+            format!("makes {} {}", describe_targets(node), says.words())
+        }
         Lie::Tell { says, to: Some(to) } => {
-            format!("makes {} {} to {}", whom(node), says.words(), whom(to))
+            format!("makes {} {} to {}", describe_targets(node), says.words(), describe_targets(to))
         }
         Lie::Equivocate { second } => {
-            format!("makes {} equivocate towards {}", whom(node), whom(second))
+            format!(
+                "makes {} equivocate towards {}",
+                describe_targets(node),
+                describe_targets(second)
+            )
         }
         Lie::Withhold { from } => {
-            format!("makes {} withhold messages from {}", whom(node), whom(from))
+            format!(
+                "makes {} withhold messages from {}",
+                describe_targets(node),
+                describe_targets(from)
+            )
         }
         Lie::Replay { rate } => {
-            format!("makes {} replay an old message after {rate} of its messages", whom(node))
+            format!(
+                "makes {} replay an old message after {rate} of its messages",
+                describe_targets(node)
+            )
         }
     }
 }

@@ -78,8 +78,8 @@ pub(crate) fn for_lesson(session: &Session, finding: &Finding) -> String {
     let special = match (finding.property, finding.subject, &evidence.records[..]) {
         // The oracle cites exactly two trace records only if the node restarted, so mention the
         // restart.
-        ("lacks acknowledged data", Subject::Node(who), [told, _]) => {
-            let entry = slot_of(session, told.id);
+        ("lacks acknowledged data", Subject::Node(who), [acknowledged, _]) => {
+            let entry = slot_of(session, acknowledged.id);
             entry.map(|entry| {
                 format!("{who} restarted without acknowledged writes, such as entry {entry}")
             })

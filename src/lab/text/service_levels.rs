@@ -1,7 +1,7 @@
 //! Formats service levels and SLO results as text.
 
 use crate::lab::service_levels::{Group, Indicator, Judgement, Level, Recovery, Status, Value};
-use crate::oracles::finding::{counted, exact, in_millis, over};
+use crate::oracles::finding::{counted, exact, format_over_bound, in_millis};
 use crate::sim::{Rate, Span};
 
 /// Formats a rate, rounded down so that only a perfect one is `100%`: `21.4%`, `99.97%`.
@@ -61,7 +61,7 @@ pub(crate) fn measured(judgement: &Judgement) -> String {
         (Some(Value::Time(Span::ZERO)), _) if judgement.indicator == Indicator::Recovery => {
             "0 s".to_owned()
         }
-        (Some(Value::Time(time)), Value::Time(target)) => over(time, target),
+        (Some(Value::Time(time)), Value::Time(target)) => format_over_bound(time, target),
         (Some(Value::Time(time)), _) => in_millis(time),
     }
 }

@@ -119,16 +119,20 @@ fn protocol_event(who: &str, event: &ProtocolEvent, terms: &Terminology, tense: 
         ProtocolEvent::Buries(node) => format!("{} {node} dead", says("declares", "declared")),
         ProtocolEvent::TransactionBegan { transaction, participants } => {
             let nodes = counted(*participants, "node");
-            format!("{} {nodes} to vote on {}", says("asks", "asked"), name(*transaction))
+            format!(
+                "{} {nodes} to vote on {}",
+                says("asks", "asked"),
+                transaction_name(*transaction)
+            )
         }
         ProtocolEvent::TransactionVoted { transaction, yes } => {
             let vote = if *yes { "YES" } else { "NO" };
-            format!("{} {vote} on {}", says("votes", "voted"), name(*transaction))
+            format!("{} {vote} on {}", says("votes", "voted"), transaction_name(*transaction))
         }
         ProtocolEvent::TransactionEnded { transaction, commit } => {
             let ends =
                 if *commit { says("commits", "committed") } else { says("aborts", "aborted") };
-            format!("{ends} {}", name(*transaction))
+            format!("{ends} {}", transaction_name(*transaction))
         }
         ProtocolEvent::Contained { by, from } => {
             contained(who, by, *from, tense.pick("stops", "stopped"))
@@ -151,7 +155,7 @@ fn protocol_event(who: &str, event: &ProtocolEvent, terms: &Terminology, tense: 
         ProtocolEvent::Instance(event) => service_events::instance(who, *event),
         ProtocolEvent::Repairs => says("repairs all faults", "rolled back all changes"),
         ProtocolEvent::Other(name, numbers) => remark(who, name, *numbers).unwrap_or_else(|| {
-            let figures = if is_past { String::new() } else { figures(*numbers) };
+            let figures = if is_past { String::new() } else { format_arguments(*numbers) };
             format!("{who}: {}{figures}", note_text(name))
         }),
         ProtocolEvent::Appended { .. }
@@ -213,7 +217,11 @@ pub(crate) fn gave_up(terms: &Terminology) -> &'static str {
 }
 
 /// Describes a delivered message: `n2 received "heartbeat" from n1`.
-pub(crate) fn heard(from: Address, summary: &MessageSummary, record: &Record) -> String {
+pub(crate) fn describe_delivery(
+    from: Address,
+    summary: &MessageSummary,
+    record: &Record,
+) -> String {
     let who = record.who.map_or_else(|| "a node".to_owned(), |who| who.to_string());
     format!("{who} received \"{}\" from {from}", message_label::word(summary, None))
 }
@@ -263,7 +271,7 @@ pub fn withheld(why: DropReason) -> String {
 
 /// Names a transaction by its request id, with the attempt number from the second attempt on:
 /// `c1#7.2`.
-fn name(transaction: CallId) -> String {
+fn transaction_name(transaction: CallId) -> String {
     match transaction.attempt {
         0 | 1 => transaction.to_string(),
         attempt => format!("{transaction}.{attempt}"),
@@ -272,7 +280,7 @@ fn name(transaction: CallId) -> String {
 
 /// Formats the two numeric arguments of a protocol-specific event. A number that encodes a request
 /// is shown as its id, such as `c2#7`, and trailing zeros are omitted.
-fn figures(numbers: [u64; 2]) -> String {
+fn format_arguments(numbers: [u64; 2]) -> String {
     let number = |number: u64| {
         let call = CallId::of_key(number).filter(|_| number > u64::from(u32::MAX));
         call.map_or_else(|| number.to_string(), |(client, serial)| format!("{client}#{serial}"))
@@ -330,7 +338,7 @@ mod tests {
     fn descriptions_name_the_node_and_the_event() {
         let (n1, vote) = (Address::Node(1), MessageSummary::new(&VOTE, [3, 1, 0, 0]));
         let why = DropReason::Fault(FaultId(2));
-        let told = [
+        let cases = [
             (EventKind::Noted(ProtocolEvent::Suspects(n1)), "n3 suspects n1"),
             (EventKind::Sent { to: n1, detail: vote }, "n3 → n1 vote granted"),
             (
@@ -343,7 +351,7 @@ mod tests {
             ),
             (EventKind::Life(ProcessState::Down), "n3 crashes"),
         ];
-        for (what, text) in told {
+        for (what, text) in cases {
             assert_eq!(describe(&record(3, what), &RAFT), text);
         }
     }
@@ -366,12 +374,12 @@ mod tests {
             Terminology { epoch: "ballot", votes: ["promises to", ""], ..Terminology::NONE };
         let takes = |role| ProtocolEvent::Role { role, epoch: 7 };
         let voted = ProtocolEvent::Voted { epoch: 7, candidate: Address::Node(1) };
-        let told = [
+        let cases = [
             (&paxos, takes(Role::Proposer), "n3 is proposer in ballot 7"),
             (&paxos, voted, "n3 promises to n1 in ballot 7"),
             (&Terminology::NONE, takes(Role::Coordinator), "n3 is coordinator"),
         ];
-        for (words, note, text) in told {
+        for (words, note, text) in cases {
             assert_eq!(describe(&record(3, EventKind::Noted(note)), words), text);
         }
     }

@@ -96,12 +96,12 @@ impl<'a> Look<'a> {
         self
     }
 
-    fn mark(&self, name: &str) -> Option<&'a Match> {
+    fn named_event(&self, name: &str) -> Option<&'a Match> {
         self.marks?.get(name)
     }
 
     /// Returns a context for evaluating predicates in the run called `name`.
-    fn aside(&self, name: &str) -> Option<Look<'a>> {
+    fn in_side_run(&self, name: &str) -> Option<Look<'a>> {
         let aside = self.side_runs?.get(name)?;
         let look = Look::new(&aside.session).with(&aside.marks).since(aside.since.0, aside.since.1);
         Some(Look { side_runs: self.side_runs, ..look })
@@ -114,7 +114,7 @@ impl<'a> Look<'a> {
     }
 
     fn first(&self, fits: impl Fn(&Record) -> bool) -> Option<Match> {
-        self.records().find(|record| fits(record)).map(|record| self.of_record(record))
+        self.records().find(|record| fits(record)).map(|record| self.match_from_record(record))
     }
 
     pub(super) fn is(&self, who: &Who, found: Option<Address>) -> bool {
@@ -123,21 +123,21 @@ impl<'a> Look<'a> {
             Who::Node(node) => found == Some(*node),
             Who::Nodes(nodes) => found.is_some_and(|found| nodes.contains(&found)),
             Who::Same(name) => {
-                found.is_some() && self.mark(name).is_some_and(|mark| mark.who == found)
+                found.is_some() && self.named_event(name).is_some_and(|mark| mark.who == found)
             }
-            Who::Leader => found.is_some_and(|node| self.leads(node)),
-            Who::Follower => found.is_some_and(|node| node.is_node() && !self.leads(node)),
+            Who::Leader => found.is_some_and(|node| self.is_leader(node)),
+            Who::Follower => found.is_some_and(|node| node.is_node() && !self.is_leader(node)),
         }
     }
 
-    fn leads(&self, node: Address) -> bool {
+    fn is_leader(&self, node: Address) -> bool {
         let nodes = self.session.scene().nodes;
         let running =
             nodes.iter().filter(|n| n.life != ProcessState::Down && n.glance.role == Role::Leader);
         running.max_by_key(|n| n.glance.epoch).is_some_and(|leader| leader.address == node)
     }
 
-    fn of_record(&self, record: &Record) -> Match {
+    fn match_from_record(&self, record: &Record) -> Match {
         let term = match &record.what {
             EventKind::Noted(
                 ProtocolEvent::Role { epoch, .. } | ProtocolEvent::Voted { epoch, .. },
@@ -164,12 +164,12 @@ impl<'a> Look<'a> {
     }
 
     /// Iterates over the trace records in which a client request of kind `what` completed.
-    fn answered(&self, what: Calls) -> impl Iterator<Item = &'a Record> {
-        self.records().filter(move |record| answers(record, what))
+    fn completed_requests(&self, what: Calls) -> impl Iterator<Item = &'a Record> {
+        self.records().filter(move |record| completes_request(record, what))
     }
 
     /// Returns the latency of the client request whose completion is recorded in `answer`.
-    fn waited(&self, answer: &Record) -> Option<Span> {
+    fn latency(&self, answer: &Record) -> Option<Span> {
         let EventKind::Client(ClientReport::Returned { call, .. }) = &answer.what else {
             return None;
         };
@@ -189,35 +189,35 @@ impl<'a> Look<'a> {
     /// `None`.
     fn slower(&self, what: Calls, than: Option<Span>) -> impl Iterator<Item = &'a Record> {
         let is_slow =
-            move |record: &&Record| than.is_none_or(|than| self.waited(record) > Some(than));
-        self.answered(what).filter(is_slow)
+            move |record: &&Record| than.is_none_or(|than| self.latency(record) > Some(than));
+        self.completed_requests(what).filter(is_slow)
     }
 
-    fn of_answer(&self, record: &Record) -> Match {
-        Match { took: self.waited(record), ..self.of_record(record) }
+    fn match_from_response(&self, record: &Record) -> Match {
+        Match { took: self.latency(record), ..self.match_from_record(record) }
     }
 
     /// Finds the first message delivered from a node that matches `from` to a node that matches
     /// `by`. Messages sent before the evaluated period began are ignored.
-    fn heard(&self, from: &Who, by: &Who) -> Option<Match> {
-        let said_since = |record: &Record| {
+    fn first_delivery(&self, from: &Who, by: &Who) -> Option<Match> {
+        let sent_in_period = |record: &Record| {
             let mut causes = record.because.iter().filter_map(|c| self.session.record(c.id()));
             causes.any(|c| matches!(c.what, EventKind::Sent { .. }) && c.id >= self.since)
         };
         let record = self.records().find(|record| match &record.what {
-            EventKind::Delivered { from: speaker, .. } => {
-                let nodes = speaker.is_node() && record.who.is_some_and(Address::is_node);
+            EventKind::Delivered { from: sender, .. } => {
+                let nodes = sender.is_node() && record.who.is_some_and(Address::is_node);
                 nodes
-                    && self.is(from, Some(*speaker))
+                    && self.is(from, Some(*sender))
                     && self.is(by, record.who)
-                    && said_since(record)
+                    && sent_in_period(record)
             }
             _ => false,
         })?;
         let EventKind::Delivered { from, detail } = &record.what else { return None };
         let took = Some(record.at.since(self.since_at));
-        let text = trace_record::heard(*from, detail, record);
-        Some(Match { who: Some(*from), text, took, ..self.of_record(record) })
+        let text = trace_record::describe_delivery(*from, detail, record);
+        Some(Match { who: Some(*from), text, took, ..self.match_from_record(record) })
     }
 }
 
@@ -240,21 +240,24 @@ impl Predicate {
                     && stage.is_none_or(|stage| stage.stage() == now)
                     && (*on == Who::Anybody || look.is(on, target_of(look.session, fault)))
             }),
-            Predicate::Life { who, is } => life(look, who, is.life()),
-            Predicate::Leads(who) => leads(look, who),
+            Predicate::Life { who, is } => match_process_state(look, who, is.life()),
+            Predicate::Leads(who) => match_leader(look, who),
             Predicate::Decided(slots) => look.first(|record| {
                 matches!(record.what, EventKind::Noted(ProtocolEvent::Decided { slot, .. })
                     if slot >= *slots)
             }),
             Predicate::Answered { what, times, slower } => {
                 let mut found = look.slower(*what, *slower);
-                found.nth(times.saturating_sub(1) as usize).map(|record| look.of_answer(record))
+                found
+                    .nth(times.saturating_sub(1) as usize)
+                    .map(|record| look.match_from_response(record))
             }
             Predicate::Slowest => {
-                let slowest = look.answered(Calls::Any).max_by_key(|record| look.waited(record));
-                slowest.map(|record| look.of_answer(record))
+                let slowest =
+                    look.completed_requests(Calls::Any).max_by_key(|record| look.latency(record));
+                slowest.map(|record| look.match_from_response(record))
             }
-            Predicate::Heard { from, by } => look.heard(from, by),
+            Predicate::Heard { from, by } => look.first_delivery(from, by),
             Predicate::Passed(span) => {
                 let gone = look.session.clock().since(look.since_at);
                 let text = format!("{span} went by");
@@ -275,12 +278,12 @@ impl Predicate {
                 let holds = part.holds(look).is_none();
                 holds.then(|| Match { record: look.since, at: look.since_at, ..look.now() })
             }
-            Predicate::Event(name) => look.mark(name).cloned(),
+            Predicate::Event(name) => look.named_event(name).cloned(),
             Predicate::After(name, part) => {
-                let mark = look.mark(name)?;
+                let mark = look.named_event(name)?;
                 part.holds(&look.since(EventId(mark.record.0 + 1), mark.at))
             }
-            Predicate::In(name, part) => part.holds(&look.aside(name)?),
+            Predicate::In(name, part) => part.holds(&look.in_side_run(name)?),
             Predicate::Parts => None,
             Predicate::Returned(_)
             | Predicate::Forgot(_)
@@ -305,12 +308,12 @@ impl Predicate {
                 found.filter(|f| f.event >= look.since && f.property == name).count()
             }
             Predicate::After(name, part) => {
-                return look.mark(name).map_or(0, |mark| {
+                return look.named_event(name).map_or(0, |mark| {
                     part.count(&look.since(EventId(mark.record.0 + 1), mark.at))
                 });
             }
             Predicate::In(name, part) => {
-                return look.aside(name).map_or(0, |look| part.count(&look));
+                return look.in_side_run(name).map_or(0, |look| part.count(&look));
             }
             _ => look.records().filter(|record| self.fits(record, look)).count().max(1),
         };
@@ -345,7 +348,7 @@ impl Predicate {
 }
 
 /// Returns whether a record completes a request of the given kind. A redirect does not count.
-fn answers(record: &Record, what: Calls) -> bool {
+fn completes_request(record: &Record, what: Calls) -> bool {
     let EventKind::Client(ClientReport::Returned { op, outcome, .. }) = &record.what else {
         return false;
     };
@@ -360,7 +363,7 @@ fn answers(record: &Record, what: Calls) -> bool {
 fn raised(look: &Look<'_>, fits: impl Fn(&Finding) -> bool) -> Option<Match> {
     look.session.signals().find_map(|signal| match signal {
         Signal::Raised(finding) if finding.event >= look.since && fits(finding) => {
-            Some(of_finding(look.session, finding))
+            Some(match_from_finding(look.session, finding))
         }
         _ => None,
     })
@@ -371,7 +374,7 @@ fn cleared(look: &Look<'_>, name: &str) -> Option<Match> {
         Signal::Cleared { property, subject, at, event }
             if *property == name && *event >= look.since =>
         {
-            let (who, term) = of_subject(*subject);
+            let (who, term) = node_and_term(*subject);
             let text = match *property {
                 "lacks acknowledged data" => format!("{subject} has all acknowledged writes again"),
                 _ => format!("error ended at {subject}: {}", display_names::as_error(property)),
@@ -426,7 +429,7 @@ fn first_target(primitive: &FaultPrimitive) -> Option<Address> {
     primitive.groups().0.members().first().copied()
 }
 
-fn life(look: &Look<'_>, who: &Who, wanted: ProcessState) -> Option<Match> {
+fn match_process_state(look: &Look<'_>, who: &Who, wanted: ProcessState) -> Option<Match> {
     let scene = look.session.scene();
     let found = scene.nodes.iter().find(|n| n.life == wanted && look.is(who, Some(n.address)))?;
     let changed = |record: &&Record| {
@@ -435,12 +438,12 @@ fn life(look: &Look<'_>, who: &Who, wanted: ProcessState) -> Option<Match> {
     let record = look.session.newest_records().find(changed);
     let who = Some(found.address);
     let unchanged = || Match { who, text: format!("{} is running", found.address), ..look.now() };
-    Some(record.map_or_else(unchanged, |record| look.of_record(record)))
+    Some(record.map_or_else(unchanged, |record| look.match_from_record(record)))
 }
 
-fn leads(look: &Look<'_>, who: &Who) -> Option<Match> {
+fn match_leader(look: &Look<'_>, who: &Who) -> Option<Match> {
     let scene = look.session.scene();
-    let leading = scene.nodes.iter().filter(|node| look.leads(node.address));
+    let leading = scene.nodes.iter().filter(|node| look.is_leader(node.address));
     let found = leading.map(|node| node.address).find(|node| look.is(who, Some(*node)))?;
     let took = |record: &&Record| {
         let role =
@@ -448,23 +451,21 @@ fn leads(look: &Look<'_>, who: &Who) -> Option<Match> {
         role && record.who == Some(found)
     };
     let record = look.session.newest_records().find(took);
-    Some(
-        record.map_or_else(
-            || Match { who: Some(found), ..look.now() },
-            |record| look.of_record(record),
-        ),
-    )
+    Some(record.map_or_else(
+        || Match { who: Some(found), ..look.now() },
+        |record| look.match_from_record(record),
+    ))
 }
 
-fn of_finding(session: &Session, finding: &Finding) -> Match {
-    let (who, term) = of_subject(finding.subject);
+fn match_from_finding(session: &Session, finding: &Finding) -> Match {
+    let (who, term) = node_and_term(finding.subject);
     // If the finding is not about a node, use the node at which the oracle detected it.
     let who = who.or_else(|| session.record(finding.event)?.who);
     let (record, at, text) = (finding.event, finding.at, findings::for_lesson(session, finding));
     Match { record, at, who, term, text, took: None, count: 1 }
 }
 
-const fn of_subject(subject: Subject) -> (Option<Address>, Option<u64>) {
+const fn node_and_term(subject: Subject) -> (Option<Address>, Option<u64>) {
     match subject {
         Subject::Node(node) | Subject::Pair(node, _) => (Some(node), None),
         Subject::Call(client, _) => (Some(client), None),

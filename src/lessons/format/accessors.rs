@@ -224,7 +224,7 @@ impl Choice {
 
 impl Key {
     /// Returns the command that injects this key binding's fault into the selected target.
-    pub(crate) fn act(&self, selected: Option<&Target>) -> RunCommand {
+    pub(crate) fn command(&self, selected: Option<&Target>) -> RunCommand {
         // The selected node replaces the fault's target, unless the lesson aimed the fault at a
         // group of nodes.
         let named = self.does.target().filter(|target| !matches!(target, Target::Nodes(_)));

@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 use crate::lab::incidents::{Class, Incident, Role};
 
 /// Number of failure classes that the learner can choose from, one per digit key.
-pub(crate) const CLASSES: usize = 9;
+pub(crate) const CLASS_COUNT: usize = 9;
 
 /// The failure classes, in the order of the digit keys (1 to 9) that inject them.
-const BY_KEY: [Class; CLASSES] = [
+const CLASSES_BY_KEY: [Class; CLASS_COUNT] = [
     Class::CrashStop,
     Class::CrashRecovery,
     Class::Omission,
@@ -65,9 +65,9 @@ pub struct Choose {
 ///
 /// Each class is selected by the digit key that normally injects it. If the incident involves a
 /// class that has no such key, that class replaces one that the incident does not involve.
-pub(crate) fn classes(incident: &Incident) -> [Class; CLASSES] {
+pub(crate) fn classes(incident: &Incident) -> [Class; CLASS_COUNT] {
     let used: Vec<Class> = incident.cascade.iter().filter_map(|step| step.class).collect();
-    let mut classes = BY_KEY;
+    let mut classes = CLASSES_BY_KEY;
     for class in &used {
         if !classes.contains(class)
             && let Some(unused) = classes.iter_mut().find(|offered| !used.contains(offered))

@@ -47,7 +47,7 @@ pub(crate) fn texts(lesson: &Lesson) -> Vec<(Vec<Step>, &str)> {
 }
 
 /// Returns whether a text contains a hard-coded node, client or monitor name, such as `n1`.
-pub(crate) fn names_a_member(text: &str) -> bool {
+pub(crate) fn contains_address(text: &str) -> bool {
     words(text).iter().any(|word| address(word).is_some())
 }
 

@@ -77,7 +77,7 @@ pub enum Measure {
 impl LessonStep {
     /// Returns the diagram and the metrics that this step specifies, without applying the lesson's
     /// defaults.
-    pub(crate) fn figure(&self) -> (Option<Picture>, &[Measure]) {
+    pub(crate) fn picture_and_measures(&self) -> (Option<Picture>, &[Measure]) {
         match self {
             LessonStep::Say(step) => (step.picture, &step.measures),
             LessonStep::Predict(step) | LessonStep::Quiz(step) => (step.picture, &step.measures),

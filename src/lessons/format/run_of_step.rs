@@ -20,10 +20,10 @@ pub(crate) enum Origin {
 impl Lesson {
     /// Returns the simulation state from which the lesson step at index `at` starts.
     pub(crate) fn origin(&self, at: usize) -> Origin {
-        if let Some(compared) = self.recalls(at) {
+        if let Some(compared) = self.explained_comparison(at) {
             return Origin::Run(compared, 0);
         }
-        let named = self.beats[at].from().and_then(|name| self.named(name, at));
+        let named = self.beats[at].from().and_then(|name| self.resolve_origin(name, at));
         named.unwrap_or_else(|| {
             let last = (0..at).rev().find(|before| !self.uses_side_runs(*before));
             last.map_or(Origin::Beginning, Origin::End)
@@ -32,7 +32,7 @@ impl Lesson {
 
     /// Returns the simulation state that `name` refers to. `name` is that of a lesson step, or of a
     /// run in a side-by-side comparison, that comes before the step at index `before`.
-    pub(crate) fn named(&self, name: &str, before: usize) -> Option<Origin> {
+    pub(crate) fn resolve_origin(&self, name: &str, before: usize) -> Option<Origin> {
         self.beats[..before].iter().enumerate().find_map(|(at, step)| {
             if step.name() == name {
                 // A lesson step that uses its own runs, such as a comparison, leaves the main run
@@ -52,7 +52,7 @@ impl Lesson {
     /// If the step at `at` is an `Explain` step that directly follows a `Compare` step and does not
     /// set `from`, returns the index of that `Compare` step. Its runs stay on screen during the
     /// `Explain` step.
-    pub(crate) fn recalls(&self, at: usize) -> Option<usize> {
+    pub(crate) fn explained_comparison(&self, at: usize) -> Option<usize> {
         let explains =
             matches!(&self.beats[at], LessonStep::Explain(explain) if explain.from.is_none());
         let before = at.checked_sub(1).filter(|_| explains)?;
@@ -65,7 +65,7 @@ impl Lesson {
         let step = &self.beats[at];
         matches!(step, LessonStep::Compare(_) | LessonStep::Choose(_))
             || step.scene().is_some()
-            || self.recalls(at).is_some()
+            || self.explained_comparison(at).is_some()
     }
 
     /// Lists the names of the events recorded by the lesson steps that lead up to the state

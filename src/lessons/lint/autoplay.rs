@@ -90,14 +90,14 @@ pub fn play(lesson: &Lesson, choices: Choices) -> Transcript {
     while !tutor.is_over() {
         let at = tutor.at();
         let trouble = |what| Trouble { beat: at, what };
-        if !live(&mut tutor, &mut session, choices, &mut transcript) {
+        if !play_step(&mut tutor, &mut session, choices, &mut transcript) {
             break;
         }
         if tutor.at() != at {
             continue;
         }
         if choices.answers == Answers::Right {
-            let replies = other_replies(&tutor, &session);
+            let replies = check_wrong_answer_feedback(&tutor, &session);
             transcript.troubles.extend(replies.into_iter().map(trouble));
         }
         let (page, missing) = tutor.write(&session);
@@ -123,18 +123,18 @@ pub fn play(lesson: &Lesson, choices: Choices) -> Transcript {
 
 /// Performs the learner's actions for the current lesson step. Returns whether the lesson can
 /// continue.
-pub(super) fn live(
+pub(super) fn play_step(
     tutor: &mut Tutor,
     session: &mut Session,
     choices: Choices,
     transcript: &mut Transcript,
 ) -> bool {
-    let (at, step) = (tutor.at(), tutor.beat().clone());
+    let (at, step) = (tutor.at(), tutor.current_step().clone());
     let trouble = |what| Trouble { beat: at, what };
     match &step {
         LessonStep::Say(_) | LessonStep::Explain(_) | LessonStep::End(_) => {}
         LessonStep::Predict(_) | LessonStep::Quiz(_) | LessonStep::Compare(_) => {
-            if tutor.plays() {
+            if tutor.is_comparison_running() {
                 let _ = tutor.step(session, Input::Skip);
                 if tutor.is_missed() {
                     transcript.troubles.push(trouble(TroubleKind::Unseen));
@@ -145,7 +145,7 @@ pub(super) fn live(
             for input in probes.chain(answers) {
                 // Entering the confidence level ends a `Predict` step, so its page must be captured
                 // before the input is sent.
-                if input == Input::Skip || matches!(tutor.beat(), LessonStep::Predict(_)) {
+                if input == Input::Skip || matches!(tutor.current_step(), LessonStep::Predict(_)) {
                     transcript.pages.push(tutor.screen(session));
                 }
                 if let Err(why) = tutor.step(session, input) {
@@ -160,7 +160,7 @@ pub(super) fn live(
             if tutor.is_missed() {
                 transcript.troubles.push(trouble(TroubleKind::NoEvent));
             } else {
-                let input = name(label.answer, choices.answers);
+                let input = label_input(label.answer, choices.answers);
                 if let Err(why) = tutor.step(session, input) {
                     transcript.troubles.push(trouble(TroubleKind::Stuck(why)));
                 }
@@ -178,7 +178,9 @@ pub(super) fn live(
             }
         }
         LessonStep::Classify(_) | LessonStep::Choose(_) => {
-            transcript.troubles.extend(sit_exam(tutor, session, choices.answers).map(trouble));
+            transcript
+                .troubles
+                .extend(play_incident_step(tutor, session, choices.answers).map(trouble));
         }
         LessonStep::Watch(_) => {
             if tutor.step(session, Input::Skip).is_err() || tutor.is_missed() {
@@ -191,13 +193,17 @@ pub(super) fn live(
 
 /// Answers a `Classify` or `Choose` step of an incident lesson, and returns the problem found, if
 /// any.
-fn sit_exam(tutor: &mut Tutor, session: &mut Session, answers: Answers) -> Option<TroubleKind> {
+fn play_incident_step(
+    tutor: &mut Tutor,
+    session: &mut Session,
+    answers: Answers,
+) -> Option<TroubleKind> {
     if tutor.is_missed() {
         return Some(TroubleKind::NoEvent);
     }
     let inputs = match answers {
         Answers::Skipped => vec![Input::Skip],
-        _ => tutor.exam_answer(answers == Answers::Right),
+        _ => tutor.incident_answer(answers == Answers::Right),
     };
     let refused = inputs.into_iter().find_map(|input| tutor.step(session, input).err());
     refused.map(TroubleKind::Stuck).or(tutor.is_missed().then_some(TroubleKind::Unsolved(0)))
@@ -205,8 +211,8 @@ fn sit_exam(tutor: &mut Tutor, session: &mut Session, answers: Answers) -> Optio
 
 /// Renders the feedback for each wrong answer and lists the placeholders that this run cannot fill.
 /// Answers do not affect the run, so one run suffices for all of them.
-fn other_replies(tutor: &Tutor, session: &Session) -> Vec<TroubleKind> {
-    let asked = match tutor.beat() {
+fn check_wrong_answer_feedback(tutor: &Tutor, session: &Session) -> Vec<TroubleKind> {
+    let asked = match tutor.current_step() {
         LessonStep::Explain(explain) => {
             let name = explain.compares.as_deref();
             name.and_then(|name| tutor.lesson.question(name)).map(Question::asked)
@@ -240,7 +246,7 @@ fn answer(question: Asked<'_>, answers: Answers) -> Vec<Input> {
     inputs
 }
 
-fn name(tag: Tag, answers: Answers) -> Input {
+fn label_input(tag: Tag, answers: Answers) -> Input {
     let right = Tag::ALL.iter().position(|known| *known == tag).unwrap_or(0);
     match answers {
         Answers::Right => Input::Digit(right as u8 + 1),

@@ -121,27 +121,27 @@ pub(crate) fn check(lesson: &Lesson) -> Vec<Problem> {
         // to the one that reveals the outcome.
         let last = lesson.explanation(*at).unwrap_or(*at);
         let facts = facts[*at..=last].iter().fold(facts[*at].clone(), Facts::merge);
-        let known = [settings(lesson, &lesson.beats[*at]), facts.measured.clone()].concat();
+        let known = [quotable_numbers(lesson, &lesson.beats[*at]), facts.measured.clone()].concat();
         let words = words(text);
         for index in 0..words.len() {
-            let found =
-                member(&words, index, &facts).or_else(|| number(&words, index, &facts, &known));
+            let found = check_address(&words, index, &facts)
+                .or_else(|| check_number(&words, index, &facts, &known));
             problems.extend(found.map(|(message, expected)| Problem::at(&path, message, expected)));
         }
     }
     problems
 }
 
-fn is_wrong_option(beat: &LessonStep, path: &[Step]) -> bool {
+fn is_wrong_option(step: &LessonStep, path: &[Step]) -> bool {
     let [Field("options"), Item(index), Field("text")] = path else { return false };
-    beat.asked().is_some_and(|asked| matches!(asked.options[*index], Choice::Wrong { .. }))
+    step.asked().is_some_and(|asked| matches!(asked.options[*index], Choice::Wrong { .. }))
 }
 
 type Finding = (String, String);
 
 /// If `words[index]` names a node, client or monitor, checks that it exists and that claims about
 /// it, such as "n1 is the leader", are true in the run.
-fn member(words: &[String], index: usize, facts: &Facts) -> Option<Finding> {
+fn check_address(words: &[String], index: usize, facts: &Facts) -> Option<Finding> {
     let who = address(&words[index])?;
     let list = |members: &BTreeSet<Address>| {
         let names: Vec<String> = members.iter().map(Address::to_string).collect();
@@ -189,7 +189,12 @@ fn in_millis(value: f64, unit: &str) -> Option<Quantity> {
 }
 
 /// If `words[index]` is a number, checks that it matches a setting or measurement of the run.
-fn number(words: &[String], index: usize, facts: &Facts, known: &[Quantity]) -> Option<Finding> {
+fn check_number(
+    words: &[String],
+    index: usize,
+    facts: &Facts,
+    known: &[Quantity],
+) -> Option<Finding> {
     let word = |index: usize| words.get(index).map_or("", String::as_str);
     let (numeral, is_percent) =
         word(index).strip_suffix('%').map_or((word(index), false), |n| (n, true));
@@ -231,16 +236,16 @@ fn is_same(one: Quantity, other: Quantity) -> bool {
 
 /// Lists the numbers that a step's text may quote: those in its run's settings, faults and
 /// durations, and those that the lesson declares in `figures`.
-fn settings(lesson: &Lesson, beat: &LessonStep) -> Vec<Quantity> {
-    let scene = beat.scene();
+fn quotable_numbers(lesson: &Lesson, step: &LessonStep) -> Vec<Quantity> {
+    let scene = step.scene();
     let world = scene.and_then(|scene| scene.scenario.as_ref()).unwrap_or(&lesson.scenario);
     let mut sources = vec![write_ron(world.scenario())];
     if let Some(scene) = scene {
         sources.push(write_ron(&(&scene.faults, scene.at, scene.until)));
     }
-    for beat in scene.map_or(&lesson.beats[..], |_| std::slice::from_ref(beat)) {
-        sources.extend(beat.probes().iter().map(|probe| write_ron(&(&probe.with, &probe.change))));
-        sources.push(match beat {
+    for step in scene.map_or(&lesson.beats[..], |_| std::slice::from_ref(step)) {
+        sources.extend(step.probes().iter().map(|probe| write_ron(&(&probe.with, &probe.change))));
+        sources.push(match step {
             LessonStep::Do(task) => write_ron(&(&task.keys, &task.goal, &task.solutions)),
             LessonStep::Watch(watch) => write_ron(&watch.until),
             LessonStep::Compare(compare) => write_ron(&(&compare.runs, &compare.until)),
@@ -252,11 +257,11 @@ fn settings(lesson: &Lesson, beat: &LessonStep) -> Vec<Quantity> {
     let texts: Vec<String> = sources.into_iter().flatten().chain(declared).collect();
     let tokens =
         texts.iter().flat_map(|text| text.split(|c: char| !c.is_alphanumeric() && c != '.'));
-    tokens.flat_map(|token| token.split("..")).filter_map(setting).collect()
+    tokens.flat_map(|token| token.split("..")).filter_map(parse_quantity).collect()
 }
 
 /// Parses a number with an optional unit, such as `150ms`, `0.5` or `7nodes`.
-fn setting(token: &str) -> Option<Quantity> {
+fn parse_quantity(token: &str) -> Option<Quantity> {
     let (number, unit) = token.split_at(token.find(char::is_alphabetic).unwrap_or(token.len()));
     let number = value(number)?;
     match unit {

@@ -12,7 +12,7 @@ use autoplay::{Answers, Choices, Trouble, TroubleKind, play};
 
 use super::format::{Lesson, LessonStep};
 use super::read::read_with_problems;
-use super::tutor::probe::behind;
+use super::tutor::probe::missing_event_label;
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::{Problem, Report};
@@ -43,7 +43,7 @@ pub fn lint(name: &str, text: &str) -> Vec<Report> {
 
 fn check_lengths(lesson: &Lesson, problems: &mut Vec<Problem>) {
     let mut all = 0;
-    for (k, field, words) in measured(lesson) {
+    for (k, field, words) in word_counts(lesson) {
         all += words;
         if words > BEAT_WORDS_MAX {
             let message = format!("{words} words are too many for one step");
@@ -61,9 +61,9 @@ fn check_lengths(lesson: &Lesson, problems: &mut Vec<Problem>) {
 
 /// Counts the words that each step shows before the learner acts. Yields the step index, the name
 /// of its main text field, and the word count.
-pub(super) fn measured(lesson: &Lesson) -> impl Iterator<Item = (usize, &'static str, usize)> {
+pub(super) fn word_counts(lesson: &Lesson) -> impl Iterator<Item = (usize, &'static str, usize)> {
     lesson.beats.iter().enumerate().map(|(k, step)| {
-        let (field, said) = match step {
+        let (field, main_text) = match step {
             LessonStep::Say(say) => ("text", &say.text),
             LessonStep::Predict(question) | LessonStep::Quiz(question) => {
                 ("question", &question.question)
@@ -85,7 +85,7 @@ pub(super) fn measured(lesson: &Lesson) -> impl Iterator<Item = (usize, &'static
             LessonStep::Compare(compare) => compare.question.as_deref().map_or(0, words),
             _ => 0,
         };
-        (k, field, words(said) + question + options)
+        (k, field, words(main_text) + question + options)
     })
 }
 
@@ -172,7 +172,8 @@ fn to_problem(lesson: &Lesson, choices: Choices, trouble: &Trouble) -> Problem {
             TroubleKind::Missing(what),
             LessonStep::Explain(_) | LessonStep::Quiz(_) | LessonStep::Compare(_),
         ) => {
-            let path = missing(lesson, trouble.beat, what).unwrap_or_else(|| at(&[Field("text")]));
+            let path = path_of_missing_event(lesson, trouble.beat, what)
+                .unwrap_or_else(|| at(&[Field("text")]));
             let message = format!("{what} is not in the run with solution {solution}");
             Problem::at(&path, message, "an event that every run of the lesson has")
         }
@@ -185,7 +186,7 @@ fn to_problem(lesson: &Lesson, choices: Choices, trouble: &Trouble) -> Problem {
 
 /// Returns the location in the lesson file of the answer option, experiment or named event that
 /// refers to something missing from the run.
-fn missing(lesson: &Lesson, step: usize, what: &str) -> Option<Vec<Step>> {
+fn path_of_missing_event(lesson: &Lesson, step: usize, what: &str) -> Option<Vec<Step>> {
     let of = |k: usize| [Field("beats"), Item(k)];
     let place = match &lesson.beats[step] {
         LessonStep::Explain(explain) => {
@@ -204,7 +205,7 @@ fn missing(lesson: &Lesson, step: usize, what: &str) -> Option<Vec<Step>> {
         _ => return None,
     };
     let question = lesson.beats[place].asked()?;
-    let named = |text: &str| what == behind(text);
+    let named = |text: &str| what == missing_event_label(text);
     if let Some(probe) = lesson.beats[place].probes().iter().position(|p| named(&p.tries)) {
         return Some([&of(place)[..], &[Field("probes"), Item(probe), Field("finds")]].concat());
     }

@@ -1,6 +1,6 @@
 //! Style checks for lesson text. They produce warnings, never errors.
 
-use super::measured;
+use super::word_counts;
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::{Problem, Report};
@@ -48,7 +48,7 @@ const PHRASES: [(&str, &str); 28] = [
 pub fn advice(name: &str, text: &str) -> Vec<Report> {
     let Ok((lesson, mistakes)) = read_with_problems(name, text) else { return Vec::new() };
     let mut problems = Vec::new();
-    for (k, field, words) in measured(&lesson) {
+    for (k, field, words) in word_counts(&lesson) {
         if words > STEP_WORDS_MAX {
             let path = [Field("beats"), Item(k), Field(field)];
             let message = format!("{words} words are too many for one step");

@@ -16,9 +16,9 @@ pub(crate) fn walk(lesson: &Lesson, visit: &mut dyn FnMut(&Tutor, &Session)) {
     let choices = Choices { answers: Answers::Right, solution: 0 };
     loop {
         let at = tutor.at;
-        detours(tutor.clone(), session.clone(), visit);
+        visit_alternative_pages(tutor.clone(), session.clone(), visit);
         if tutor.over
-            || !autoplay::live(&mut tutor, &mut session, choices, &mut Transcript::default())
+            || !autoplay::play_step(&mut tutor, &mut session, choices, &mut Transcript::default())
         {
             return;
         }
@@ -33,11 +33,15 @@ pub(crate) fn walk(lesson: &Lesson, visit: &mut dyn FnMut(&Tutor, &Session)) {
 
 /// Visits the pages of the current step that a plain correct answer would not show: hints,
 /// experiment results and the feedback for each option.
-fn detours(mut tutor: Tutor, mut session: Session, visit: &mut dyn FnMut(&Tutor, &Session)) {
+fn visit_alternative_pages(
+    mut tutor: Tutor,
+    mut session: Session,
+    visit: &mut dyn FnMut(&Tutor, &Session),
+) {
     visit(&tutor, &session);
-    let (at, step) = (tutor.at, tutor.beat().clone());
+    let (at, step) = (tutor.at, tutor.current_step().clone());
     while tutor.step(&mut session, Input::Hint).is_ok() {}
-    if tutor.plays() && step.asked().is_some() {
+    if tutor.is_comparison_running() && step.asked().is_some() {
         let _ = tutor.step(&mut session, Input::Skip);
     }
     for probe in 0..step.probes().len() {

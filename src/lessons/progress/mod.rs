@@ -236,7 +236,7 @@ impl Progress {
 
     /// Serializes the progress as JSON.
     pub fn write(&self) -> String {
-        let is_new = self.lessons.values().any(LessonProgress::is_new);
+        let is_new = self.lessons.values().any(LessonProgress::needs_version_2);
         let version = if is_new { VERSION } else { self.version };
         let written = Progress { version, lessons: self.lessons.clone() };
         serde_json::to_string_pretty(&written).expect("plain data with names for keys")
@@ -256,7 +256,7 @@ impl Progress {
 
 impl LessonProgress {
     /// Returns whether this progress uses fields that format version 1 lacks.
-    fn is_new(&self) -> bool {
+    fn needs_version_2(&self) -> bool {
         let is_new = |mark: &KeptMatch| mark.took_us.is_some() || mark.count != 1;
         let place = self.place.as_ref();
         !self.due.is_empty()

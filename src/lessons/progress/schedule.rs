@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::{Answer, LessonProgress};
 
 /// Maximum review interval, in days.
-const GAP_MAX: u32 = 64;
+const INTERVAL_DAYS_MAX: u32 = 64;
 
 /// The review schedule of a question.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,7 +22,7 @@ impl Due {
     /// to one day.
     fn next(before: Option<Due>, right: bool, today: u32) -> Due {
         let gap = before.map_or(1, |due| due.gap.saturating_mul(2));
-        let gap = if right { gap.clamp(1, GAP_MAX) } else { 1 };
+        let gap = if right { gap.clamp(1, INTERVAL_DAYS_MAX) } else { 1 };
         Due { day: today + gap, gap }
     }
 }

@@ -2,7 +2,7 @@
 //! advance in lockstep.
 
 use super::run_control::command_of;
-use super::{Stage, Tutor};
+use super::{StepState, Tutor};
 use crate::lab::scenario::overrides;
 use crate::lab::session::comparison_run::{Divergence, Shared, is_lived};
 use crate::lab::session::scenario_variant::as_written;
@@ -28,11 +28,11 @@ pub struct Beside {
     /// Time at which the runs stop.
     pub stop: Instant,
     /// Number of events that all runs share.
-    same: u32,
+    shared_events: u32,
     /// Whether the runs stop just before the first event that differs.
-    until_parting: bool,
+    stops_at_divergence: bool,
     /// Whether the runs have reached their stop time.
-    pub(super) stands: bool,
+    pub(super) has_stopped: bool,
     /// Whether the comparison's stop condition is never met within its time limit.
     is_missed: bool,
 }
@@ -40,8 +40,8 @@ pub struct Beside {
 impl Beside {
     /// Returns a sentence that says up to what time the compared runs are identical.
     pub fn told(&self, now: Instant) -> String {
-        if self.stands && self.until_parting {
-            return format!("The runs are identical: {} events.", self.same);
+        if self.has_stopped && self.stops_at_divergence {
+            return format!("The runs are identical: {} events.", self.shared_events);
         }
         let events =
             self.others.iter().map(|comparison| comparison.shared.events).min().unwrap_or_default();
@@ -64,13 +64,13 @@ pub(crate) fn begin(run: &Run, base: &Session) -> Session {
         None => base.clone(),
     };
     session.advance_to(base.clock(), u64::MAX);
-    run.change.iter().for_each(|change| make(&mut session, change));
+    run.change.iter().for_each(|change| apply_move(&mut session, change));
     session
 }
 
 /// Applies one scripted action to a session. Key presses are ignored, because only tasks define key
 /// bindings.
-pub(crate) fn make(session: &mut Session, change: &Move) {
+pub(crate) fn apply_move(session: &mut Session, change: &Move) {
     match change {
         Move::Wait(span) => {
             session.advance_to(session.clock() + *span, u64::MAX);
@@ -84,21 +84,24 @@ impl Tutor {
     pub fn beside(&self) -> Option<&Beside> {
         // Use the side-by-side view for a single run only while a question hides some of its nodes.
         // Once the question is answered, the normal view returns and reveals them.
-        let is_told = |beside: &Beside| beside.others.is_empty() && !self.asks();
-        self.beside.as_ref().filter(|beside| self.away.is_none() && !is_told(beside))
+        let is_revealed = |beside: &Beside| beside.others.is_empty() && !self.asks();
+        self.beside.as_ref().filter(|beside| self.saved_run.is_none() && !is_revealed(beside))
     }
 
     /// Returns whether a question about the run is unanswered, or will be asked once the runs stop.
     /// Meanwhile the screen omits the oracles' verdicts, which could reveal the answer.
     pub fn asks(&self) -> bool {
-        let is_open = !matches!(self.stage, Stage::Ending | Stage::Closed | Stage::Missed);
-        let is_open = is_open && !self.is_over() && self.away.is_none();
-        is_open && (self.beat().asked().is_some() || matches!(self.beat(), LessonStep::Label(_)))
+        let is_open =
+            !matches!(self.stage, StepState::Ending | StepState::Closed | StepState::Missed);
+        let is_open = is_open && !self.is_over() && self.saved_run.is_none();
+        is_open
+            && (self.current_step().asked().is_some()
+                || matches!(self.current_step(), LessonStep::Label(_)))
     }
 
     /// Returns whether the current step asks the learner to predict what will happen next.
     pub(crate) fn asks_prediction(&self) -> bool {
-        matches!(self.beat(), LessonStep::Predict(_))
+        matches!(self.current_step(), LessonStep::Predict(_))
     }
 
     /// Returns whether the names of the compared runs must be hidden, because they would reveal the
@@ -127,14 +130,14 @@ impl Tutor {
     }
 
     /// Returns whether side-by-side runs are still advancing towards their stop time.
-    pub(crate) fn plays(&self) -> bool {
-        self.beside.as_ref().is_some_and(|beside| !beside.stands)
+    pub(crate) fn is_comparison_running(&self) -> bool {
+        self.beside.as_ref().is_some_and(|beside| !beside.has_stopped)
     }
 
     /// Starts the runs of a comparison step. Each is first simulated ahead to find where the runs
     /// diverge and where they must stop.
     pub(crate) fn compare(&mut self, session: &mut Session) {
-        let LessonStep::Compare(compare) = self.beat() else {
+        let LessonStep::Compare(compare) = self.current_step() else {
             return self.show_earlier_runs(session);
         };
         let (compare, since) = (compare.clone(), session.clock());
@@ -158,7 +161,7 @@ impl Tutor {
             })
             .collect();
         let stop = self.stop(&compare, since, (&ahead, &begun), &shared, &hidden);
-        self.name_runs(&compare, &ahead, &shared);
+        self.record_divergences(&compare, &ahead, &shared);
         let begun = begun.into_iter().map(|record| (record, since));
         let ahead = runs.iter_mut().zip(ahead).zip(begun);
         for (run, ((session, ahead), since)) in compare.runs.iter().zip(ahead) {
@@ -172,7 +175,8 @@ impl Tutor {
                     stood
                 },
             );
-            let aside = Aside { stood, session: ahead, since, marks: self.here.clone() };
+            let aside =
+                Aside { stood, session: ahead, since, marks: self.current_run_marks.clone() };
             self.side_runs.insert(run.name.clone(), aside);
         }
         *session = runs.remove(0);
@@ -184,15 +188,15 @@ impl Tutor {
             hidden,
             since,
             stop: stop.unwrap_or(end),
-            same: shared.iter().map(|shared| shared.events).min().unwrap_or_default(),
-            until_parting: compare.until == Predicate::Parts,
-            stands: false,
+            shared_events: shared.iter().map(|shared| shared.events).min().unwrap_or_default(),
+            stops_at_divergence: compare.until == Predicate::Parts,
+            has_stopped: false,
             is_missed: stop.is_none(),
         });
     }
 
     fn hidden(&self, session: &Session, who: Option<&Who>) -> Vec<Address> {
-        let look = self.look(session);
+        let look = self.predicate_context(session);
         let nodes = session.scene().nodes.into_iter().map(|node| node.address);
         nodes.filter(|node| who.is_some_and(|who| look.is(who, Some(*node)))).collect()
     }
@@ -201,8 +205,8 @@ impl Tutor {
     /// final state of the runs that were just compared. A question that hides nodes gets a single
     /// run with those nodes hidden.
     fn show_earlier_runs(&mut self, session: &Session) {
-        let compared = self.lesson.recalls(self.at).map(|at| &self.lesson.beats[at]);
-        let hidden = self.beat().scene().and_then(|scene| scene.hide.as_ref());
+        let compared = self.lesson.explained_comparison(self.at).map(|at| &self.lesson.beats[at]);
+        let hidden = self.current_step().scene().and_then(|scene| scene.hide.as_ref());
         let (names, others, hidden) = match (compared, hidden) {
             (Some(LessonStep::Compare(compare)), _) => {
                 let stood = |run: &Run| self.side_runs.get(&run.name).map(|run| run.stood.clone());
@@ -218,16 +222,16 @@ impl Tutor {
             _ => return,
         };
         let (since, stop) = (session.clock(), session.clock());
-        let (same, until_parting, stands, is_missed) = (0, false, true, false);
+        let (shared_events, stops_at_divergence, has_stopped, is_missed) = (0, false, true, false);
         self.beside = Some(Beside {
             names,
             others,
             hidden,
             since,
             stop,
-            same,
-            until_parting,
-            stands,
+            shared_events,
+            stops_at_divergence,
+            has_stopped,
             is_missed,
         });
     }
@@ -246,10 +250,11 @@ impl Tutor {
             // Stop before the first event that differs between the runs, because showing it could
             // give away the answer.
             Predicate::Parts => {
-                let parts = first(shared)?.at;
+                let parts = earliest_divergence(shared)?.at;
                 // A hidden node that restarts or resumes already makes the runs differ, even before
                 // it sends anything, so stop before that too.
-                let wakes = runs.iter().filter_map(|run| wakes(run, hidden, since)).min();
+                let wakes =
+                    runs.iter().filter_map(|run| first_resume_time(run, hidden, since)).min();
                 let until = wakes.unwrap_or(parts).min(parts);
                 let mut before = runs[0].newest_records().filter(|record| record.at < until);
                 before.find(|record| is_lived(record, hidden)).map(|record| record.at)
@@ -257,7 +262,7 @@ impl Tutor {
             Predicate::Passed(span) => Some(since + *span),
             until => {
                 let found = runs.iter().zip(begun).filter_map(|(run, from)| {
-                    let look = Look::new(run).with(&self.here).beside(&self.side_runs);
+                    let look = Look::new(run).with(&self.current_run_marks).beside(&self.side_runs);
                     until.holds(&look.since(*from, since))
                 });
                 found.map(|found| found.at).min()
@@ -268,7 +273,7 @@ impl Tutor {
     /// Records where the runs diverge as named events, for use in later lesson steps. The earliest
     /// divergence is stored under the names of the `Compare` step and of its first run. Each other
     /// run's name refers to where it diverges from the first run.
-    fn name_runs(&mut self, compare: &Compare, runs: &[Session], shared: &[Shared]) {
+    fn record_divergences(&mut self, compare: &Compare, runs: &[Session], shared: &[Shared]) {
         let until = runs.iter().map(Session::clock).min().unwrap_or_default();
         let told = |shared: &Shared| {
             let parting = shared.parting;
@@ -300,10 +305,10 @@ impl Tutor {
             arrived &= comparison.follow(session, moves_max);
         }
         if arrived && session.clock() >= beside.stop {
-            beside.stands = true;
+            beside.has_stopped = true;
             let is_missed = beside.is_missed;
-            if is_missed || self.beat().asked().is_none() {
-                self.stage = if is_missed { Stage::Missed } else { Stage::Closed };
+            if is_missed || self.current_step().asked().is_none() {
+                self.stage = if is_missed { StepState::Missed } else { StepState::Closed };
             }
         }
         arrived
@@ -311,7 +316,7 @@ impl Tutor {
 }
 
 /// Returns the first time after `since` at which one of `nodes` resumes or restarts.
-fn wakes(run: &Session, nodes: &[Address], since: Instant) -> Option<Instant> {
+fn first_resume_time(run: &Session, nodes: &[Address], since: Instant) -> Option<Instant> {
     let wakes = |record: &&Record| {
         record.what == EventKind::Life(ProcessState::Up)
             && record.who.is_some_and(|who| nodes.contains(&who))
@@ -321,6 +326,6 @@ fn wakes(run: &Session, nodes: &[Address], since: Instant) -> Option<Instant> {
 }
 
 /// Returns the earliest point at which any compared run diverges from the first run.
-fn first(shared: &[Shared]) -> Option<Divergence> {
+fn earliest_divergence(shared: &[Shared]) -> Option<Divergence> {
     shared.iter().filter_map(|shared| shared.parting).min_by_key(|parting| parting.at)
 }

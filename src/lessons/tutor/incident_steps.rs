@@ -1,12 +1,14 @@
 //! Runs the lesson steps about a real-world incident: classifying the events of its failure
 //! cascade, and choosing changes that would have mitigated it.
 
-use super::page_writer::Writer;
-use super::{Stage, Tutor};
+use super::page_writer::PageWriter;
+use super::{StepState, Tutor};
 use crate::lab::incidents::{Day, Incident};
 use crate::lab::session::service_meter::PERIOD;
 use crate::lab::{Session, incidents};
-use crate::lessons::format::incident_steps::{CLASSES, Choose, Classify, classes, right_answer};
+use crate::lessons::format::incident_steps::{
+    CLASS_COUNT, Choose, Classify, classes, right_answer,
+};
 use crate::lessons::format::{LessonStep, Tag};
 use crate::lessons::page::{Block, Input, Reply};
 use crate::lessons::progress::Answer;
@@ -32,7 +34,7 @@ impl Tutor {
     pub(crate) fn visibility(&self, id: &str) -> Visibility {
         let asks =
             |step: &LessonStep| matches!(step, LessonStep::Classify(asked) if asked.step == id);
-        match self.lesson.beats.iter().position(asks).filter(|_| self.away.is_none()) {
+        match self.lesson.beats.iter().position(asks).filter(|_| self.saved_run.is_none()) {
             Some(at) if at > self.at => Visibility::Hidden,
             Some(at) if at == self.at && !self.is_closed() => Visibility::Unlabelled,
             _ => Visibility::Shown,
@@ -42,37 +44,37 @@ impl Tutor {
     /// For a `Classify` step, advances the run until the incident event that the learner must
     /// classify occurs. Returns `false` if it never does.
     pub(super) fn reach_step(&self, session: &mut Session) -> bool {
-        let LessonStep::Classify(asked) = self.beat() else { return true };
+        let LessonStep::Classify(asked) = self.current_step() else { return true };
         let incident = self.incident();
-        let day = if incident.is_real_day(session) {
-            incident.real_day()
+        let day = if incident.is_actual_run(session) {
+            incident.actual_run()
         } else {
             incidents::Rerun::new(incident, session.scenario().clone(), session.seed()).finish()
         };
-        let appears = incident.step_index(&asked.step).and_then(|step| day.appeared(step));
+        let appears = incident.step_index(&asked.step).and_then(|step| day.occurred_at(step));
         appears.is_some_and(|at| session.advance_to(Instant(at as u64 * PERIOD.0), u64::MAX))
     }
 
     /// Handles input for the lesson steps about an incident (`Classify` and `Choose`). Returns
     /// `None` if the input is not specific to them.
-    pub(super) fn exam_input(
+    pub(super) fn incident_input(
         &mut self,
         session: &mut Session,
         input: &Input,
     ) -> Option<Result<(), &'static str>> {
         let option = |digit: &u8, count| usize::from(*digit).checked_sub(1).filter(|k| *k < count);
-        match (self.beat().clone(), self.stage, input) {
-            (LessonStep::Classify(_), Stage::Open, Input::Digit(digit)) => {
-                self.stage = Stage::Chosen(option(digit, CLASSES)?);
+        match (self.current_step().clone(), self.stage, input) {
+            (LessonStep::Classify(_), StepState::Open, Input::Digit(digit)) => {
+                self.stage = StepState::Chosen(option(digit, CLASS_COUNT)?);
             }
-            (LessonStep::Classify(asked), Stage::Chosen(class), Input::Digit(digit)) => {
+            (LessonStep::Classify(asked), StepState::Chosen(class), Input::Digit(digit)) => {
                 let role = option(digit, Tag::ALL.len())?;
                 let right = right_answer(self.incident(), &asked.step) == Some((class, role));
                 let choice = Some(class * Tag::ALL.len() + role);
                 self.answer(asked.name, Answer { choice, right, ..Answer::default() });
-                self.stage = Stage::Closed;
+                self.stage = StepState::Closed;
             }
-            (LessonStep::Choose(task), Stage::Open, Input::Digit(digit)) => {
+            (LessonStep::Choose(task), StepState::Open, Input::Digit(digit)) => {
                 let offer = option(digit, task.offers.len())?;
                 if self.tried.remove(&offer).is_none() {
                     if self.tried.len() == task.budget {
@@ -81,19 +83,19 @@ impl Tutor {
                     self.tried.insert(offer, None);
                 }
             }
-            (LessonStep::Choose(_), Stage::Open, Input::Next) if self.tried.is_empty() => {
+            (LessonStep::Choose(_), StepState::Open, Input::Next) if self.tried.is_empty() => {
                 return Some(Err("first choose a change by its number"));
             }
-            (LessonStep::Choose(task), Stage::Open, Input::Next) => {
+            (LessonStep::Choose(task), StepState::Open, Input::Next) => {
                 return Some(self.rerun(&task, session));
             }
-            (LessonStep::Choose(task), Stage::Open, Input::Skip) => {
+            (LessonStep::Choose(task), StepState::Open, Input::Skip) => {
                 let offers = task.offers.iter().enumerate();
                 let solution = offers.filter(|(_, name)| task.solution.contains(name));
                 self.tried = solution.map(|(offer, _)| (offer, None)).collect();
                 return Some(self.rerun(&task, session));
             }
-            (LessonStep::Choose(task), Stage::Open, Input::Hint)
+            (LessonStep::Choose(task), StepState::Open, Input::Hint)
                 if self.hints < task.hints.len() =>
             {
                 self.hints += 1;
@@ -109,33 +111,34 @@ impl Tutor {
         let incident = self.incident();
         let names: Vec<String> = self.tried.keys().map(|k| task.offers[*k].clone()).collect();
         let chosen = incident.what_ifs_named(&names, &[]).unwrap_or_default();
-        let scenario = incident.with(&chosen).map_err(|_| "these changes cannot be combined")?;
+        let scenario =
+            incident.scenario_with(&chosen).map_err(|_| "these changes cannot be combined")?;
         *session = Session::new(scenario, self.lesson.seed);
         session.advance_to(incident.end(), u64::MAX);
-        let is_met = unmet(task, &Day::of(incident, session)).is_empty();
-        self.stage = if is_met { Stage::Closed } else { Stage::Missed };
+        let is_met = unmet(task, &Day::from_session(incident, session)).is_empty();
+        self.stage = if is_met { StepState::Closed } else { StepState::Missed };
         Ok(())
     }
 
     /// Lists the actions available to the learner in a lesson step about an incident, each as its
     /// input, key and label.
-    pub(super) fn exam_offers(&self) -> Vec<(Input, String, &'static str)> {
+    pub(super) fn incident_actions(&self) -> Vec<(Input, String, &'static str)> {
         let digits = |count: usize, does| (Input::Digit(count as u8), format!("1-{count}"), does);
         let key = |input, key: &str, does| (input, key.to_owned(), does);
-        match (self.beat(), self.stage) {
-            (LessonStep::Classify(_), Stage::Open) => {
-                vec![digits(CLASSES, "class"), key(Input::Skip, "x", "show the answer")]
+        match (self.current_step(), self.stage) {
+            (LessonStep::Classify(_), StepState::Open) => {
+                vec![digits(CLASS_COUNT, "class"), key(Input::Skip, "x", "show the answer")]
             }
-            (LessonStep::Classify(_), Stage::Chosen(_)) => {
+            (LessonStep::Classify(_), StepState::Chosen(_)) => {
                 vec![digits(Tag::ALL.len(), "role"), key(Input::Back, "backspace", "another class")]
             }
-            (LessonStep::Choose(task), Stage::Open) => {
+            (LessonStep::Choose(task), StepState::Open) => {
                 let hint = (self.hints < task.hints.len()).then(|| key(Input::Hint, "i", "hint"));
                 let rerun = (!self.tried.is_empty()).then(|| key(Input::Next, "enter", "rerun"));
                 let offers = rerun.into_iter().chain([digits(task.offers.len(), "choose")]);
                 offers.chain(hint).chain([key(Input::Skip, "x", "show how")]).collect()
             }
-            (LessonStep::Choose(_), Stage::Missed) => {
+            (LessonStep::Choose(_), StepState::Missed) => {
                 vec![key(Input::Next, "enter", "continue"), key(Input::Restart, "r", "try again")]
             }
             _ => Vec::new(),
@@ -144,12 +147,12 @@ impl Tutor {
 
     /// Returns the inputs that answer the current `Classify` step, correctly if `is_right`. Any
     /// other kind of step is skipped.
-    pub(crate) fn exam_answer(&self, is_right: bool) -> Vec<Input> {
+    pub(crate) fn incident_answer(&self, is_right: bool) -> Vec<Input> {
         let digit = |index: usize| Input::Digit(index as u8 + 1);
-        match self.beat() {
+        match self.current_step() {
             LessonStep::Classify(asked) => {
                 let (class, role) = right_answer(self.incident(), &asked.step).unwrap_or_default();
-                vec![digit(if is_right { class } else { (class + 1) % CLASSES }), digit(role)]
+                vec![digit(if is_right { class } else { (class + 1) % CLASS_COUNT }), digit(role)]
             }
             _ => vec![Input::Skip],
         }
@@ -167,7 +170,7 @@ fn unmet(task: &Choose, day: &Day) -> Vec<String> {
     missed.collect()
 }
 
-impl Writer<'_> {
+impl PageWriter<'_> {
     pub(crate) fn classify(&mut self, asked: &Classify) {
         let (tutor, incident) = (self.tutor, self.tutor.incident());
         let Some(step) = incident.step_index(&asked.step).map(|step| incident.step(step)) else {
@@ -177,16 +180,16 @@ impl Writer<'_> {
         let options =
             |titles: Vec<&str>| Block::Options(titles.into_iter().map(str::to_owned).collect());
         match tutor.stage {
-            Stage::Missed => {
+            StepState::Missed => {
                 self.missing.push(asked.step.clone());
-                self.words("This step did not happen in this run.");
+                self.paragraph("This step did not happen in this run.");
             }
-            Stage::Open => {
-                self.words(&asked.text);
+            StepState::Open => {
+                self.paragraph(&asked.text);
                 self.blocks.push(options(classes.iter().map(|class| class.title()).collect()));
             }
-            Stage::Chosen(class) => {
-                self.words(&asked.text);
+            StepState::Chosen(class) => {
+                self.paragraph(&asked.text);
                 let question = format!("You chose {}. What is its role?", classes[class].title());
                 self.blocks
                     .extend([Block::Question(question), options(Tag::ALL.map(Tag::word).into())]);
@@ -215,8 +218,8 @@ impl Writer<'_> {
 
     pub(crate) fn choose(&mut self, task: &Choose) {
         let (tutor, incident) = (self.tutor, self.tutor.incident());
-        if tutor.stage != Stage::Open {
-            let unmet = unmet(task, &Day::of(incident, self.session));
+        if tutor.stage != StepState::Open {
+            let unmet = unmet(task, &Day::from_session(incident, self.session));
             let (to, text) = if unmet.is_empty() {
                 (Reply::Right, "These changes meet the goal.".to_owned())
             } else {

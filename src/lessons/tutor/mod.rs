@@ -34,7 +34,7 @@ pub const CONFIDENCE_MAX: u8 = 3;
 
 /// The state of the current lesson step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Stage {
+pub(super) enum StepState {
     /// The lesson step is waiting for the learner's input or for an event in the run.
     Open,
     /// The learner selected the answer option with this index, and must now say how confident they
@@ -55,12 +55,12 @@ pub(super) enum Stage {
 pub struct Tutor {
     pub(super) lesson: Lesson,
     pub(super) at: usize,
-    pub(super) stage: Stage,
+    pub(super) stage: StepState,
     /// The events that lesson steps have recorded by name, across all of the lesson's runs.
     pub(super) marks: Marks,
     /// The subset of `marks` (events that lesson steps have recorded by name) that occurred in the
     /// current run.
-    pub(super) here: Marks,
+    pub(super) current_run_marks: Marks,
     /// Snapshot of the run at the start of the lesson.
     pub(super) beginning: Session,
     /// Snapshots of the run at the start of each lesson step, up to and including the current step.
@@ -74,7 +74,7 @@ pub struct Tutor {
     pub(super) beside: Option<Beside>,
     /// The answers given in this attempt, by step name.
     pub(super) given: BTreeMap<String, Answer>,
-    pub(super) kept: LessonProgress,
+    pub(super) saved_progress: LessonProgress,
     pub(super) hints: usize,
     /// The experiments that the learner has run in this lesson step, by index, with their results.
     /// A `Choose` step instead uses the keys as the indices of the what-if changes that are
@@ -88,13 +88,13 @@ pub struct Tutor {
     pub(super) simulates_ahead: bool,
     /// Simulated time at which the current lesson step will complete if the learner does nothing
     /// more.
-    pub(super) due: Option<Instant>,
+    pub(super) completes_at: Option<Instant>,
     /// The lesson's run, saved while the learner experiments freely outside the lesson. `None` at
     /// all other times.
-    pub(super) away: Option<Session>,
+    pub(super) saved_run: Option<Session>,
     /// When a single question is being reviewed, the index of the lesson step that gives its
     /// feedback and ends the review. Otherwise `None`.
-    pub(super) last: Option<usize>,
+    pub(super) review_end: Option<usize>,
     pub(super) over: bool,
 }
 
@@ -113,23 +113,23 @@ impl Tutor {
         }
         let mut tutor = Tutor {
             at: 0,
-            stage: Stage::Open,
+            stage: StepState::Open,
             marks: Marks::new(),
-            here: Marks::new(),
+            current_run_marks: Marks::new(),
             beginning: session.clone(),
             starts: Vec::new(),
             steps: Vec::new(),
             side_runs: BTreeMap::new(),
             beside: None,
             given: BTreeMap::new(),
-            kept: LessonProgress { lesson: resume::hash(&lesson), ..kept },
+            saved_progress: LessonProgress { lesson: resume::hash(&lesson), ..kept },
             hints: 0,
             tried: BTreeMap::new(),
             acted: false,
             simulates_ahead: true,
-            due: None,
-            away: None,
-            last: None,
+            completes_at: None,
+            saved_run: None,
+            review_end: None,
             over: false,
             lesson,
         };
@@ -154,12 +154,12 @@ impl Tutor {
     /// Returns whether the current lesson step has ended, either normally or because the event that
     /// it expected did not occur.
     pub fn is_closed(&self) -> bool {
-        matches!(self.stage, Stage::Closed | Stage::Missed)
+        matches!(self.stage, StepState::Closed | StepState::Missed)
     }
 
     /// Returns whether the event that the current lesson step expected failed to occur.
     pub fn is_missed(&self) -> bool {
-        self.stage == Stage::Missed
+        self.stage == StepState::Missed
     }
 
     /// Returns the events that lesson steps have recorded so far, keyed by name.
@@ -167,7 +167,7 @@ impl Tutor {
         &self.marks
     }
 
-    pub(crate) fn beat(&self) -> &LessonStep {
+    pub(crate) fn current_step(&self) -> &LessonStep {
         &self.lesson.beats[self.at]
     }
 
@@ -178,26 +178,26 @@ impl Tutor {
 
     /// Returns a context for evaluating predicates over the whole of `session`, in which they can
     /// refer to named events and other runs.
-    pub(super) fn look<'a>(&'a self, session: &'a Session) -> Look<'a> {
-        Look::new(session).with(&self.here).beside(&self.side_runs)
+    pub(super) fn predicate_context<'a>(&'a self, session: &'a Session) -> Look<'a> {
+        Look::new(session).with(&self.current_run_marks).beside(&self.side_runs)
     }
 
     /// Records the event `found` under `name`, so that later predicates and placeholders can refer
     /// to it.
-    pub(super) fn mark(&mut self, name: String, found: Match) {
-        self.here.insert(name.clone(), found.clone());
+    pub(super) fn record_event(&mut self, name: String, found: Match) {
+        self.current_run_marks.insert(name.clone(), found.clone());
         self.marks.insert(name, found);
     }
 
     /// Starts the lesson step at index `at`, from the simulation state that the lesson specifies
     /// for it.
     pub(super) fn enter(&mut self, session: &mut Session, at: usize) {
-        let begins = self.begins(at);
-        self.arrive(session, at, begins);
+        let begins = self.initial_run(at);
+        self.enter_with_run(session, at, begins);
     }
 
     /// Starts the lesson step at index `at`, from the simulation state `begins`.
-    pub(super) fn arrive(&mut self, session: &mut Session, at: usize, begins: Session) {
+    pub(super) fn enter_with_run(&mut self, session: &mut Session, at: usize, begins: Session) {
         *session = begins.clone();
         self.at = at;
         (self.hints, self.acted, self.beside) = (0, false, None);
@@ -205,30 +205,30 @@ impl Tutor {
         self.starts.truncate(at);
         self.starts.push(begins);
         self.steps.truncate(at);
-        self.kept.reached = self.kept.reached.max(at);
-        self.here = self.marks_here(at);
+        self.saved_progress.reached = self.saved_progress.reached.max(at);
+        self.current_run_marks = self.marks_here(at);
         self.compare(session);
-        let found: Vec<(String, Option<Match>)> = match self.beat() {
+        let found: Vec<(String, Option<Match>)> = match self.current_step() {
             LessonStep::Label(label) => {
-                vec![(label.name.clone(), label.event.counted(&self.look(session)))]
+                vec![(label.name.clone(), label.event.counted(&self.predicate_context(session)))]
             }
             LessonStep::Explain(explain) => {
                 let events = explain.events.iter();
-                let found = |is: &Predicate| is.counted(&self.look(session));
+                let found = |is: &Predicate| is.counted(&self.predicate_context(session));
                 events.map(|event| (event.name.clone(), found(&event.is))).collect()
             }
             _ => Vec::new(),
         };
         let missing = found.iter().any(|(_, found)| found.is_none()) || !self.reach_step(session);
         for (name, found) in found {
-            found.into_iter().for_each(|found| self.mark(name.clone(), found));
+            found.into_iter().for_each(|found| self.record_event(name.clone(), found));
         }
-        self.stage = match self.beat() {
-            LessonStep::Say(_) | LessonStep::Explain(_) | LessonStep::End(_) => Stage::Closed,
-            LessonStep::Label(_) | LessonStep::Classify(_) if missing => Stage::Missed,
-            _ => Stage::Open,
+        self.stage = match self.current_step() {
+            LessonStep::Say(_) | LessonStep::Explain(_) | LessonStep::End(_) => StepState::Closed,
+            LessonStep::Label(_) | LessonStep::Classify(_) if missing => StepState::Missed,
+            _ => StepState::Open,
         };
-        if matches!(self.beat(), LessonStep::End(_)) {
+        if matches!(self.current_step(), LessonStep::End(_)) {
             self.finish();
         }
         self.simulate_ahead(session);
@@ -240,13 +240,13 @@ impl Tutor {
     /// Returns a message for the learner if the input is not valid in the current state.
     pub fn step(&mut self, session: &mut Session, input: Input) -> Result<(), &'static str> {
         if input == Input::FreePlay {
-            self.play_or_return(session);
+            self.toggle_free_play(session);
             return Ok(());
         }
-        if self.away.is_some() {
+        if self.saved_run.is_some() {
             return Err("this is free play; F goes back to the lesson");
         }
-        if let Some(result) = self.exam_input(session, &input) {
+        if let Some(result) = self.incident_input(session, &input) {
             return result;
         }
         match input {
@@ -256,8 +256,8 @@ impl Tutor {
             Input::Hint => self.hint(),
             Input::Probe(place) => self.probe(session, place),
             Input::Reason(text) => self.reason(session, &text),
-            Input::Back if matches!(self.stage, Stage::Chosen(_)) => {
-                self.stage = Stage::Open;
+            Input::Back if matches!(self.stage, StepState::Chosen(_)) => {
+                self.stage = StepState::Open;
                 Ok(())
             }
             Input::Back if self.at == 0 => Err("this is the first step"),
@@ -270,17 +270,17 @@ impl Tutor {
 
     fn digit(&mut self, session: &mut Session, digit: u8) -> Result<(), &'static str> {
         let place = usize::from(digit.wrapping_sub(1));
-        if self.plays() {
+        if self.is_comparison_running() {
             return Err("let this step finish first");
         }
-        match (self.beat().asked(), self.stage) {
-            (Some(asked), Stage::Open) => {
+        match (self.current_step().asked(), self.stage) {
+            (Some(asked), StepState::Open) => {
                 if place >= asked.options.len() {
                     return Err("there is no such answer");
                 }
-                self.stage = Stage::Chosen(place);
+                self.stage = StepState::Chosen(place);
             }
-            (Some(asked), Stage::Chosen(choice)) => {
+            (Some(asked), StepState::Chosen(choice)) => {
                 if !(1..=CONFIDENCE_MAX).contains(&digit) {
                     return Err("how sure: 1 a guess, 2 fairly sure, 3 certain");
                 }
@@ -296,15 +296,15 @@ impl Tutor {
                 self.answer(name, answer);
                 self.close_question(session, reason);
             }
-            (None, Stage::Open) => {
-                let LessonStep::Label(label) = self.beat() else {
+            (None, StepState::Open) => {
+                let LessonStep::Label(label) = self.current_step() else {
                     return Err("there is nothing to choose here");
                 };
                 let tag = Tag::ALL.get(place).copied().ok_or("1 fault, 2 error, 3 failure")?;
                 let right = tag == label.answer;
                 let answer = Answer { choice: Some(place), right, ..Answer::default() };
                 self.answer(label.name.clone(), answer);
-                self.stage = Stage::Closed;
+                self.stage = StepState::Closed;
             }
             _ => return Err("there is nothing to choose here"),
         }
@@ -313,7 +313,7 @@ impl Tutor {
 
     pub(super) fn answer(&mut self, name: String, answer: Answer) {
         self.given.insert(name.clone(), answer.clone());
-        self.kept.answers.entry(name).or_insert(answer);
+        self.saved_progress.answers.entry(name).or_insert(answer);
     }
 
     /// Moves on after a question has been answered. After a prediction, the next step starts at
@@ -324,24 +324,25 @@ impl Tutor {
             session.clone_from(self.start());
         }
         if asks_reason {
-            self.stage = Stage::Reason;
-        } else if matches!(self.beat(), LessonStep::Predict(_))
+            self.stage = StepState::Reason;
+        } else if matches!(self.current_step(), LessonStep::Predict(_))
             && self.at + 1 < self.lesson.beats.len()
         {
             self.finish_step(session);
         } else {
-            self.stage = if self.ends().is_some() { Stage::Ending } else { Stage::Closed };
+            self.stage =
+                if self.outcome_time().is_some() { StepState::Ending } else { StepState::Closed };
         }
     }
 
     fn reason(&mut self, session: &mut Session, text: &str) -> Result<(), &'static str> {
-        if self.stage != Stage::Reason {
+        if self.stage != StepState::Reason {
             return Err("this step doesn't ask for a reason");
         }
         let plain = text.chars().filter(|c| !c.is_control()).take(REASON_CHARS_MAX);
         let reason = Some(plain.collect::<String>().trim().to_owned()).filter(|r| !r.is_empty());
-        let name = self.beat().name().to_owned();
-        for answers in [&mut self.given, &mut self.kept.answers] {
+        let name = self.current_step().name().to_owned();
+        for answers in [&mut self.given, &mut self.saved_progress.answers] {
             if let Some(answer) = answers.get_mut(&name)
                 && answer.reason.is_none()
             {
@@ -355,22 +356,22 @@ impl Tutor {
     fn next(&mut self, session: &mut Session) -> Result<(), &'static str> {
         match self.stage {
             _ if self.over => Err("this is the end of the lesson"),
-            Stage::Closed | Stage::Missed => {
+            StepState::Closed | StepState::Missed => {
                 self.finish_step(session);
                 Ok(())
             }
-            Stage::Reason => self.reason(session, ""),
+            StepState::Reason => self.reason(session, ""),
             _ => Err(self.first()),
         }
     }
 
     /// Returns a message that tells the learner what to do before continuing.
     pub fn first(&self) -> &'static str {
-        match (self.beat(), self.stage) {
+        match (self.current_step(), self.stage) {
             (LessonStep::Classify(_), _) => {
                 "first press the number of a class, then that of a role"
             }
-            (_, Stage::Chosen(_)) => "first say how sure you are: press 1, 2 or 3",
+            (_, StepState::Chosen(_)) => "first say how sure you are: press 1, 2 or 3",
             (LessonStep::Do(_), _) if self.acted => {
                 "wait for it to happen, or press x to skip ahead"
             }
@@ -386,7 +387,7 @@ impl Tutor {
             session.seek(Seek::End);
         }
         self.leave(session);
-        if let Some(last) = self.last.filter(|last| self.at < *last) {
+        if let Some(last) = self.review_end.filter(|last| self.at < *last) {
             self.enter(session, self.at + 1);
             self.fast_forward(session, last);
         } else if self.at + 1 < self.lesson.beats.len() {
@@ -399,25 +400,25 @@ impl Tutor {
     fn finish(&mut self) {
         if !self.over {
             self.over = true;
-            self.kept.finished += 1;
-            self.kept.reached = self.lesson.beats.len();
+            self.saved_progress.finished += 1;
+            self.saved_progress.reached = self.lesson.beats.len();
         }
     }
 
     fn skip(&mut self, session: &mut Session) -> Result<(), &'static str> {
-        match (self.beat(), self.stage) {
-            (_, Stage::Closed | Stage::Missed) => return Err("there is nothing to skip"),
+        match (self.current_step(), self.stage) {
+            (_, StepState::Closed | StepState::Missed) => return Err("there is nothing to skip"),
             (LessonStep::Do(_), _) => return self.show(session, 0),
             (LessonStep::Watch(watch), _) => {
                 let end = self.start().clock() + watch.limit;
                 self.advance(session, end, u64::MAX);
             }
-            (_, stage) if stage == Stage::Ending || self.plays() => {
+            (_, stage) if stage == StepState::Ending || self.is_comparison_running() => {
                 self.advance(session, Instant(u64::MAX), u64::MAX);
             }
             _ => {
                 // A skipped question is recorded as an empty answer.
-                self.answer(self.beat().name().to_owned(), Answer::default());
+                self.answer(self.current_step().name().to_owned(), Answer::default());
                 self.close_question(session, false);
             }
         }
@@ -425,7 +426,7 @@ impl Tutor {
     }
 
     fn hint(&mut self) -> Result<(), &'static str> {
-        match self.beat() {
+        match self.current_step() {
             LessonStep::Do(task) if self.hints < task.hints.len() => {
                 self.hints += 1;
                 Ok(())
@@ -435,14 +436,14 @@ impl Tutor {
         }
     }
 
-    fn play_or_return(&mut self, session: &mut Session) {
-        if let Some(run) = self.away.take() {
+    fn toggle_free_play(&mut self, session: &mut Session) {
+        if let Some(run) = self.saved_run.take() {
             *session = run;
         } else {
             if session.in_past() {
                 session.seek(Seek::End);
             }
-            self.away = Some(session.clone());
+            self.saved_run = Some(session.clone());
         }
     }
 }

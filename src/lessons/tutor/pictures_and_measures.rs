@@ -114,9 +114,12 @@ fn queue(session: &Session, look: &Look<'_>, who: &Who) -> Reading {
 impl Tutor {
     /// Returns the current step's diagram and metrics. An `Explain` step that follows a `Compare`
     /// step inherits them from it, unless it sets its own.
-    fn figure(&self) -> (Picture, &[Measure]) {
-        let (picture, measures) = self.beat().figure();
-        let compared = self.lesson.recalls(self.at).map(|at| self.lesson.beats[at].figure());
+    fn picture_and_measures(&self) -> (Picture, &[Measure]) {
+        let (picture, measures) = self.current_step().picture_and_measures();
+        let compared = self
+            .lesson
+            .explained_comparison(self.at)
+            .map(|at| self.lesson.beats[at].picture_and_measures());
         let (inherited, inherited_measures) = compared.unwrap_or_default();
         let picture = picture.or(inherited).or(self.lesson.picture).unwrap_or_default();
         (picture, if measures.is_empty() { inherited_measures } else { measures })
@@ -124,29 +127,33 @@ impl Tutor {
 
     /// Returns the diagram to show during the current lesson step.
     pub(crate) fn picture(&self) -> Picture {
-        if self.over && !matches!(self.beat(), LessonStep::End(_)) {
+        if self.over && !matches!(self.current_step(), LessonStep::End(_)) {
             Picture::Off
         } else {
-            self.figure().0
+            self.picture_and_measures().0
         }
     }
 
     /// Returns the index of the `Compare` step whose runs are on screen, if any.
     fn comparison(&self) -> Option<usize> {
-        let own = matches!(self.beat(), LessonStep::Compare(_)).then_some(self.at);
-        own.or_else(|| self.lesson.recalls(self.at))
+        let own = matches!(self.current_step(), LessonStep::Compare(_)).then_some(self.at);
+        own.or_else(|| self.lesson.explained_comparison(self.at))
     }
 
     /// Returns the start of the period that the current step's diagram and metrics cover.
     pub(crate) fn period_start(&self) -> Instant {
-        let named = self.figure().1.iter().find_map(|measure| self.here.get(start_event(measure)?));
+        let named = self
+            .picture_and_measures()
+            .1
+            .iter()
+            .find_map(|measure| self.current_run_marks.get(start_event(measure)?));
         let compared = self.comparison().map(|at| self.starts[at].clock());
         named.map(|event| event.at).or(compared).unwrap_or(Instant::ZERO)
     }
 
     /// Computes the current step's metrics for one of its runs.
     pub(crate) fn readings(&self, session: &Session) -> Vec<Reading> {
-        let measures = self.figure().1;
+        let measures = self.picture_and_measures().1;
         if measures.is_empty() {
             return Vec::new();
         }
@@ -156,7 +163,8 @@ impl Tutor {
         let records = session.newest_records().take_while(|record| record.at >= since);
         let signals = session.signals().filter_map(Signal::raised).filter(|it| it.at >= since);
         let first = records.map(|record| record.id).chain(signals.map(|it| it.event)).min();
-        let look = self.look(session).since(first.unwrap_or(session.next_record()), since);
+        let look =
+            self.predicate_context(session).since(first.unwrap_or(session.next_record()), since);
         measures.iter().map(|measure| read(measure, session, look, since)).collect()
     }
 }

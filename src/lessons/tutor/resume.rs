@@ -2,7 +2,7 @@
 //! different run, the learner's actions are replayed step by step.
 
 use super::run_control::GRACE;
-use super::{Stage, Tutor};
+use super::{StepState, Tutor};
 use crate::lab::Session;
 use crate::lessons::format::{Lesson, LessonStep};
 use crate::lessons::page::Input;
@@ -22,8 +22,8 @@ impl Tutor {
         let stored = kept.lesson;
         let (mut tutor, mut session) = Tutor::begin(lesson, kept);
         let Some(place) = place else { return (tutor, session) };
-        tutor.given.clone_from(&tutor.kept.answers);
-        let is_same = stored == tutor.kept.lesson;
+        tutor.given.clone_from(&tutor.saved_progress.answers);
+        let is_same = stored == tutor.saved_progress.lesson;
         if !is_same && !tutor.has_steps_of(&place) {
             let step = tutor.step_after(&place);
             tutor.fast_forward(&mut session, step);
@@ -31,20 +31,22 @@ impl Tutor {
         }
         let (first, beginning) = (tutor.clone(), session.clone());
         let fits = place.starts.len() <= tutor.lesson.beats.len();
-        if fits && !(is_same && tutor.follow(&mut session, &place)) {
+        if fits && !(is_same && tutor.replay_exactly(&mut session, &place)) {
             (tutor, session) = (first, beginning);
-            tutor.retrace(&mut session, &place);
+            tutor.replay_loosely(&mut session, &place);
         }
         (tutor, session)
     }
 
     /// Lists the indices of the lesson steps for which the saved progress has an answer or a
     /// recorded event.
-    fn known_steps<'a>(&'a self, place: &'a Place) -> impl Iterator<Item = usize> + 'a {
+    fn saved_step_indices<'a>(&'a self, place: &'a Place) -> impl Iterator<Item = usize> + 'a {
         // Once a lesson has been finished, its stored answers may come from an earlier attempt, so
         // they do not show how far this attempt got.
         let is_answered = |step: &LessonStep| {
-            self.kept.finished == 0 && step.is_question() && self.given.contains_key(step.name())
+            self.saved_progress.finished == 0
+                && step.is_question()
+                && self.given.contains_key(step.name())
         };
         let is_known =
             move |step: &LessonStep| place.marks.contains_key(step.name()) || is_answered(step);
@@ -55,7 +57,7 @@ impl Tutor {
     /// in the saved progress.
     fn has_steps_of(&self, place: &Place) -> bool {
         let left = place.starts.len() - 1;
-        let known: Vec<usize> = self.known_steps(place).collect();
+        let known: Vec<usize> = self.saved_step_indices(place).collect();
         let leaves_trace = |at: &usize| {
             let step = &self.lesson.beats[*at];
             matches!(step, LessonStep::Do(_) | LessonStep::Watch(_) | LessonStep::Compare(_))
@@ -69,13 +71,13 @@ impl Tutor {
     /// Returns the index of the lesson step after the last one named in the saved progress. It is
     /// capped so that the lesson never resumes on its final page.
     fn step_after(&self, place: &Place) -> usize {
-        let next = self.known_steps(place).max().map_or(0, |last| last + 1);
+        let next = self.saved_step_indices(place).max().map_or(0, |last| last + 1);
         next.min(self.lesson.beats.len().saturating_sub(2))
     }
 
     /// Replays the saved lesson steps exactly. Returns whether the simulation reached the same
     /// positions as when they were saved.
-    fn follow(&mut self, session: &mut Session, place: &Place) -> bool {
+    fn replay_exactly(&mut self, session: &mut Session, place: &Place) -> bool {
         for (step, began) in place.steps().iter().zip(&place.starts) {
             if self.lesson.uses_side_runs(self.at) {
                 self.advance(session, Instant(u64::MAX), u64::MAX);
@@ -85,12 +87,12 @@ impl Tutor {
                 }
                 step.again(session);
             }
-            let lesson_step = self.beat();
+            let lesson_step = self.current_step();
             let known =
                 lesson_step.events().into_iter().filter_map(|name| place.marks.get_key_value(name));
             let known: Vec<_> = known.map(|(name, kept)| (name.clone(), kept.clone())).collect();
             for (name, kept) in known {
-                self.mark(name, kept.into());
+                self.record_event(name, kept.into());
             }
             self.leave(session);
             self.enter(session, self.at + 1);
@@ -100,9 +102,9 @@ impl Tutor {
 
     /// Plays the lesson from its first step to the resume point, without requiring the run to match
     /// the saved one. Stops early at a task that cannot be completed.
-    fn retrace(&mut self, session: &mut Session, place: &Place) {
+    fn replay_loosely(&mut self, session: &mut Session, place: &Place) {
         for (step, began) in place.steps().iter().zip(&place.starts) {
-            match self.beat() {
+            match self.current_step() {
                 LessonStep::Do(_) => self.replay_task(session, *began, &step.acts),
                 // Fast-forward steps that only play the run, and carry on even if the event that
                 // they wait for does not occur.
@@ -111,7 +113,7 @@ impl Tutor {
                 }
                 _ => {}
             }
-            if matches!(self.beat(), LessonStep::Do(_)) && self.stage != Stage::Closed {
+            if matches!(self.current_step(), LessonStep::Do(_)) && self.stage != StepState::Closed {
                 return;
             }
             self.leave(session);
@@ -127,14 +129,14 @@ impl Tutor {
             // original time.
             let then =
                 self.start().clock() + Span(at.saturating_sub(1).saturating_sub(began.at_us));
-            self.pass(session, then, u64::MAX);
+            self.advance_until_complete(session, then, u64::MAX);
             // Ignore errors: once the task's goal is met, the tutor rejects the remaining commands,
             // which is harmless.
             let _ = self.carry_out(session, command.clone());
         }
         let end = session.clock() + GRACE;
-        self.pass(session, end, u64::MAX);
-        if self.stage != Stage::Closed {
+        self.advance_until_complete(session, end, u64::MAX);
+        if self.stage != StepState::Closed {
             let _ = self.show(session, 0);
         }
     }
@@ -142,30 +144,33 @@ impl Tutor {
     /// Switches to an edited version of the lesson, at the step with the same name. The run is kept
     /// unless the scenario, the step order or the current step has changed.
     pub fn revise(&mut self, session: &mut Session, lesson: Lesson) {
-        let lesson =
-            if lesson.exam { super::shuffle::attempt(lesson, self.kept.finished) } else { lesson };
+        let lesson = if lesson.exam {
+            super::shuffle::attempt(lesson, self.saved_progress.finished)
+        } else {
+            lesson
+        };
         let same = |old: &Lesson, new: &Lesson| {
             let names = new.beats.iter().map(LessonStep::name);
             let world = |lesson: &Lesson| (lesson.seed, lesson.starts, lesson.scenario().clone());
             world(old) == world(new) && names.eq(old.beats.iter().map(LessonStep::name))
         };
         if same(&self.lesson, &lesson) {
-            let same_beat = lesson.beats[self.at] == *self.beat();
-            (self.kept.lesson, self.lesson) = (hash(&lesson), lesson);
+            let same_beat = lesson.beats[self.at] == *self.current_step();
+            (self.saved_progress.lesson, self.lesson) = (hash(&lesson), lesson);
             if !same_beat {
-                self.away.take().into_iter().for_each(|run| *session = run);
+                self.saved_run.take().into_iter().for_each(|run| *session = run);
                 // Restart the edited lesson step. This cannot fail, because there is always a
                 // snapshot of the start of the current step.
                 let _ = self.go_to(session, self.at);
             }
             return;
         }
-        let name = self.beat().name().to_owned();
+        let name = self.current_step().name().to_owned();
         let known = lesson.beats.iter().any(|step| step.name() == name);
-        let (mut tutor, mut run) = Tutor::as_written(lesson, self.kept.clone());
+        let (mut tutor, mut run) = Tutor::as_written(lesson, self.saved_progress.clone());
         // Skip the earlier steps of the edited lesson to get back to the step that the learner was
         // on.
-        while known && tutor.beat().name() != name {
+        while known && tutor.current_step().name() != name {
             let at = tutor.at;
             let _ = tutor.step(&mut run, Input::Skip);
             if tutor.at == at && tutor.step(&mut run, Input::Next).is_err() {
@@ -173,7 +178,7 @@ impl Tutor {
             }
         }
         tutor.given.append(&mut self.given);
-        tutor.kept.answers.clone_from(&self.kept.answers);
+        tutor.saved_progress.answers.clone_from(&self.saved_progress.answers);
         (*self, *session) = (tutor, run);
     }
 
@@ -183,7 +188,7 @@ impl Tutor {
         let marks = self.marks.iter().map(|(name, found)| (name.clone(), found.into())).collect();
         let starts = self.starts.iter().map(Start::of).collect();
         let place = Place::new(starts, self.steps.clone(), marks);
-        LessonProgress { place: (!self.over).then_some(place), ..self.kept.clone() }
+        LessonProgress { place: (!self.over).then_some(place), ..self.saved_progress.clone() }
     }
 }
 

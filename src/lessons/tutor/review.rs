@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use super::shuffle::shuffle_options;
-use super::{Stage, Tutor};
+use super::{StepState, Tutor};
 use crate::lab::Session;
 use crate::lab::parse::source_map::Step::Item;
 use crate::lessons::format::{Lesson, LessonStep, list_texts};
@@ -39,7 +39,7 @@ pub struct Card {
 /// different lessons where possible. Exam questions about finished lessons are mixed in, so that
 /// reviews also practise the names of failure classes and mechanisms.
 pub fn due(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<Card> {
-    let mut cards = missed(lessons, today);
+    let mut cards = due_answered_questions(lessons, today);
     let mut vocabulary = vocabulary(lessons, today);
     vocabulary.retain(|card| !cards.contains(card));
     for (index, card) in vocabulary.into_iter().take(VOCABULARY_CARDS).enumerate() {
@@ -81,7 +81,7 @@ fn built_in(name: &str) -> Option<&'static Lesson> {
 }
 
 /// Lists the due questions that the learner has answered before.
-fn missed(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<Card> {
+fn due_answered_questions(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<Card> {
     let all = lessons.iter().flat_map(|(lesson, kept)| {
         kept.due_questions(today).map(move |(urgency, step)| (urgency, lesson, step))
     });
@@ -119,7 +119,7 @@ impl Tutor {
         // question's text names a node.
         let texts = list_texts::texts(&lesson);
         let mut own = texts.iter().filter(|(path, _)| path.get(1) == Some(&Item(at)));
-        let needs_own_seed = own.any(|(_, text)| list_texts::names_a_member(text))
+        let needs_own_seed = own.any(|(_, text)| list_texts::contains_address(text))
             || lesson.scenario.incident().is_some();
         let others = if needs_own_seed { 0 } else { SEEDS_MAX };
         shuffle_options(&mut lesson.beats[at], turn);
@@ -140,14 +140,15 @@ impl Tutor {
     /// to.
     pub(super) fn ask(lesson: Lesson, at: usize, last: usize) -> Option<(Tutor, Session)> {
         let (mut tutor, mut session) = Tutor::as_written(lesson, LessonProgress::default());
-        tutor.last = Some(last);
+        tutor.review_end = Some(last);
         tutor.fast_forward(&mut session, at);
         (tutor.at == at && tutor.can_be_answered(&session)).then_some((tutor, session))
     }
 
     /// Returns whether the learner has answered the question under review and reached its feedback.
     pub fn is_reviewed(&self) -> bool {
-        self.last == Some(self.at) && matches!(self.stage, Stage::Closed | Stage::Missed)
+        self.review_end == Some(self.at)
+            && matches!(self.stage, StepState::Closed | StepState::Missed)
     }
 
     /// Returns the answer given in this attempt to the lesson step with this name.
@@ -160,7 +161,7 @@ impl Tutor {
     pub(super) fn fast_forward(&mut self, session: &mut Session, until: usize) {
         while self.at < until {
             if matches!(
-                self.beat(),
+                self.current_step(),
                 LessonStep::Do(_) | LessonStep::Watch(_) | LessonStep::Compare(_)
             ) {
                 let _ = self.step(session, Input::Skip);
@@ -174,8 +175,8 @@ impl Tutor {
     /// question refers to.
     fn can_be_answered(&self, session: &Session) -> bool {
         let (mut tutor, mut session) = (self.clone(), session.clone());
-        let options = tutor.beat().asked().map_or(3, |asked| asked.options.len());
-        if tutor.plays() {
+        let options = tutor.current_step().asked().map_or(3, |asked| asked.options.len());
+        if tutor.is_comparison_running() {
             let _ = tutor.step(&mut session, Input::Skip);
         }
         (1..=options as u8).all(|digit| {

@@ -1,7 +1,7 @@
 //! Controls the simulation during a lesson: permits user commands, advances time, and detects when
 //! a lesson step is complete.
 
-use super::{Stage, Tutor};
+use super::{StepState, Tutor};
 use crate::faults::{FaultSpec, Target};
 use crate::lab::{Fault, RunCommand, Session};
 use crate::lessons::conditions::predicate::Predicate;
@@ -18,41 +18,44 @@ impl Tutor {
     /// Returns whether virtual time may advance. During a task, it is stopped until the learner
     /// acts.
     pub fn runs(&self) -> bool {
-        let waits = match self.beat() {
+        let waits = match self.current_step() {
             LessonStep::Do(_) => self.acted,
             LessonStep::Watch(_) => true,
-            _ => self.plays(),
+            _ => self.is_comparison_running(),
         };
-        let goes_on = self.stage == Stage::Ending || self.stage == Stage::Open && waits;
-        self.away.is_some() || !self.over && goes_on
+        let goes_on = self.stage == StepState::Ending || self.stage == StepState::Open && waits;
+        self.saved_run.is_some() || !self.over && goes_on
     }
 
     /// If the current question's run keeps playing after the answer to show the outcome, returns
     /// the time at which it stops.
-    pub(crate) fn ends(&self) -> Option<Instant> {
-        self.beat().scene()?.until.map(|until| Instant(until.0))
+    pub(crate) fn outcome_time(&self) -> Option<Instant> {
+        self.current_step().scene()?.until.map(|until| Instant(until.0))
     }
 
     /// Returns the simulated time at which the current lesson step will complete if the learner
     /// does nothing more.
     pub fn due(&self) -> Option<Instant> {
-        let beside = self.beside.as_ref().filter(|_| self.plays()).map(|beside| beside.stop);
-        let ends = self.ends().filter(|_| self.stage == Stage::Ending);
-        ends.or(beside).or(self.due).filter(|_| self.away.is_none() && self.runs())
+        let beside =
+            self.beside.as_ref().filter(|_| self.is_comparison_running()).map(|beside| beside.stop);
+        let ends = self.outcome_time().filter(|_| self.stage == StepState::Ending);
+        ends.or(beside).or(self.completes_at).filter(|_| self.saved_run.is_none() && self.runs())
     }
 
     /// Returns the node that the UI should select when the current task starts, if the lesson names
     /// one.
     pub fn selects(&self, session: &Session) -> Option<Address> {
-        let LessonStep::Do(Task { select: Some(who), .. }) = self.beat() else { return None };
-        let look = self.look(session);
+        let LessonStep::Do(Task { select: Some(who), .. }) = self.current_step() else {
+            return None;
+        };
+        let look = self.predicate_context(session);
         let mut nodes = session.scene().nodes.into_iter().map(|node| node.address);
         nodes.find(|node| look.is(who, Some(*node)))
     }
 
     /// Returns the predicate that completes the current lesson step, if it has one.
     fn awaited(&self) -> Option<&Predicate> {
-        match self.beat() {
+        match self.current_step() {
             LessonStep::Do(task) => Some(&task.goal),
             LessonStep::Watch(watch) => Some(&watch.until),
             _ => None,
@@ -62,17 +65,21 @@ impl Tutor {
     /// Simulates a copy of the run ahead to find when the current lesson step will complete, and
     /// stores that time in `completes_at`.
     pub(super) fn simulate_ahead(&mut self, session: &Session) {
-        self.due = None;
-        if !self.simulates_ahead || !self.runs() || self.plays() || session.in_past() {
+        self.completes_at = None;
+        if !self.simulates_ahead
+            || !self.runs()
+            || self.is_comparison_running()
+            || session.in_past()
+        {
             return;
         }
-        let end = match self.beat() {
+        let end = match self.current_step() {
             LessonStep::Watch(watch) => self.start().clock() + watch.limit,
             _ => session.clock() + GRACE,
         };
         let (mut tutor, mut ahead) = (self.clone(), session.clone());
         tutor.advance(&mut ahead, end, u64::MAX);
-        self.due = tutor.is_closed().then(|| ahead.clock());
+        self.completes_at = tutor.is_closed().then(|| ahead.clock());
     }
 
     /// Restarts the current task and completes it with the solution at index `solution`.
@@ -80,14 +87,16 @@ impl Tutor {
     /// # Errors
     /// Fails if the step is not a task or the solution does not meet the goal.
     pub fn show(&mut self, session: &mut Session, solution: usize) -> Result<(), &'static str> {
-        let LessonStep::Do(task) = self.beat() else { return Err("this step isn't a task") };
+        let LessonStep::Do(task) = self.current_step() else {
+            return Err("this step isn't a task");
+        };
         let (moves, keys) = (solution_of(task, solution).to_vec(), task.keys.clone());
         self.go_to(session, self.at)?;
         let selected = self.selects(session);
         for step in moves {
             if let Move::Wait(span) = step {
                 let end = session.clock() + span;
-                self.pass(session, end, u64::MAX);
+                self.advance_until_complete(session, end, u64::MAX);
             } else if let Some(command) = command_of(&step, &keys, selected) {
                 // Ignore errors: once the task's goal is met, the tutor rejects the remaining
                 // commands, which is harmless.
@@ -95,8 +104,8 @@ impl Tutor {
             }
         }
         let end = session.clock() + GRACE;
-        self.pass(session, end, u64::MAX);
-        if self.stage == Stage::Closed {
+        self.advance_until_complete(session, end, u64::MAX);
+        if self.stage == StepState::Closed {
             Ok(())
         } else {
             Err("the solution did not complete the task")
@@ -108,12 +117,12 @@ impl Tutor {
     /// # Errors
     /// Returns a message for the learner if they are not.
     pub fn may_act(&self, session: &Session) -> Result<(), &'static str> {
-        if self.away.is_some() {
+        if self.saved_run.is_some() {
             return Ok(());
         }
-        match (self.beat(), self.stage) {
+        match (self.current_step(), self.stage) {
             _ if self.over => Err("the lesson is over; F continues this run in free play"),
-            (LessonStep::Do(_), Stage::Open) => {
+            (LessonStep::Do(_), StepState::Open) => {
                 let began = self.start().position().moves;
                 if session.in_past() && session.position().moves < began {
                     return Err("this is before the task began; End returns to the present");
@@ -124,13 +133,13 @@ impl Tutor {
                 Ok(())
             }
             (LessonStep::Do(_), _) => Err("the task is done; Enter continues"),
-            (LessonStep::Predict(_), Stage::Chosen(_)) => {
+            (LessonStep::Predict(_), StepState::Chosen(_)) => {
                 Err("say how sure you are before you inject a fault")
             }
             (LessonStep::Predict(_), _) => Err("make a prediction before you inject a fault"),
-            (LessonStep::Watch(_), Stage::Open) => Err("let this step finish first"),
-            (_, Stage::Ending) => Err("let this step finish first"),
-            _ if self.plays() => Err("let this step finish first"),
+            (LessonStep::Watch(_), StepState::Open) => Err("let this step finish first"),
+            (_, StepState::Ending) => Err("let this step finish first"),
+            _ if self.is_comparison_running() => Err("let this step finish first"),
             _ => Err("no task yet; F leaves the lesson to play freely"),
         }
     }
@@ -138,7 +147,9 @@ impl Tutor {
     /// Returns how many more faults the learner may inject in the current task, or `None` if there
     /// is no limit.
     pub fn faults_left(&self, session: &Session) -> Option<u32> {
-        let LessonStep::Do(Task { faults: Some(most), .. }) = self.beat() else { return None };
+        let LessonStep::Do(Task { faults: Some(most), .. }) = self.current_step() else {
+            return None;
+        };
         let began = self.start().clock();
         let is_fault = |(at, command): &&(Instant, RunCommand)| {
             *at > began && matches!(command, RunCommand::Inject { .. })
@@ -156,8 +167,10 @@ impl Tutor {
         session: &mut Session,
         command: RunCommand,
     ) -> Result<Option<FaultId>, &'static str> {
-        let command = match self.beat() {
-            LessonStep::Do(task) if self.away.is_none() => own(command, &task.keys),
+        let command = match self.current_step() {
+            LessonStep::Do(task) if self.saved_run.is_none() => {
+                apply_key_overrides(command, &task.keys)
+            }
             _ => command,
         };
         if self.repeats(session, &command) {
@@ -172,14 +185,14 @@ impl Tutor {
     /// an accidental repeated key press. Tasks that limit the number of faults allow repeats.
     fn repeats(&self, session: &Session, command: &RunCommand) -> bool {
         let (LessonStep::Do(Task { faults: None, .. }), RunCommand::Inject { fault, .. }) =
-            (self.beat(), command)
+            (self.current_step(), command)
         else {
             return false;
         };
         let stands = |(known, stage): &(Fault, lab::FaultStatus)| {
             known.spec == *fault && *stage != lab::FaultStatus::Healed
         };
-        self.away.is_none() && self.acted && session.faults().iter().any(stands)
+        self.saved_run.is_none() && self.acted && session.faults().iter().any(stands)
     }
 
     pub(super) fn carry_out(
@@ -197,28 +210,33 @@ impl Tutor {
     /// Advances the run to `target` in at most `moves_max` simulation steps, stopping early if the
     /// lesson step completes. Returns `false` if more simulation steps are needed.
     pub fn advance(&mut self, session: &mut Session, target: Instant, moves_max: u64) -> bool {
-        if self.away.is_some() {
+        if self.saved_run.is_some() {
             return session.advance_to(target, moves_max);
         }
         if !self.runs() {
             return true;
         }
-        if let (Stage::Ending, Some(end)) = (self.stage, self.ends()) {
+        if let (StepState::Ending, Some(end)) = (self.stage, self.outcome_time()) {
             let arrived = session.advance_to(target.min(end), moves_max);
             if arrived && session.clock() >= end {
-                self.stage = Stage::Closed;
+                self.stage = StepState::Closed;
             }
             return arrived;
         }
-        if self.plays() {
+        if self.is_comparison_running() {
             return self.advance_all(session, target, moves_max);
         }
-        self.pass(session, target, moves_max)
+        self.advance_until_complete(session, target, moves_max)
     }
 
     /// Advances the run to `target`, or until the lesson step completes.
-    pub(super) fn pass(&mut self, session: &mut Session, target: Instant, moves_max: u64) -> bool {
-        let target = match self.beat() {
+    pub(super) fn advance_until_complete(
+        &mut self,
+        session: &mut Session,
+        target: Instant,
+        moves_max: u64,
+    ) -> bool {
+        let target = match self.current_step() {
             LessonStep::Watch(watch) => target.min(self.start().clock() + watch.limit),
             _ => target,
         };
@@ -236,7 +254,7 @@ impl Tutor {
                 self.judge(session);
                 self.miss_if_past_limit(session);
             }
-            if arrived || self.stage != Stage::Open {
+            if arrived || self.stage != StepState::Open {
                 return true;
             }
         }
@@ -262,24 +280,24 @@ impl Tutor {
     /// Completes the current lesson step if its goal or stop condition holds. Call this after
     /// changing the session directly.
     pub fn judge(&mut self, session: &Session) {
-        if self.stage != Stage::Open || self.away.is_some() || session.in_past() {
+        if self.stage != StepState::Open || self.saved_run.is_some() || session.in_past() {
             return;
         }
         let start = self.start();
         let Some(awaited) = self.awaited() else { return };
-        let look = self.look(session).since(start.next_record(), start.clock());
+        let look = self.predicate_context(session).since(start.next_record(), start.clock());
         if let Some(found) = awaited.counted(&look) {
-            self.mark(self.beat().name().to_owned(), found);
-            self.stage = Stage::Closed;
+            self.record_event(self.current_step().name().to_owned(), found);
+            self.stage = StepState::Closed;
         }
     }
 
     fn miss_if_past_limit(&mut self, session: &Session) {
-        if let LessonStep::Watch(watch) = self.beat()
-            && self.stage == Stage::Open
+        if let LessonStep::Watch(watch) = self.current_step()
+            && self.stage == StepState::Open
             && session.clock() >= self.start().clock() + watch.limit
         {
-            self.stage = Stage::Missed;
+            self.stage = StepState::Missed;
         }
     }
 }
@@ -344,7 +362,7 @@ pub(super) fn command_of(
         Move::For(span, fault) => RunCommand::Inject { fault, heal_after: Some(span) },
         Move::Press(pressed) => {
             let key = keys.iter().find(|key| key.key == pressed)?;
-            key.act(selected.map(Target::Node).as_ref())
+            key.command(selected.map(Target::Node).as_ref())
         }
         Move::Heal(fault) => RunCommand::Heal(fault),
         Move::Set { switch, on } => RunCommand::Set { switch, on },
@@ -354,10 +372,10 @@ pub(super) fn command_of(
 
 /// If the task redefines the key that normally injects the fault in `command`, returns a command
 /// that injects the task's version instead. Otherwise returns `command` unchanged.
-fn own(command: RunCommand, keys: &[Key]) -> RunCommand {
+fn apply_key_overrides(command: RunCommand, keys: &[Key]) -> RunCommand {
     let RunCommand::Inject { fault, heal_after: None } = &command else { return command };
     let Some(key) = keys.iter().find(|key| key_injects(&key.key, fault)) else { return command };
-    key.act(fault.target())
+    key.command(fault.target())
 }
 
 /// Returns whether `key`, such as `4s`, is the default key sequence that injects this kind of

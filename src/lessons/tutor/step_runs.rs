@@ -12,16 +12,16 @@ use crate::sim::Instant;
 
 impl Tutor {
     /// Returns the run in the state in which the lesson step at index `at` starts.
-    pub(super) fn begins(&self, at: usize) -> Session {
+    pub(super) fn initial_run(&self, at: usize) -> Session {
         match self.lesson.beats[at].scene() {
             Some(scene) => scene.begin(&self.lesson),
-            None => self.stood(self.lesson.origin(at)).clone(),
+            None => self.snapshot_at(self.lesson.origin(at)).clone(),
         }
     }
 
     /// Returns the saved snapshot of the simulation that `origin` refers to, such as the end of an
     /// earlier lesson step.
-    pub(crate) fn stood(&self, origin: Origin) -> &Session {
+    pub(crate) fn snapshot_at(&self, origin: Origin) -> &Session {
         let name = match origin {
             Origin::Beginning => return &self.beginning,
             Origin::End(at) => self.lesson.beats[at].name(),
@@ -35,9 +35,9 @@ impl Tutor {
 
     /// Returns the time at which the run in which the predicate `event` is evaluated branched off
     /// from its parent run.
-    pub(super) fn parted(&self, event: &Predicate) -> Instant {
+    pub(super) fn branch_time(&self, event: &Predicate) -> Instant {
         let Predicate::In(name, _) = event else { return self.start().clock() };
-        let at = match self.lesson.named(name, self.at) {
+        let at = match self.lesson.resolve_origin(name, self.at) {
             Some(Origin::End(at) | Origin::Run(at, _)) => at,
             _ => 0,
         };
@@ -63,9 +63,9 @@ impl Tutor {
         if self.lesson.uses_side_runs(self.at) {
             return;
         }
-        let name = self.beat().name().to_owned();
+        let name = self.current_step().name().to_owned();
         let since = (self.start().next_record(), self.start().clock());
-        let (session, marks) = (session.clone(), self.here.clone());
+        let (session, marks) = (session.clone(), self.current_run_marks.clone());
         self.side_runs.insert(name, Aside { stood: session.clone(), session, since, marks });
     }
 
@@ -81,7 +81,7 @@ impl Tutor {
             }
         }
         self.over = false;
-        self.arrive(session, at, start);
+        self.enter_with_run(session, at, start);
         Ok(())
     }
 }

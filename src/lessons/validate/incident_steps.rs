@@ -1,6 +1,6 @@
 //! Validates the lesson steps about a real-world incident (`Classify` and `Choose`).
 
-use super::Reader;
+use super::Validator;
 use crate::lab::incidents;
 use crate::lab::incidents::Incident;
 use crate::lab::incidents::scenario_ref::unknown;
@@ -8,12 +8,12 @@ use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lessons::format::incident_steps::{Choose, Classify, right_answer};
 
-impl Reader<'_> {
+impl Validator<'_> {
     fn incident(&mut self, path: &[Step]) -> Option<&'static Incident> {
-        let incident = incidents::of(self.world);
+        let incident = incidents::of(self.scenario);
         if incident.is_none() {
             let expected = "a lesson with a scenario such as `Named(\"facebook-2021\")`";
-            self.wrong(path, "name", "this kind of step needs a built-in incident", expected);
+            self.report(path, "name", "this kind of step needs a built-in incident", expected);
         }
         incident
     }
@@ -45,7 +45,7 @@ impl Reader<'_> {
         }
         if !(1..=task.budget).contains(&task.solution.len()) {
             let expected = format!("1 to {} changes", task.budget);
-            self.wrong(path, "solution", "the solution does not fit the budget", expected);
+            self.report(path, "solution", "the solution does not fit the budget", expected);
         }
     }
 }

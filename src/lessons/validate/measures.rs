@@ -1,6 +1,6 @@
 //! Validates the metrics (`measures`) and live data (`shows`) that a lesson step displays.
 
-use super::{Reader, names};
+use super::{Validator, names};
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lessons::conditions::predicate::Predicate;
@@ -10,12 +10,12 @@ use crate::lessons::format::pictures_and_measures::{Measure, Shown};
 /// columns.
 const MEASURES_MAX: usize = 3;
 
-impl Reader<'_> {
+impl Validator<'_> {
     /// Validates the metrics that a lesson step displays (its `measures` field).
     pub(crate) fn measures(&mut self, measures: &[Measure], path: &[Step]) {
         if measures.len() > MEASURES_MAX {
             let message = format!("{} measures are too many for one step", measures.len());
-            self.wrong(path, "measures", message, format!("at most {MEASURES_MAX}"));
+            self.report(path, "measures", message, format!("at most {MEASURES_MAX}"));
         }
         for (index, measure) in measures.iter().enumerate() {
             self.measure(measure, &[path, &[Field("measures"), Item(index)]].concat());
@@ -26,7 +26,7 @@ impl Reader<'_> {
         let at = |index| [path, &[Item(index)]].concat();
         let (scope, problems) = (&self.scope, &mut self.problems);
         match measure {
-            Measure::Queue(who) => names::who(who, &at(0), scope, problems),
+            Measure::Queue(who) => names::node_selector(who, &at(0), scope, problems),
             Measure::Count(_, condition) | Measure::Time(_, condition) => {
                 names::predicate(condition, &at(1), scope, problems);
             }
@@ -43,7 +43,7 @@ impl Reader<'_> {
 
     /// Validates the live data, such as a queue length, that a lesson step displays (its `shows`
     /// field).
-    pub fn shown(&mut self, all: &[Shown], path: &[Step]) {
+    pub fn live_data(&mut self, all: &[Shown], path: &[Step]) {
         for (k, shown) in all.iter().enumerate() {
             let path = [path, &[Field("shows"), Item(k)]].concat();
             match shown {
@@ -52,7 +52,7 @@ impl Reader<'_> {
                     names::event(since, &path, &self.scope, &mut self.problems);
                 }
                 Shown::Queue(who) => {
-                    names::who(
+                    names::node_selector(
                         who,
                         &[&path[..], &[Item(0)]].concat(),
                         &self.scope,

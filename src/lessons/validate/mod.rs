@@ -20,7 +20,7 @@ use crate::lab::{Problem, Scenario, incidents};
 use crate::sim::Span;
 
 /// Maximum number of steps in a lesson.
-pub const BEATS_MAX: usize = 100;
+pub const STEPS_MAX: usize = 100;
 /// Maximum duration of a lesson, in minutes. Longer material should be split.
 pub const MINUTES_MAX: u32 = 60;
 /// Maximum number of options in a question.
@@ -38,19 +38,20 @@ type Problems = Vec<Problem>;
 /// Returns all validation problems of a lesson, in file order.
 pub(super) fn lesson(lesson: &Lesson) -> Problems {
     let mut problems = Problems::new();
-    head(lesson, &mut problems);
+    check_metadata(lesson, &mut problems);
     let scenario = lesson.scenario();
     if let Err(problem) = scenario.check() {
         problems.push(problem.under(&[Field("scenario")]));
     }
     let path = [Field("beats")];
-    if lesson.beats.is_empty() || lesson.beats.len() > BEATS_MAX {
+    if lesson.beats.is_empty() || lesson.beats.len() > STEPS_MAX {
         let message = format!("the number of steps, {}, is out of range", lesson.beats.len());
-        problems.push(Problem::at(&path, message, format!("1 to {BEATS_MAX} steps")));
+        problems.push(Problem::at(&path, message, format!("1 to {STEPS_MAX} steps")));
     }
     let scope = Scope { nodes: scenario.nodes, ..Scope::default() };
-    let (names, open) = (BTreeSet::new(), Vec::new());
-    let mut reader = Reader { world: scenario, scope, names, open, problems };
+    let (names, unresolved_predictions) = (BTreeSet::new(), Vec::new());
+    let mut reader =
+        Validator { scenario: scenario, scope, names, unresolved_predictions, problems };
     for (k, step) in lesson.beats.iter().enumerate() {
         let path = [path[0], Item(k)];
         reader.from(step, &path);
@@ -60,19 +61,19 @@ pub(super) fn lesson(lesson: &Lesson) -> Problems {
             Some(_) => BTreeSet::new(),
             None => lesson.events(lesson.origin(k)).into_iter().map(str::to_owned).collect(),
         };
-        reader.beat(step, &path);
+        reader.lesson_step(step, &path);
         reader.scope.runs.insert(step.name().to_owned());
     }
-    for (question, path) in std::mem::take(&mut reader.open) {
+    for (question, path) in std::mem::take(&mut reader.unresolved_predictions) {
         let name = &question.name;
         let message = format!("no later step resolves the prediction `{name}`");
         let expected = format!("a later Explain with `compares: \"{name}\"`");
-        reader.wrong(&path, "name", message, expected);
+        reader.report(&path, "name", message, expected);
     }
     reader.problems
 }
 
-fn head(lesson: &Lesson, problems: &mut Problems) {
+fn check_metadata(lesson: &Lesson, problems: &mut Problems) {
     for (field, text) in [("title", &lesson.title), ("goal", &lesson.goal)] {
         let message = match text.chars().find(|c| c.is_control()) {
             _ if text.trim().is_empty() => "this text is empty",
@@ -104,18 +105,18 @@ fn head(lesson: &Lesson, problems: &mut Problems) {
 }
 
 /// The validator's state as it walks the steps of a lesson in order.
-pub(super) struct Reader<'a> {
-    pub world: &'a Scenario,
+pub(super) struct Validator<'a> {
+    pub scenario: &'a Scenario,
     pub scope: Scope,
     names: BTreeSet<String>,
     /// The predictions that no `Explain` step has compared with the outcome yet, each with its
     /// location in the file.
-    open: Vec<(&'a Question, Vec<Step>)>,
+    unresolved_predictions: Vec<(&'a Question, Vec<Step>)>,
     pub problems: Problems,
 }
 
-impl<'a> Reader<'a> {
-    pub fn wrong(
+impl<'a> Validator<'a> {
+    pub fn report(
         &mut self,
         path: &[Step],
         field: &'static str,
@@ -126,7 +127,7 @@ impl<'a> Reader<'a> {
         self.problems.push(Problem::at(&path, message, expected));
     }
 
-    fn beat(&mut self, step: &'a LessonStep, path: &[Step]) {
+    fn lesson_step(&mut self, step: &'a LessonStep, path: &[Step]) {
         self.name(step.name(), &[path, &[Field("name")]].concat());
         match step {
             LessonStep::Say(say) => self.text(&say.text, path, "text", false),
@@ -134,7 +135,7 @@ impl<'a> Reader<'a> {
                 self.scene(question.scene.as_ref(), path);
                 self.probes(&question.probes, path);
                 self.question(question.asked(), path, true);
-                self.open.push((question, path.to_vec()));
+                self.unresolved_predictions.push((question, path.to_vec()));
             }
             LessonStep::Quiz(question) => {
                 self.scene(question.scene.as_ref(), path);
@@ -154,12 +155,18 @@ impl<'a> Reader<'a> {
                 if let Some(name) = &end.incident {
                     let known = incidents::INCIDENTS.iter().map(|(name, _)| *name);
                     let path = [path, &[Field("incident")]].concat();
-                    names::known(name, "built-in incident", known, &path, &mut self.problems);
+                    names::require_one_of(
+                        name,
+                        "built-in incident",
+                        known,
+                        &path,
+                        &mut self.problems,
+                    );
                 }
             }
         }
         step.context().into_iter().for_each(|text| self.text(text, path, "context", false));
-        self.measures(step.figure().1, path);
+        self.measures(step.picture_and_measures().1, path);
     }
 
     /// Checks that a lesson step's `from` field names an earlier step or a run of an earlier
@@ -169,13 +176,13 @@ impl<'a> Reader<'a> {
         let path = [path, &[Field("from")]].concat();
         let runs = self.scope.runs.iter().map(String::as_str);
         let what = "earlier step or run of a comparison";
-        names::known(from, what, runs, &path, &mut self.problems);
+        names::require_one_of(from, what, runs, &path, &mut self.problems);
     }
 
     /// Declares an event name, so that later predicates and placeholders may refer to it.
-    pub fn event(&mut self, name: &str) {
+    pub fn declare_event(&mut self, name: &str) {
         self.scope.events.insert(name.to_owned());
-        self.scope.told.insert(name.to_owned());
+        self.scope.all_events.insert(name.to_owned());
     }
 
     /// Checks that the name of a step or event is valid and unique.
@@ -198,14 +205,14 @@ impl<'a> Reader<'a> {
     /// Checks that a text is not empty and that its placeholders are in scope.
     pub fn text(&mut self, text: &str, path: &[Step], field: &'static str, seen: bool) {
         if text.trim().is_empty() {
-            self.wrong(path, field, "this text is empty", "some text");
+            self.report(path, field, "this text is empty", "some text");
             return;
         }
         let path = [path, &[Field(field)]].concat();
-        self.slots(text, &path, seen);
+        self.placeholders(text, &path, seen);
     }
 
-    fn slots(&mut self, text: &str, path: &[Step], seen: bool) {
+    fn placeholders(&mut self, text: &str, path: &[Step], seen: bool) {
         let found = match pieces(text) {
             Ok(found) => found,
             Err(piece) => {
@@ -222,14 +229,20 @@ impl<'a> Reader<'a> {
             let Piece::Slot(name, field) = piece else { continue };
             if name == RUN {
                 let settings = SETTINGS.into_iter();
-                names::known(field, "setting of the run", settings, path, &mut self.problems);
+                names::require_one_of(
+                    field,
+                    "setting of the run",
+                    settings,
+                    path,
+                    &mut self.problems,
+                );
                 continue;
             }
             if let Some(other) = field.strip_prefix(SINCE) {
                 names::told(other, path, &self.scope, &mut self.problems);
             } else {
                 let fields = FIELDS.iter().map(|(known, _)| *known);
-                names::known(field, "field of an event", fields, path, &mut self.problems);
+                names::require_one_of(field, "field of an event", fields, path, &mut self.problems);
             }
             if name == SEEN && !seen {
                 let message = "`seen` isn't available here";
@@ -246,12 +259,12 @@ impl<'a> Reader<'a> {
         let count = question.options.len();
         if !(2..=OPTIONS_MAX).contains(&count) {
             let message = format!("the number of answers, {count}, is out of range");
-            self.wrong(path, "options", message, format!("2 to {OPTIONS_MAX} answers"));
+            self.report(path, "options", message, format!("2 to {OPTIONS_MAX} answers"));
         }
         let right = question.options.iter().filter(|choice| choice.is_right()).count();
         if right != 1 {
             let message = format!("{right} answers are marked `Right`");
-            self.wrong(path, "options", message, "exactly one `Right`");
+            self.report(path, "options", message, "exactly one `Right`");
         }
         for (k, choice) in question.options.iter().enumerate() {
             let path = [path, &[Field("options"), Item(k)]].concat();
@@ -263,7 +276,7 @@ impl<'a> Reader<'a> {
         self.text(choice.text(), path, "text", false);
         if choice.misconception().is_some_and(|model| model.trim().is_empty()) {
             let expected = "a few words on the misconception behind this answer";
-            self.wrong(path, "misconception", "the misconception is empty", expected);
+            self.report(path, "misconception", "the misconception is empty", expected);
         }
         // Skip the feedback of a prediction here. It is checked at the `Explain` step that shows
         // it, because it may refer to events that are named in between.
@@ -299,22 +312,22 @@ impl<'a> Reader<'a> {
     fn task(&mut self, task: &Task, path: &[Step]) {
         if let Some(who) = &task.select {
             let path = [path, &[Field("select")]].concat();
-            names::who(who, &path, &self.scope, &mut self.problems);
+            names::node_selector(who, &path, &self.scope, &mut self.problems);
         }
         self.keys(&task.keys, path);
         self.text(&task.task, path, "task", false);
         let goal = [path, &[Field("goal")]].concat();
         names::predicate(&task.goal, &goal, &self.scope, &mut self.problems);
         if task.hints.is_empty() {
-            self.wrong(path, "hints", "there is no hint", "at least one");
+            self.report(path, "hints", "there is no hint", "at least one");
         }
         for (k, hint) in task.hints.iter().enumerate() {
-            self.slots(hint, &[path, &[Field("hints"), Item(k)]].concat(), false);
+            self.placeholders(hint, &[path, &[Field("hints"), Item(k)]].concat(), false);
         }
         if task.solutions.is_empty() || task.solutions.len() > SOLUTIONS_MAX {
             let message =
                 format!("the number of solutions, {}, is out of range", task.solutions.len());
-            self.wrong(path, "solutions", message, format!("1 to {SOLUTIONS_MAX} solutions"));
+            self.report(path, "solutions", message, format!("1 to {SOLUTIONS_MAX} solutions"));
         }
         for (k, solution) in task.solutions.iter().enumerate() {
             let path = [path, &[Field("solutions"), Item(k)]].concat();
@@ -324,20 +337,20 @@ impl<'a> Reader<'a> {
                 self.problems.push(Problem::at(&path, message, expected));
             }
             for (k, step) in solution.iter().enumerate() {
-                self.step(step, &task.keys, &[&path[..], &[Item(k)]].concat());
+                self.scripted_move(step, &task.keys, &[&path[..], &[Item(k)]].concat());
             }
         }
-        self.event(&task.name);
+        self.declare_event(&task.name);
     }
 
-    pub fn step(&mut self, step: &Move, keys: &[Key], path: &[Step]) {
+    pub fn scripted_move(&mut self, step: &Move, keys: &[Key], path: &[Step]) {
         match step {
             Move::Inject(fault) => self.fault(fault, &[path, &[Item(0)]].concat()),
             Move::For(_, fault) => self.fault(fault, &[path, &[Item(1)]].concat()),
             Move::Press(key) => {
                 let known = keys.iter().map(|known| known.key.as_str());
                 let path = [path, &[Item(0)]].concat();
-                names::known(key, "key of this task", known, &path, &mut self.problems);
+                names::require_one_of(key, "key of this task", known, &path, &mut self.problems);
             }
             Move::Heal(_) | Move::Set { .. } | Move::Wait(_) => {}
         }
@@ -360,8 +373,8 @@ impl<'a> Reader<'a> {
         let until = [path, &[Field("until")]].concat();
         names::predicate(&watch.until, &until, &self.scope, &mut self.problems);
         self.limit(watch.limit, path);
-        self.shown(&watch.shows, path);
-        self.event(&watch.name);
+        self.live_data(&watch.shows, path);
+        self.declare_event(&watch.name);
     }
 
     fn label(&mut self, label: &Label, path: &[Step]) {
@@ -369,9 +382,9 @@ impl<'a> Reader<'a> {
         names::predicate(&label.event, &event, &self.scope, &mut self.problems);
         if label.boundary.trim().is_empty() {
             let expected = "a component, such as \"the disk\"";
-            self.wrong(path, "boundary", "the boundary is empty", expected);
+            self.report(path, "boundary", "the boundary is empty", expected);
         }
-        self.event(&label.name);
+        self.declare_event(&label.name);
         self.text(&label.reason, path, "reason", false);
     }
 
@@ -381,23 +394,25 @@ impl<'a> Reader<'a> {
             self.name(&event.name, &[&path[..], &[Field("name")]].concat());
             let is = [&path[..], &[Field("is")]].concat();
             names::predicate(&event.is, &is, &self.scope, &mut self.problems);
-            self.event(&event.name);
+            self.declare_event(&event.name);
         }
-        self.shown(&explain.shows, path);
+        self.live_data(&explain.shows, path);
         for (k, lane) in explain.lanes.iter().enumerate() {
             let path = [path, &[Field("lanes"), Item(k), Field("is")]].concat();
             names::predicate(&lane.is, &path, &self.scope, &mut self.problems);
         }
         self.text(&explain.text, path, "text", false);
         let Some(name) = &explain.compares else { return };
-        let Some(place) = self.open.iter().position(|(open, _)| open.name == *name) else {
+        let Some(place) =
+            self.unresolved_predictions.iter().position(|(open, _)| open.name == *name)
+        else {
             let path = [path, &[Field("compares")]].concat();
-            let open = self.open.iter().map(|(open, _)| open.name.as_str());
+            let open = self.unresolved_predictions.iter().map(|(open, _)| open.name.as_str());
             let what = "unresolved prediction";
-            names::known(name, what, open, &path, &mut self.problems);
+            names::require_one_of(name, what, open, &path, &mut self.problems);
             return;
         };
-        let (question, path) = self.open.remove(place);
+        let (question, path) = self.unresolved_predictions.remove(place);
         for (k, choice) in question.options.iter().enumerate() {
             self.reply(choice, &[&path[..], &[Field("options"), Item(k)]].concat());
         }

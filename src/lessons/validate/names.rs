@@ -22,7 +22,7 @@ pub(crate) struct Scope {
     pub events: BTreeSet<String>,
     /// Names of the events that earlier lesson steps recorded in any run. Text placeholders may
     /// refer to any of them.
-    pub told: BTreeSet<String>,
+    pub all_events: BTreeSet<String>,
     /// Names of the earlier lesson steps and comparison runs, which `from` and `In` may refer to.
     pub runs: BTreeSet<String>,
 }
@@ -30,7 +30,7 @@ pub(crate) struct Scope {
 /// Maximum nesting depth of a predicate. Deeper ones would be unreadable.
 const DEPTH_MAX: usize = 8;
 /// Maximum number of operands of `All` or `Any`.
-const PARTS_MAX: usize = 16;
+const OPERANDS_MAX: usize = 16;
 
 type Problems = Vec<Problem>;
 
@@ -42,10 +42,10 @@ pub(crate) fn predicate(
     scope: &Scope,
     problems: &mut Problems,
 ) {
-    deep(predicate, path, scope, 0, problems);
+    check_nested(predicate, path, scope, 0, problems);
 }
 
-fn deep(
+fn check_nested(
     predicate: &Predicate,
     path: &[Step],
     scope: &Scope,
@@ -60,35 +60,35 @@ fn deep(
     }
     match predicate {
         Predicate::All(whole) | Predicate::Any(whole) => {
-            parts(whole, &inside(Item(0)), scope, depth, problems);
+            check_operands(whole, &inside(Item(0)), scope, depth, problems);
         }
         Predicate::Event(name) => event(name, &inside(Item(0)), scope, problems),
-        Predicate::Not(part) => deep(part, &inside(Item(0)), scope, depth + 1, problems),
+        Predicate::Not(part) => check_nested(part, &inside(Item(0)), scope, depth + 1, problems),
         Predicate::After(name, part) => {
             event(name, &inside(Item(0)), scope, problems);
-            deep(part, &inside(Item(1)), scope, depth + 1, problems);
+            check_nested(part, &inside(Item(1)), scope, depth + 1, problems);
         }
         Predicate::In(name, part) => {
             let names = scope.runs.iter().map(String::as_str);
             let what = "run of a comparison or name of an earlier step";
-            known(name, what, names, &inside(Item(0)), problems);
+            require_one_of(name, what, names, &inside(Item(0)), problems);
             // The inner predicate is evaluated in another run, so it may refer to the named events
             // of any run, not just the current one.
-            let scope = Scope { events: scope.told.clone(), ..scope.clone() };
-            deep(part, &inside(Item(1)), &scope, depth + 1, problems);
+            let scope = Scope { events: scope.all_events.clone(), ..scope.clone() };
+            check_nested(part, &inside(Item(1)), &scope, depth + 1, problems);
         }
-        _ => single(predicate, path, scope, problems),
+        _ => check_leaf(predicate, path, scope, problems),
     }
 }
 
 /// Checks that the properties, faults, mechanisms and nodes named by a predicate without nested
 /// predicates exist.
-fn single(predicate: &Predicate, path: &[Step], scope: &Scope, problems: &mut Problems) {
+fn check_leaf(predicate: &Predicate, path: &[Step], scope: &Scope, problems: &mut Problems) {
     let inside = |step| [path, &[step]].concat();
     match predicate {
         Predicate::Found(name) | Predicate::Cleared(name) => {
             let names = ORACLES.iter().map(|kind| kind.property);
-            known(name, "property", names, &inside(Item(0)), problems);
+            require_one_of(name, "property", names, &inside(Item(0)), problems);
         }
         Predicate::Stage { fault, .. } if *fault == 0 => {
             let path = inside(Field("fault"));
@@ -97,25 +97,33 @@ fn single(predicate: &Predicate, path: &[Step], scope: &Scope, problems: &mut Pr
         Predicate::Fault { is, on, .. } => {
             let names = FAULTS.iter().flat_map(|class| class.variants);
             if !names.clone().any(|variant| variant.name == is) {
-                known(is, "fault", names.map(Variant::title), &inside(Field("is")), problems);
+                require_one_of(
+                    is,
+                    "fault",
+                    names.map(Variant::title),
+                    &inside(Field("is")),
+                    problems,
+                );
             }
-            who(on, &inside(Field("on")), scope, problems);
+            node_selector(on, &inside(Field("on")), scope, problems);
         }
         Predicate::Contained { by, at } => {
             if mechanisms::find(by).is_none() {
                 let names = mechanisms::all().map(Mechanism::title);
-                known(by, "mechanism", names, &inside(Field("by")), problems);
+                require_one_of(by, "mechanism", names, &inside(Field("by")), problems);
             }
-            who(at, &inside(Field("at")), scope, problems);
+            node_selector(at, &inside(Field("at")), scope, problems);
         }
-        Predicate::Judged { node, .. } => who(node, &inside(Field("node")), scope, problems),
+        Predicate::Judged { node, .. } => {
+            node_selector(node, &inside(Field("node")), scope, problems)
+        }
         Predicate::Life { who: whose, .. } => {
-            who(whose, &inside(Field("who")), scope, problems);
+            node_selector(whose, &inside(Field("who")), scope, problems);
         }
         Predicate::Leads(whose)
         | Predicate::Returned(whose)
         | Predicate::Forgot(whose)
-        | Predicate::Appended(whose) => who(whose, &inside(Item(0)), scope, problems),
+        | Predicate::Appended(whose) => node_selector(whose, &inside(Item(0)), scope, problems),
         Predicate::Answered { times, .. } if *times == 0 => {
             let message = "`times: 0` is always true";
             problems.push(Problem::at(&inside(Field("times")), message, "a number from 1"));
@@ -125,8 +133,8 @@ fn single(predicate: &Predicate, path: &[Step], scope: &Scope, problems: &mut Pr
             problems.push(Problem::at(&inside(Item(0)), message, "a duration such as \"2s\""));
         }
         Predicate::Heard { from, by } => {
-            who(from, &inside(Field("from")), scope, problems);
-            who(by, &inside(Field("by")), scope, problems);
+            node_selector(from, &inside(Field("from")), scope, problems);
+            node_selector(by, &inside(Field("by")), scope, problems);
         }
         Predicate::Parts => {
             let expected = "an event; only the `until` of a Compare may be `Parts`";
@@ -136,19 +144,25 @@ fn single(predicate: &Predicate, path: &[Step], scope: &Scope, problems: &mut Pr
     }
 }
 
-fn parts(parts: &[Predicate], path: &[Step], scope: &Scope, depth: usize, problems: &mut Problems) {
-    if parts.is_empty() || parts.len() > PARTS_MAX {
+fn check_operands(
+    parts: &[Predicate],
+    path: &[Step],
+    scope: &Scope,
+    depth: usize,
+    problems: &mut Problems,
+) {
+    if parts.is_empty() || parts.len() > OPERANDS_MAX {
         let message = format!("the number of predicates, {}, is out of range", parts.len());
-        let expected = format!("1 to {PARTS_MAX} predicates");
+        let expected = format!("1 to {OPERANDS_MAX} predicates");
         problems.push(Problem::at(path, message, expected));
     }
     for (k, part) in parts.iter().enumerate() {
-        deep(part, &[path, &[Item(k)]].concat(), scope, depth + 1, problems);
+        check_nested(part, &[path, &[Item(k)]].concat(), scope, depth + 1, problems);
     }
 }
 
 /// Checks that the nodes or the event that a node selector refers to exist.
-pub(crate) fn who(who: &Who, path: &[Step], scope: &Scope, problems: &mut Problems) {
+pub(crate) fn node_selector(who: &Who, path: &[Step], scope: &Scope, problems: &mut Problems) {
     let path = [path, &[Item(0)]].concat();
     let named = match who {
         Who::Node(node) => std::slice::from_ref(node),
@@ -170,8 +184,8 @@ pub(crate) fn who(who: &Who, path: &[Step], scope: &Scope, problems: &mut Proble
 pub(crate) fn event(name: &str, path: &[Step], scope: &Scope, problems: &mut Problems) {
     let names = scope.events.iter().map(String::as_str);
     let before = problems.len();
-    known(name, "event that an earlier step named", names, path, problems);
-    if scope.told.contains(name) && problems.len() > before {
+    require_one_of(name, "event that an earlier step named", names, path, problems);
+    if scope.all_events.contains(name) && problems.len() > before {
         let problem = problems.last_mut().expect("it was just found");
         problem.message = format!("`{name}` happened in a different run");
         problem.help = Some(format!("use In(\"{name}\", …) to refer to that run"));
@@ -180,12 +194,12 @@ pub(crate) fn event(name: &str, path: &[Step], scope: &Scope, problems: &mut Pro
 
 /// Checks that an earlier lesson step recorded an event called `name`, in any run.
 pub(crate) fn told(name: &str, path: &[Step], scope: &Scope, problems: &mut Problems) {
-    let names = scope.told.iter().map(String::as_str);
-    known(name, "event that an earlier step named", names, path, problems);
+    let names = scope.all_events.iter().map(String::as_str);
+    require_one_of(name, "event that an earlier step named", names, path, problems);
 }
 
 /// Checks that `found` is one of `names`, and suggests a close match if not.
-pub(crate) fn known<'a>(
+pub(crate) fn require_one_of<'a>(
     found: &str,
     what: &str,
     names: impl Iterator<Item = &'a str>,

@@ -1,7 +1,7 @@
 //! Validates `Compare` steps, the separate runs and experiments of questions, and the key bindings
 //! of tasks.
 
-use super::{Reader, WATCH_MAX, names};
+use super::{Validator, WATCH_MAX, names};
 use crate::faults::FAULTS;
 use crate::lab::Problem;
 use crate::lab::parse::diagnostics::Wording;
@@ -17,39 +17,39 @@ use crate::sim::Span;
 /// Maximum number of runs that fit side by side.
 pub const RUNS_MAX: usize = 5;
 
-impl Reader<'_> {
+impl Validator<'_> {
     /// Validates a `Compare` step, which plays several runs side by side.
     pub fn compare(&mut self, compare: &Compare, path: &[Step]) {
         let count = compare.runs.len();
         if !(2..=RUNS_MAX).contains(&count) {
             let message = format!("the number of runs, {count}, is out of range");
-            self.wrong(path, "runs", message, format!("2 to {RUNS_MAX} runs"));
+            self.report(path, "runs", message, format!("2 to {RUNS_MAX} runs"));
         }
         for (k, run) in compare.runs.iter().enumerate() {
             let path = [path, &[Field("runs"), Item(k)]].concat();
             self.name(&run.name, &[&path[..], &[Field("name")]].concat());
             self.scope.runs.insert(run.name.clone());
-            self.scope.told.insert(run.name.clone());
+            self.scope.all_events.insert(run.name.clone());
             self.with(run.with.as_deref(), &path);
             for (k, step) in run.change.iter().enumerate() {
-                self.step(step, &[], &[&path[..], &[Field("change"), Item(k)]].concat());
+                self.scripted_move(step, &[], &[&path[..], &[Field("change"), Item(k)]].concat());
             }
         }
         if let Some(hidden) = &compare.hide {
             let path = [path, &[Field("hide")]].concat();
-            names::who(hidden, &path, &self.scope, &mut self.problems);
+            names::node_selector(hidden, &path, &self.scope, &mut self.problems);
         }
         if compare.until != Predicate::Parts {
             let path = [path, &[Field("until")]].concat();
             names::predicate(&compare.until, &path, &self.scope, &mut self.problems);
         }
         self.limit(compare.limit, path);
-        self.scope.told.insert(compare.name.clone());
+        self.scope.all_events.insert(compare.name.clone());
         self.text(&compare.text, path, "text", false);
         match (compare.asked(), compare.options.is_empty()) {
             (Some(asked), _) => self.question(asked, path, false),
             (None, false) => {
-                self.wrong(path, "options", "there are options but no question", "a `question`");
+                self.report(path, "options", "there are options but no question", "a `question`");
             }
             (None, true) => {}
         }
@@ -58,7 +58,7 @@ impl Reader<'_> {
     /// Validates a scenario override in `--set` syntax, from the `with` field of a comparison run
     /// or experiment.
     pub fn with(&mut self, with: Option<&str>, path: &[Step]) {
-        if let Some(Err(wrong)) = with.map(|with| overrides::set(self.world, with)) {
+        if let Some(Err(wrong)) = with.map(|with| overrides::set(self.scenario, with)) {
             let path = [path, &[Field("with")]].concat();
             let Wording { message, expected, help } = wrong.wording;
             self.problems.push(Problem { path, message, expected, help });
@@ -69,7 +69,7 @@ impl Reader<'_> {
     pub fn limit(&mut self, limit: Span, path: &[Step]) {
         if limit == Span::ZERO || limit > WATCH_MAX {
             let message = format!("`{limit}` is out of range");
-            self.wrong(path, "limit", message, format!("a duration up to {WATCH_MAX}"));
+            self.report(path, "limit", message, format!("a duration up to {WATCH_MAX}"));
         }
     }
 
@@ -84,7 +84,7 @@ impl Reader<'_> {
         let lesson_nodes = std::mem::replace(&mut self.scope.nodes, nodes);
         if let Some(hidden) = &scene.hide {
             let path = [&path[..], &[Field("hide")]].concat();
-            names::who(hidden, &path, &self.scope, &mut self.problems);
+            names::node_selector(hidden, &path, &self.scope, &mut self.problems);
         }
         for (k, planned) in scene.faults.iter().enumerate() {
             let path = [&path[..], &[Field("faults"), Item(k), Field("fault")]].concat();
@@ -110,7 +110,7 @@ impl Reader<'_> {
             };
             if !known {
                 let expected = "a digit and a letter, such as `4s`; `faultlab faults` lists them";
-                self.wrong(
+                self.report(
                     &path,
                     "key",
                     format!("`{}` isn't the key of a fault", key.key),
@@ -125,7 +125,7 @@ impl Reader<'_> {
     pub fn probes(&mut self, probes: &[Probe], path: &[Step]) {
         if probes.len() > PROBES_MAX {
             let message = format!("the number of probes, {}, is out of range", probes.len());
-            self.wrong(path, "probes", message, format!("at most {PROBES_MAX}"));
+            self.report(path, "probes", message, format!("at most {PROBES_MAX}"));
         }
         for (k, probe) in probes.iter().enumerate() {
             let path = [path, &[Field("probes"), Item(k)]].concat();
@@ -133,7 +133,7 @@ impl Reader<'_> {
             self.text(&probe.text, &path, "text", true);
             self.with(probe.with.as_deref(), &path);
             for (k, step) in probe.change.iter().enumerate() {
-                self.step(step, &[], &[&path[..], &[Field("change"), Item(k)]].concat());
+                self.scripted_move(step, &[], &[&path[..], &[Field("change"), Item(k)]].concat());
             }
             let path = [&path[..], &[Field("finds")]].concat();
             names::predicate(&probe.finds, &path, &self.scope, &mut self.problems);

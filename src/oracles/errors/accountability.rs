@@ -48,20 +48,20 @@ struct Accountability {
     within: Span,
     /// Minimum number of nodes that must be accused: `f + 1`.
     needed: usize,
-    named: BTreeSet<Address>,
+    accused_nodes: BTreeSet<Address>,
     /// The nodes that were Byzantine or lost their persisted state.
     faulty: BTreeSet<Address>,
     /// The nodes that have booted at least once, which tells a restart from a first boot.
     booted: BTreeSet<Address>,
-    blank: Option<Address>,
+    just_restarted: Option<Address>,
     /// The active faults that may prevent correct nodes from communicating.
-    apart: BTreeSet<FaultId>,
+    disruptive_faults: BTreeSet<FaultId>,
     down: BTreeMap<Address, ProcessState>,
     /// The first decision that conflicted with an earlier one (a fork).
     fork: Option<EventId>,
     /// Start of the current period in which a fork exists and all nodes can communicate.
     since: Option<Instant>,
-    said: bool,
+    reported: bool,
 }
 
 impl Accountability {
@@ -69,46 +69,48 @@ impl Accountability {
         Accountability {
             within,
             needed: usize::from(nodes.saturating_sub(1) / 3) + 1,
-            named: BTreeSet::new(),
+            accused_nodes: BTreeSet::new(),
             faulty: BTreeSet::new(),
             booted: BTreeSet::new(),
-            blank: None,
-            apart: BTreeSet::new(),
+            just_restarted: None,
+            disruptive_faults: BTreeSet::new(),
             down: BTreeMap::new(),
             fork: None,
             since: None,
-            said: false,
+            reported: false,
         }
     }
 
     /// Updates the node states and active faults from `record`.
     fn fold(&mut self, record: &Record) {
-        if let Some(who) = self.blank.take()
+        if let Some(who) = self.just_restarted.take()
             && !(record.who == Some(who)
                 && matches!(record.what, EventKind::Noted(ProtocolEvent::Restored(_))))
         {
             self.faulty.insert(who);
         }
         match (&record.what, record.who) {
-            (EventKind::Booted, Some(who)) if !self.booted.insert(who) => self.blank = Some(who),
+            (EventKind::Booted, Some(who)) if !self.booted.insert(who) => {
+                self.just_restarted = Some(who)
+            }
             (EventKind::Life(process_state), Some(who)) => match process_state {
                 ProcessState::Up => drop(self.down.remove(&who)),
                 process_state => drop(self.down.insert(who, *process_state)),
             },
             (EventKind::Pulled { fault, lever }, _) => {
-                let byzantine_nodes = liars(lever);
+                let byzantine_nodes = byzantine_targets(lever);
                 if byzantine_nodes.is_empty() {
-                    self.apart.insert(*fault);
+                    self.disruptive_faults.insert(*fault);
                 }
                 self.faulty.extend(byzantine_nodes);
             }
-            (EventKind::Healed(fault), _) => drop(self.apart.remove(fault)),
+            (EventKind::Healed(fault), _) => drop(self.disruptive_faults.remove(fault)),
             _ => {}
         }
     }
 
     fn accused(&mut self, record: &Record, culprit: Address, out: &mut Vec<Signal>) {
-        if self.named.insert(culprit) && !self.faulty.contains(&culprit) {
+        if self.accused_nodes.insert(culprit) && !self.faulty.contains(&culprit) {
             let text = format!("{culprit} is accused, but followed the protocol");
             out.push(KIND.raised(record, Subject::Node(culprit), &[record.id], text));
         }
@@ -133,15 +135,15 @@ impl Oracle for Accountability {
             }
             _ => {}
         }
-        let open = self.fork.is_some() && self.named.len() < self.needed && !self.said;
-        if !open || !self.apart.is_empty() || !self.down.is_empty() {
+        let open = self.fork.is_some() && self.accused_nodes.len() < self.needed && !self.reported;
+        if !open || !self.disruptive_faults.is_empty() || !self.down.is_empty() {
             self.since = None;
             return;
         }
         let since = *self.since.get_or_insert(record.at);
         if record.at.since(since) >= self.within {
-            self.said = true;
-            let (named, needed) = (self.named.len(), self.needed);
+            self.reported = true;
+            let (named, needed) = (self.accused_nodes.len(), self.needed);
             let text = format!(
                 "a fork needs at least {needed} nodes to break the protocol's rules, but the \
                  evidence identifies {named}"
@@ -157,7 +159,7 @@ impl Oracle for Accountability {
 }
 
 /// Returns the nodes that a low-level fault action makes Byzantine, if any.
-fn liars(primitive: &FaultPrimitive) -> &[Address] {
+fn byzantine_targets(primitive: &FaultPrimitive) -> &[Address] {
     match primitive {
         FaultPrimitive::Lie { node: NodeSelector::Only(byzantine_nodes), .. } => byzantine_nodes,
         _ => &[],

@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 
 use crate::oracles::display_names::{Headline, Property};
-use crate::oracles::finding::{describe_distinctly, in_words};
+use crate::oracles::finding::{describe_distinctly, describe_entry};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::{EventKind, ProtocolEvent, Record};
 
@@ -19,7 +19,7 @@ pub static KIND: Kind = Kind {
     grade: Severity::Breach,
     says: "No two nodes decide different entries for one slot (Lamport 2001, §2.1).",
     hears: Subscriptions::DECISIONS,
-    make: |_, _| Box::new(OneValueASlot::judging(&KIND)),
+    make: |_, _| Box::new(AgreementOracle::for_kind(&KIND)),
 };
 
 pub(crate) static PROPERTY: Property = Property {
@@ -33,20 +33,20 @@ pub(crate) static PROPERTY: Property = Property {
 /// The agreement oracle. It remembers the log slots with conflicting decisions, so that each is
 /// reported once.
 #[derive(Clone, Debug)]
-pub(super) struct OneValueASlot {
+pub(super) struct AgreementOracle {
     kind: &'static Kind,
     broken: BTreeSet<u64>,
 }
 
-impl OneValueASlot {
+impl AgreementOracle {
     /// Creates the oracle so that it reports violations under the property name in `kind`. Raft,
     /// for example, calls agreement "state machine safety".
-    pub(super) fn judging(kind: &'static Kind) -> OneValueASlot {
-        OneValueASlot { kind, broken: BTreeSet::new() }
+    pub(super) fn for_kind(kind: &'static Kind) -> AgreementOracle {
+        AgreementOracle { kind, broken: BTreeSet::new() }
     }
 }
 
-impl Oracle for OneValueASlot {
+impl Oracle for AgreementOracle {
     fn kind(&self) -> &'static Kind {
         self.kind
     }
@@ -55,7 +55,8 @@ impl Oracle for OneValueASlot {
         let EventKind::Noted(ProtocolEvent::Decided { slot, entry }) = record.what else { return };
         let (Some(who), Some(first)) = (record.who, truth.decision()) else { return };
         if !first.entry.holds_same(&entry) && self.broken.insert(slot) {
-            let (by, [old, new]) = (first.by, describe_distinctly(first.entry, entry, in_words));
+            let (by, [old, new]) =
+                (first.by, describe_distinctly(first.entry, entry, describe_entry));
             let text = if self.kind.property == KIND.property {
                 format!("{by} decided {old} in slot {slot}, but {who} decided {new}")
             } else {

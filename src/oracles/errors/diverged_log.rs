@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::oracles::display_names::Property;
-use crate::oracles::finding::{describe_distinctly, in_words};
+use crate::oracles::finding::{describe_distinctly, describe_entry};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::{Address, EventId, EventKind, ProcessState, ProtocolEvent, Record, Role};
 
@@ -48,7 +48,7 @@ struct Tail {
 #[derive(Clone, Debug, Default)]
 struct DivergedLog {
     tails: BTreeMap<Address, Tail>,
-    standing: BTreeSet<Address>,
+    divergent: BTreeSet<Address>,
 }
 
 impl DivergedLog {
@@ -80,12 +80,12 @@ impl DivergedLog {
         let against_decided = member.log.held() < member.log.len().min(truth.ledger().len());
         let tail = self.tails.get(&who);
         if !member.lives() || (!against_decided && tail.is_none()) {
-            if !self.standing.is_empty() && self.standing.remove(&who) {
+            if !self.divergent.is_empty() && self.divergent.remove(&who) {
                 out.push(KIND.cleared(record, Subject::Node(who)));
             }
             return;
         }
-        if !self.standing.insert(who) {
+        if !self.divergent.insert(who) {
             return;
         }
         let slot = match tail {
@@ -93,10 +93,11 @@ impl DivergedLog {
             _ => member.log.held() + 1,
         };
         let Some(entry) = member.log.get(slot) else { return };
-        let (what, epoch) = (in_words(entry.slot), entry.slot.epoch);
+        let (what, epoch) = (describe_entry(entry.slot), entry.slot.epoch);
         let (text, against) = match (tail, truth.ledger().get(slot)) {
             (_, Some(decision)) if against_decided => {
-                let [what, decided] = describe_distinctly(entry.slot, decision.entry, in_words);
+                let [what, decided] =
+                    describe_distinctly(entry.slot, decision.entry, describe_entry);
                 let term = decision.entry.epoch;
                 let but = format!("but {decided} from term {term} was committed there");
                 (

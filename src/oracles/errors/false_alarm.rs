@@ -35,10 +35,10 @@ pub(crate) static PROPERTY: Property = Property {
 /// Tracks the active false alarms as (node, monitor) pairs.
 #[derive(Clone, Debug, Default)]
 struct FalseAlarm {
-    standing: BTreeSet<(Address, Address)>,
+    active: BTreeSet<(Address, Address)>,
     /// Recipient and time of the latest response. If that recipient is a monitor and reports a node
     /// as unhealthy at the same instant, the response was wrong, so the alarm is justified.
-    answered: Option<(Address, Instant)>,
+    last_response: Option<(Address, Instant)>,
 }
 
 impl Oracle for FalseAlarm {
@@ -49,7 +49,7 @@ impl Oracle for FalseAlarm {
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         let views = truth.views();
         for change in views.changes().iter().filter(|change| change.was == Cell::Alarm) {
-            if self.standing.remove(&(change.node, change.monitor)) {
+            if self.active.remove(&(change.node, change.monitor)) {
                 out.push(KIND.cleared(record, Subject::Pair(change.node, change.monitor)));
             }
         }
@@ -57,17 +57,21 @@ impl Oracle for FalseAlarm {
         let node = match record.what {
             EventKind::Client(ClientReport::Judged { node, healthy: false, .. }) => node,
             EventKind::Client(ClientReport::Returned { .. }) => {
-                self.answered = now;
+                self.last_response = now;
                 return;
             }
             _ => return,
         };
-        let found = views.of(node).find(|(eye, _)| Some(eye.monitor) == record.who);
-        let Some((eye, active)) = found else { return };
+        let found =
+            views.of(node).find(|(monitor_config, _)| Some(monitor_config.monitor) == record.who);
+        let Some((monitor_config, active)) = found else { return };
         let is_up = truth.member(node).is_some_and(|member| member.life == ProcessState::Up);
-        let free = is_up && !truth.held_within(node, record.at, eye.within) && now != self.answered;
-        if active.cell == Cell::Alarm && free && self.standing.insert((node, eye.monitor)) {
-            let (monitor, probe) = (eye.monitor, eye.probe);
+        let free = is_up
+            && !truth.held_within(node, record.at, monitor_config.within)
+            && now != self.last_response;
+        if active.cell == Cell::Alarm && free && self.active.insert((node, monitor_config.monitor))
+        {
+            let (monitor, probe) = (monitor_config.monitor, monitor_config.probe);
             let text = format!(
                 "{monitor} reports {node} as unhealthy ({probe}), but {node} has no fault and \
                  serves its clients"

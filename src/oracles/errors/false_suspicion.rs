@@ -33,21 +33,21 @@ pub(crate) static PROPERTY: Property = Property {
 #[derive(Clone, Debug, Default)]
 struct FalseSuspicion {
     /// The active false suspicions, as (observer, suspect) pairs.
-    standing: OrdSet<(Address, Address)>,
+    by_observer: OrdSet<(Address, Address)>,
     /// The active false suspicions as (suspect, observer) pairs, for lookup by suspect.
-    about: OrdSet<(Address, Address)>,
+    by_suspect: OrdSet<(Address, Address)>,
 }
 
 impl FalseSuspicion {
     /// Records a suspicion. Returns whether it is new.
     fn begin(&mut self, who: Address, target: Address) -> bool {
-        self.about.insert((target, who));
-        self.standing.insert((who, target)).is_none()
+        self.by_suspect.insert((target, who));
+        self.by_observer.insert((who, target)).is_none()
     }
 
     fn clear(&mut self, record: &Record, pair: (Address, Address), out: &mut Vec<Signal>) {
-        if self.standing.remove(&pair).is_some() {
-            self.about.remove(&(pair.1, pair.0));
+        if self.by_observer.remove(&pair).is_some() {
+            self.by_suspect.remove(&(pair.1, pair.0));
             out.push(KIND.cleared(record, Subject::Pair(pair.0, pair.1)));
         }
     }
@@ -65,14 +65,14 @@ impl FalseSuspicion {
     }
 
     /// Lists the suspicions about a node.
-    fn of(&self, target: Address) -> Vec<(Address, Address)> {
-        let pairs = self.about.range((target, FIRST)..=(target, LAST));
+    fn suspicions_of(&self, target: Address) -> Vec<(Address, Address)> {
+        let pairs = self.by_suspect.range((target, FIRST)..=(target, LAST));
         pairs.map(|(target, who)| (*who, *target)).collect()
     }
 
     /// Lists the suspicions held by a node.
-    fn by(&self, who: Address) -> Vec<(Address, Address)> {
-        self.standing.range((who, FIRST)..=(who, LAST)).copied().collect()
+    fn suspicions_by(&self, who: Address) -> Vec<(Address, Address)> {
+        self.by_observer.range((who, FIRST)..=(who, LAST)).copied().collect()
     }
 }
 
@@ -110,12 +110,12 @@ impl Oracle for FalseSuspicion {
             EventKind::Noted(ProtocolEvent::Trusts(target)) => {
                 self.clear(record, (who, *target), out);
             }
-            EventKind::Noted(ProtocolEvent::Role { .. }) if !self.standing.is_empty() => {
-                let moot = self.standing.iter().filter(|(by, of)| is_moot(truth, *by, *of));
+            EventKind::Noted(ProtocolEvent::Role { .. }) if !self.by_observer.is_empty() => {
+                let moot = self.by_observer.iter().filter(|(by, of)| is_moot(truth, *by, *of));
                 self.clear_all(record, moot.copied().collect(), out);
             }
             EventKind::Life(ProcessState::Down) | EventKind::Booted => {
-                let both = [self.by(who), self.of(who)].concat();
+                let both = [self.suspicions_by(who), self.suspicions_of(who)].concat();
                 self.clear_all(record, both, out);
             }
             _ => {}

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use imbl::OrdMap;
 
 use crate::oracles::display_names::{Headline, Property};
-use crate::oracles::finding::{describe_distinctly, in_words};
+use crate::oracles::finding::{describe_distinctly, describe_entry};
 use crate::oracles::oracle_set::new_traitors;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::{Address, EventId, EventKind, ProtocolEvent, Record, Role, Slot};
@@ -55,7 +55,7 @@ pub(super) fn decision(
 /// Describes a general's order in words: the client request that it carries, or the default order
 /// to retreat.
 pub(super) fn order(slot: Slot) -> String {
-    if slot.value == 0 { "the default (retreat)".to_owned() } else { in_words(slot) }
+    if slot.value == 0 { "the default (retreat)".to_owned() } else { describe_entry(slot) }
 }
 
 impl Oracle for LieutenantAgreement {

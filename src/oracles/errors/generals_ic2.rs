@@ -55,7 +55,7 @@ impl ObeysCommander {
         &mut self,
         record: &Record,
         slot: u64,
-        (by, ordered, told): Decision,
+        (by, ordered, order_event): Decision,
         (who, obeyed, done): Decision,
     ) -> Option<Signal> {
         if ordered.holds_same(&obeyed) || !self.broken.insert(slot) {
@@ -64,7 +64,7 @@ impl ObeysCommander {
         let [ordered, obeyed] = describe_distinctly(ordered, obeyed, order);
         let text =
             format!("commander {by} sent {ordered} as order {slot}, but {who} decided {obeyed}");
-        Some(KIND.raised(record, Subject::Slot(slot), &[told, done], text))
+        Some(KIND.raised(record, Subject::Slot(slot), &[order_event, done], text))
     }
 }
 

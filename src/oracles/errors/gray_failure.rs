@@ -33,7 +33,7 @@ pub(crate) static PROPERTY: Property = Property {
 /// Tracks the active gray failures as (node, monitor) pairs.
 #[derive(Clone, Debug, Default)]
 struct GrayFailure {
-    standing: BTreeSet<(Address, Address)>,
+    active: BTreeSet<(Address, Address)>,
 }
 
 impl Oracle for GrayFailure {
@@ -44,7 +44,7 @@ impl Oracle for GrayFailure {
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         let views = truth.views();
         for change in views.changes().iter().filter(|change| change.was == Cell::Gray) {
-            if self.standing.remove(&(change.node, change.monitor)) {
+            if self.active.remove(&(change.node, change.monitor)) {
                 out.push(KIND.cleared(record, Subject::Pair(change.node, change.monitor)));
             }
         }
@@ -53,13 +53,17 @@ impl Oracle for GrayFailure {
             return;
         }
         let node = sample.node;
-        for (eye, active) in views.of(node).filter(|(_, active)| active.cell == Cell::Gray) {
+        for (monitor_config, active) in
+            views.of(node).filter(|(_, active)| active.cell == Cell::Gray)
+        {
             let lasts = record.at.since(active.since);
-            if lasts < eye.within || !self.standing.insert((node, eye.monitor)) {
+            if lasts < monitor_config.within || !self.active.insert((node, monitor_config.monitor))
+            {
                 continue;
             }
             let users = views.users(node);
-            let (monitor, probe, lasts) = (eye.monitor, eye.probe, in_millis(lasts));
+            let (monitor, probe, lasts) =
+                (monitor_config.monitor, monitor_config.probe, in_millis(lasts));
             let text = format!(
                 "{} of {} requests to {node} failed or were slow, but {monitor} ({probe}) has \
                  reported it as healthy for {lasts}",
@@ -114,17 +118,17 @@ mod tests {
     #[test]
     fn slow_responses_are_gray_until_latency_recovers() {
         let script = "100 c1 saw n2 300; 200 c1 saw n2 300; 1000 c1 saw n2 300; 3100 c1 saw n2 20";
-        let said = signals("gray failure", 3, &format!("{WATCH}{script}"));
-        assert_eq!(said.len(), 2, "{said:?}");
-        assert_eq!(said[1], "3.100s - n2 and m1");
+        let lines = signals("gray failure", 3, &format!("{WATCH}{script}"));
+        assert_eq!(lines.len(), 2, "{lines:?}");
+        assert_eq!(lines[1], "3.100s - n2 and m1");
     }
 
     #[test]
     fn a_node_is_gray_to_one_monitor_and_not_to_another() {
         let script = "0 m2 watches deep 700; 100 c1 missed n1; 200 c1 missed n1; \
                      600 m2 judges n1 ill; 1000 c1 missed n1";
-        let said = signals("gray failure", 3, &format!("{WATCH}{script}"));
-        assert_eq!(said.len(), 1, "{said:?}");
-        assert!(said[0].starts_with("1.000s + n1 and m1: "));
+        let lines = signals("gray failure", 3, &format!("{WATCH}{script}"));
+        assert_eq!(lines.len(), 1, "{lines:?}");
+        assert!(lines[0].starts_with("1.000s + n1 and m1: "));
     }
 }

@@ -32,7 +32,7 @@ pub(crate) static PROPERTY: Property = Property {
 /// Tracks the impaired service instances, each with the reason that it reported.
 #[derive(Clone, Debug, Default)]
 struct Impaired {
-    by: Vec<(Address, &'static str)>,
+    impairments: Vec<(Address, &'static str)>,
 }
 
 impl Oracle for Impaired {
@@ -43,12 +43,12 @@ impl Oracle for Impaired {
     fn observe(&mut self, record: &Record, _truth: &GroundTruth, out: &mut Vec<Signal>) {
         let Some(who) = record.who else { return };
         let subject = Subject::Node(who);
-        let before = self.by.iter().any(|(known, _)| *known == who);
+        let before = self.impairments.iter().any(|(known, _)| *known == who);
         match record.what {
             EventKind::Noted(ProtocolEvent::Impaired { by })
                 if by != LOCKED_OUT && !VIOLATIONS.contains(&by) =>
             {
-                self.by.push((who, by));
+                self.impairments.push((who, by));
                 if !before {
                     let text = format!("{who}: {}", note_text(by));
                     out.push(KIND.raised(record, subject, &[record.id], text));
@@ -56,12 +56,14 @@ impl Oracle for Impaired {
                 return;
             }
             EventKind::Noted(ProtocolEvent::Mended { by }) => {
-                self.by.retain(|known| *known != (who, by));
+                self.impairments.retain(|known| *known != (who, by));
             }
-            EventKind::Life(ProcessState::Down) => self.by.retain(|(known, _)| *known != who),
+            EventKind::Life(ProcessState::Down) => {
+                self.impairments.retain(|(known, _)| *known != who)
+            }
             _ => return,
         }
-        if before && self.by.iter().all(|(known, _)| *known != who) {
+        if before && self.impairments.iter().all(|(known, _)| *known != who) {
             out.push(KIND.cleared(record, subject));
         }
     }

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::oracles::display_names::Property;
-use crate::oracles::finding::{exact, in_words};
+use crate::oracles::finding::{describe_entry, exact};
 use crate::oracles::{Bounds, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::{Address, EventKind, Instant, Record, Span};
 
@@ -41,7 +41,7 @@ struct LacksAcknowledgedData {
     newest: u64,
     due: u64,
     /// The log index that each lagging replica must reach to count as caught up.
-    standing: BTreeMap<Address, u64>,
+    lagging: BTreeMap<Address, u64>,
 }
 
 impl LacksAcknowledgedData {
@@ -51,13 +51,13 @@ impl LacksAcknowledgedData {
             recent: VecDeque::new(),
             newest: 0,
             due: 0,
-            standing: BTreeMap::new(),
+            lagging: BTreeMap::new(),
         }
     }
 
     /// Updates `due`, the log index that every replica must have by now: the highest one
     /// acknowledged more than the lag bound ago. Returns whether it increased.
-    fn age(&mut self, record: &Record, truth: &GroundTruth) -> bool {
+    fn advance_due(&mut self, record: &Record, truth: &GroundTruth) -> bool {
         let acknowledged = truth.ledger().acknowledged();
         if acknowledged > self.newest {
             self.newest = acknowledged;
@@ -83,15 +83,15 @@ impl LacksAcknowledgedData {
         let Some(member) = truth.member(who) else { return };
         let held = member.log.held();
         let is_asked = member.lives() && !member.only_listens();
-        if held >= up_to || !is_asked || self.standing.contains_key(&who) {
+        if held >= up_to || !is_asked || self.lagging.contains_key(&who) {
             return;
         }
         let log_tracker = truth.ledger();
         let missing = log_tracker.acknowledged_in(held, up_to).next();
         let named = missing.or_else(|| log_tracker.get(up_to).map(|decision| (up_to, decision)));
         let Some((slot, decision)) = named else { return };
-        let what = in_words(decision.entry);
-        let told = decision.acknowledged.unwrap_or(decision.event);
+        let what = describe_entry(decision.entry);
+        let ack_event = decision.acknowledged.unwrap_or(decision.event);
         let reborn = truth.reborn() == Some(who);
         let text = match (reborn, member.held_before >= slot, truth.cut()) {
             (true, true, _) => {
@@ -108,19 +108,19 @@ impl LacksAcknowledgedData {
                 format!("{who} lacks log entry {slot} ({what}), acknowledged more than {lag} ago")
             }
         };
-        let evidence = if reborn { vec![told, record.id] } else { vec![told] };
+        let evidence = if reborn { vec![ack_event, record.id] } else { vec![ack_event] };
         out.push(KIND.raised(record, Subject::Node(who), &evidence, text));
-        self.standing.insert(who, up_to);
+        self.lagging.insert(who, up_to);
     }
 
     fn clear_if_caught_up(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         let Some(who) = record.who else { return };
-        let Some(target) = self.standing.get(&who) else { return };
+        let Some(target) = self.lagging.get(&who) else { return };
         let right = truth.member(who).is_none_or(|member| {
             !member.lives() || member.only_listens() || member.log.held() >= self.due.max(*target)
         });
         if right {
-            self.standing.remove(&who);
+            self.lagging.remove(&who);
             out.push(KIND.cleared(record, Subject::Node(who)));
         }
     }
@@ -132,12 +132,12 @@ impl Oracle for LacksAcknowledgedData {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        if !self.standing.is_empty()
+        if !self.lagging.is_empty()
             && matches!(record.what, EventKind::Noted(_) | EventKind::Life(_))
         {
             self.clear_if_caught_up(record, truth, out);
         }
-        if self.age(record, truth) {
+        if self.advance_due(record, truth) {
             for (who, _) in truth.members() {
                 self.check_replica(record, truth, (who, self.due), out);
             }

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use crate::oracles::display_names::{Headline, Property};
-use crate::oracles::finding::in_words;
+use crate::oracles::finding::describe_entry;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::{Address, Record, Role};
 
@@ -42,7 +42,7 @@ impl Oracle for LeaderAppendOnly {
         let (Some(cut), Some(who)) = (truth.cut(), record.who) else { return };
         let Some(member) = truth.member(who) else { return };
         if member.role == Role::Leader && self.broken.insert(who) {
-            let (slot, epoch, what) = (cut.slot, member.epoch, in_words(cut.entry.slot));
+            let (slot, epoch, what) = (cut.slot, member.epoch, describe_entry(cut.entry.slot));
             let text = format!(
                 "{who}, the leader of term {epoch}, removed entry {slot} ({what}) from its log"
             );

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use imbl::OrdMap;
 
 use crate::oracles::display_names::{Headline, Property};
-use crate::oracles::finding::in_words;
+use crate::oracles::finding::describe_entry;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::{Address, EventKind, ProtocolEvent, Record, Role};
 
@@ -34,7 +34,7 @@ pub(crate) static PROPERTY: Property = Property {
 #[derive(Clone, Debug, Default)]
 struct LeaderCompleteness {
     /// The first leader of each term.
-    led: OrdMap<u64, Address>,
+    first_leaders: OrdMap<u64, Address>,
     broken: BTreeSet<u64>,
 }
 
@@ -52,7 +52,7 @@ impl LeaderCompleteness {
         let Some(decision) = truth.ledger().get(slot).filter(|_| slot <= up_to) else { return };
         if self.broken.insert(member.epoch) {
             let (epoch, earlier) = (member.epoch, decision.epoch);
-            let what = in_words(decision.entry);
+            let what = describe_entry(decision.entry);
             let text = format!(
                 "{who} is the leader of term {epoch}, but lacks log entry {slot} ({what}), \
                  committed in term {earlier}"
@@ -73,7 +73,7 @@ impl Oracle for LeaderCompleteness {
             (EventKind::Noted(ProtocolEvent::Role { role: Role::Leader, epoch }), Some(who)) => {
                 // A node that leads the same term again must also have the entries that it
                 // committed in that term.
-                let again = *self.led.entry(*epoch).or_insert(who) == who;
+                let again = *self.first_leaders.entry(*epoch).or_insert(who) == who;
                 let term = if again { *epoch } else { epoch.saturating_sub(1) };
                 self.check_leader(record, truth, (who, truth.ledger().decided_up_to(term)), out);
             }

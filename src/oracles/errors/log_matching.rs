@@ -9,10 +9,10 @@ use std::collections::BTreeSet;
 use imbl::OrdMap;
 
 use crate::oracles::display_names::{Headline, Property};
-use crate::oracles::finding::{describe_distinctly, in_words};
+use crate::oracles::finding::{describe_distinctly, describe_entry};
 use crate::oracles::state::log_tracker::{Entry, Log};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
-use crate::sim::collections::Chunks;
+use crate::sim::collections::ChunkedList;
 use crate::sim::{Address, EventKind, ProtocolEvent, Record};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
@@ -39,7 +39,7 @@ pub(crate) static PROPERTY: Property = Property {
 /// one term, whose hash is in `first`; those of other terms are in `later`.
 #[derive(Clone, Debug, Default)]
 struct LogMatching {
-    first: Chunks<(u64, u64)>,
+    first: ChunkedList<(u64, u64)>,
     later: OrdMap<(u64, u64), u64>,
     broken: BTreeSet<(Address, Address)>,
 }
@@ -82,7 +82,8 @@ impl LogMatching {
                 && theirs.chain != entry.chain
                 && self.broken.insert(pair)
             {
-                let [ours, theirs_is] = describe_distinctly(entry.slot, theirs.slot, in_words);
+                let [ours, theirs_is] =
+                    describe_distinctly(entry.slot, theirs.slot, describe_entry);
                 let (epoch, evidence) = (entry.slot.epoch, [theirs.event, record.id]);
                 let text = if entry.slot == theirs.slot {
                     format!(

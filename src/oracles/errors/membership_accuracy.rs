@@ -36,20 +36,21 @@ struct Accuracy {
     /// Grace period after a restart, during which stale death reports are tolerated.
     within: Span,
     /// The nodes that have crashed, with their restart time if they have restarted.
-    away: BTreeMap<Address, Option<Instant>>,
+    crashed: BTreeMap<Address, Option<Instant>>,
     broken: BTreeSet<Address>,
     /// The nodes that have ever been Byzantine.
-    liars: BTreeSet<Address>,
+    byzantine: BTreeSet<Address>,
 }
 
 impl Accuracy {
     fn new(bounds: &Bounds) -> Accuracy {
-        let (away, broken, byzantine_nodes) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
-        Accuracy { within: bounds.progress_within, away, broken, liars: byzantine_nodes }
+        let (crashed, broken, byzantine_nodes) =
+            (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
+        Accuracy { within: bounds.progress_within, crashed, broken, byzantine: byzantine_nodes }
     }
 
     fn restarted_recently(&self, target: Address, now: Instant) -> bool {
-        let back = self.away.get(&target).copied().flatten();
+        let back = self.crashed.get(&target).copied().flatten();
         back.is_some_and(|back| now.since(back) <= self.within)
     }
 }
@@ -60,11 +61,13 @@ impl Oracle for Accuracy {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        self.liars.extend(newly_byzantine(record));
+        self.byzantine.extend(newly_byzantine(record));
         match (&record.what, record.who) {
-            (EventKind::Life(ProcessState::Down), Some(who)) => drop(self.away.insert(who, None)),
+            (EventKind::Life(ProcessState::Down), Some(who)) => {
+                drop(self.crashed.insert(who, None))
+            }
             (EventKind::Life(ProcessState::Up), Some(who)) => {
-                if let Some(back) = self.away.get_mut(&who) {
+                if let Some(back) = self.crashed.get_mut(&who) {
                     back.get_or_insert(record.at);
                 }
             }
@@ -72,11 +75,11 @@ impl Oracle for Accuracy {
         }
         let EventKind::Noted(ProtocolEvent::Buries(target)) = record.what else { return };
         let (Some(who), Some(member)) = (record.who, truth.member(target)) else { return };
-        let owed = member.lives()
+        let is_false = member.lives()
             && target != who
-            && !self.liars.contains(&target)
+            && !self.byzantine.contains(&target)
             && !self.restarted_recently(target, record.at);
-        if owed && self.broken.insert(target) {
+        if is_false && self.broken.insert(target) {
             let text = format!("{who} declares {target} dead, but it is {}", member.way_of_life());
             out.push(KIND.raised(record, Subject::Node(target), &[record.id], text));
         }

@@ -29,7 +29,7 @@ pub(crate) static PROPERTY: Property = Property {
 /// Tracks whether the cluster is currently leaderless.
 #[derive(Clone, Debug, Default)]
 struct NoLeader {
-    standing: bool,
+    is_leaderless: bool,
 }
 
 impl Oracle for NoLeader {
@@ -45,8 +45,8 @@ impl Oracle for NoLeader {
         // starts without one.
         let Some((epoch, led)) = truth.last_led() else { return };
         let is_led = !truth.leading().is_empty();
-        if is_led == self.standing {
-            self.standing = !is_led;
+        if is_led == self.is_leaderless {
+            self.is_leaderless = !is_led;
             if is_led {
                 out.push(KIND.cleared(record, Subject::World));
                 return;
@@ -85,9 +85,9 @@ mod tests {
     #[test]
     fn stepping_down_leaves_no_leader_but_pausing_does_not() {
         let script = "0 n1 leads 3; 50 n1 paused; 90 n1 up; 200 n1 follows 4; 300 n3 leads 5";
-        let said = signals("no leader", 3, script);
-        assert_eq!(said.len(), 2, "{said:?}");
-        assert!(said[0].starts_with("0.200s +") && said[0].contains("stepped down"));
+        let lines = signals("no leader", 3, script);
+        assert_eq!(lines.len(), 2, "{lines:?}");
+        assert!(lines[0].starts_with("0.200s +") && lines[0].contains("stepped down"));
     }
 
     #[test]

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use crate::oracles::display_names::{Headline, Property};
-use crate::oracles::finding::{describe_distinctly, in_words};
+use crate::oracles::finding::{describe_distinctly, describe_entry};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::{Address, EventId, EventKind, ProtocolEvent, Record, Slot};
 
@@ -37,7 +37,7 @@ const NUMBERS_MAX: usize = 4_096;
 
 /// The first certificate for a sequence number in a view.
 #[derive(Clone, Copy, Debug)]
-struct First {
+struct FirstCertificate {
     entry: Slot,
     by: Address,
     event: EventId,
@@ -47,7 +47,7 @@ struct First {
 /// number and view.
 #[derive(Clone, Debug, Default)]
 struct OneCertificate {
-    first: imbl::OrdMap<(u64, u64), First>,
+    first: imbl::OrdMap<(u64, u64), FirstCertificate>,
     broken: BTreeSet<u64>,
 }
 
@@ -59,11 +59,11 @@ impl Oracle for OneCertificate {
     fn observe(&mut self, record: &Record, _: &GroundTruth, out: &mut Vec<Signal>) {
         let EventKind::Noted(ProtocolEvent::Prepared { slot, entry }) = record.what else { return };
         let Some(who) = record.who else { return };
-        let first = First { entry, by: who, event: record.id };
+        let first = FirstCertificate { entry, by: who, event: record.id };
         let known = *self.first.entry((slot, entry.epoch)).or_insert(first);
         if !known.entry.holds_same(&entry) && self.broken.insert(slot) {
             let (by, view) = (known.by, entry.epoch);
-            let [old, new] = describe_distinctly(known.entry, entry, in_words);
+            let [old, new] = describe_distinctly(known.entry, entry, describe_entry);
             let text = format!(
                 "{by} has a prepared certificate for {old} in slot {slot} of view {view}, but \
                  {who} has one for {new}"

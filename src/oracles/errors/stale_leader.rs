@@ -28,7 +28,7 @@ pub(crate) static PROPERTY: Property = Property {
 /// Tracks the current stale leaders.
 #[derive(Clone, Debug, Default)]
 struct StaleLeader {
-    standing: BTreeSet<Address>,
+    stale: BTreeSet<Address>,
 }
 
 impl Oracle for StaleLeader {
@@ -44,7 +44,7 @@ impl Oracle for StaleLeader {
         let is_stale = |who: Address| {
             truth.member(who).is_some_and(|m| m.role == Role::Leader && m.epoch < newest)
         };
-        self.standing.retain(|&who| {
+        self.stale.retain(|&who| {
             if !is_stale(who) {
                 out.push(KIND.cleared(record, Subject::Node(who)));
             }
@@ -52,7 +52,7 @@ impl Oracle for StaleLeader {
         });
         for &who in truth.leading().iter().filter(|who| is_stale(**who)) {
             let Some(member) = truth.member(who) else { continue };
-            if self.standing.insert(who) {
+            if self.stale.insert(who) {
                 let (by, term, old) = (led.by, truth.epoch_word(), member.epoch);
                 let text = format!(
                     "{who} still acts as the leader of {term} {old}, but {by} was elected in \

@@ -5,7 +5,7 @@
 //! same request ID with different contents. Terms are ignored, so no-ops from different terms are
 //! equal.
 
-use super::agreement::OneValueASlot;
+use super::agreement::AgreementOracle;
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{Kind, Severity, Subscriptions};
 
@@ -16,7 +16,7 @@ pub static KIND: Kind = Kind {
     grade: Severity::Breach,
     says: "No two nodes commit different entries at the same log index (Raft Fig. 3, §5.4.3).",
     hears: Subscriptions::DECISIONS,
-    make: |_, _| Box::new(OneValueASlot::judging(&KIND)),
+    make: |_, _| Box::new(AgreementOracle::for_kind(&KIND)),
 };
 
 pub(crate) static PROPERTY: Property = Property {

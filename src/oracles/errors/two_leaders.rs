@@ -30,7 +30,7 @@ pub(crate) static PROPERTY: Property = Property {
 /// Tracks the pairs of concurrent leaders.
 #[derive(Clone, Debug, Default)]
 struct TwoLeaders {
-    standing: BTreeSet<(Address, Address)>,
+    pairs: BTreeSet<(Address, Address)>,
 }
 
 impl Oracle for TwoLeaders {
@@ -42,7 +42,7 @@ impl Oracle for TwoLeaders {
         let (Some(who), true) = (record.who, changes_leaders(&record.what)) else { return };
         let Some(member) = truth.member(who) else { return };
         if !member.role.is_alone() {
-            self.standing.retain(|&(a, b)| {
+            self.pairs.retain(|&(a, b)| {
                 let gone = a == who || b == who;
                 if gone {
                     out.push(KIND.cleared(record, Subject::Pair(a, b)));
@@ -54,7 +54,7 @@ impl Oracle for TwoLeaders {
         for &other in truth.leading().iter().filter(|other| **other != who) {
             let pair = (who.min(other), who.max(other));
             let Some(rival) = truth.member(other) else { continue };
-            if self.standing.insert(pair) {
+            if self.pairs.insert(pair) {
                 let term = truth.epoch_word();
                 let text = match (rival.epoch, member.epoch) {
                     (old, new) if old == new => {

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::oracles::display_names::{Headline, Property};
-use crate::oracles::finding::in_words;
+use crate::oracles::finding::describe_entry;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::{ClientReport, EventKind, ProtocolEvent, Record};
 
@@ -64,7 +64,7 @@ impl Oracle for Validity {
         };
         let Some(who) = record.who else { return };
         if entry.value != 0 && !self.was_called(entry.value) && self.broken.insert(slot) {
-            let what = in_words(entry);
+            let what = describe_entry(entry);
             let text =
                 format!("{who} decided {what} in slot {slot}, which no client had requested");
             out.push(KIND.raised(record, Subject::Slot(slot), &[record.id], text));

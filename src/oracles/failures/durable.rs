@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use crate::oracles::display_names::{FailureClass, Headline, Property};
-use crate::oracles::finding::{call_of, in_words};
+use crate::oracles::finding::{call_of, describe_entry};
 use crate::oracles::state::log_tracker::Decision;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::{Address, EventId, EventKind, ProtocolEvent, Record, Role};
@@ -41,10 +41,10 @@ struct Durable {
 }
 
 impl Durable {
-    fn lose(
+    fn report_loss(
         &mut self,
         record: &Record,
-        (decision, told): (&Decision, EventId),
+        (decision, ack_event): (&Decision, EventId),
         how: &str,
         out: &mut Vec<Signal>,
     ) {
@@ -52,7 +52,7 @@ impl Durable {
         if self.lost.insert(decision.entry.value) {
             let text = format!("write {client}#{serial} was acknowledged, but {how}");
             let subject = Subject::Call(client, serial);
-            out.push(KIND.raised(record, subject, &[told, record.id], text));
+            out.push(KIND.raised(record, subject, &[ack_event, record.id], text));
         }
     }
 
@@ -76,8 +76,8 @@ impl Durable {
         for (slot, decision) in lost.take(NAMED_MAX) {
             let term = truth.epoch_word();
             let how = format!("{who}, the leader of {term} {epoch}, lacks it (log entry {slot})");
-            if let Some(told) = decision.acknowledged {
-                self.lose(record, (decision, told), &how, out);
+            if let Some(ack_event) = decision.acknowledged {
+                self.report_loss(record, (decision, ack_event), &how, out);
             }
         }
     }
@@ -96,12 +96,12 @@ impl Oracle for Durable {
             }
             ProtocolEvent::Decided { slot, entry } if truth.first_decided().is_none() => {
                 let Some(first) = truth.decision() else { return };
-                if let Some(told) = first.acknowledged
+                if let Some(ack_event) = first.acknowledged
                     && first.entry.value != entry.value
                 {
-                    let instead = in_words(*entry);
+                    let instead = describe_entry(*entry);
                     let how = format!("{who} committed {instead} in its place (log entry {slot})");
-                    self.lose(record, (first, told), &how, out);
+                    self.report_loss(record, (first, ack_event), &how, out);
                 }
             }
             _ => {}

@@ -68,19 +68,19 @@ impl Linearizable {
             && !self.broken.contains(&register)
         {
             let began = FIRST + u64::from(event.0);
-            let write = RegisterOp { key, began, ended: OPEN, reads: false };
+            let write = RegisterOp { key, began, ended: OPEN, is_read: false };
             self.register(register).write_began(value, write);
         }
     }
 
-    fn ended(&mut self, moment: Completion, op: Op, outcome: Outcome) -> Option<Finding> {
+    fn ended(&mut self, completion: Completion, op: Op, outcome: Outcome) -> Option<Finding> {
         let register = op.key();
         if self.broken.contains(&register) {
             return None;
         }
-        let ended = FIRST + u64::from(moment.event.0);
-        let began = FIRST + u64::from(moment.began.0);
-        let party = |reads| RegisterOp { key: moment.key, began, ended, reads };
+        let ended = FIRST + u64::from(completion.event.0);
+        let began = FIRST + u64::from(completion.began.0);
+        let operation = |is_read| RegisterOp { key: completion.key, began, ended, is_read };
         let place = self.register(register);
         let (value, result) = match (op, outcome) {
             (Op::Write { value, .. }, Outcome::Written) => {
@@ -88,10 +88,10 @@ impl Linearizable {
                 return None;
             }
             (Op::Write { value, .. }, Outcome::Refused) => {
-                (Some(value), place.write_refused(value, party(false)))
+                (Some(value), place.write_refused(value, operation(false)))
             }
             (Op::Read { .. }, Outcome::Read(value)) => {
-                (value, place.read_ended(value, party(true)))
+                (value, place.read_ended(value, operation(true)))
             }
             _ => return None,
         };
@@ -101,7 +101,7 @@ impl Linearizable {
         let value = value.map_or_else(String::new, |value| value.to_string());
         let (text, parties) = match wrong {
             Violation::Unwritten => {
-                let (read, from) = (party(true), format!("{value} from k{register}"));
+                let (read, from) = (operation(true), format!("{value} from k{register}"));
                 let text = format!("{} read {from}, which no client had written", name(read));
                 (text, vec![read])
             }
@@ -112,43 +112,43 @@ impl Linearizable {
                 );
                 (text, vec![write, read])
             }
-            Violation::Cycle(clash) => (describe_conflict(register, &clash), parties_of(&clash)),
+            Violation::Cycle(cycle) => (describe_conflict(register, &cycle), operations_in(&cycle)),
         };
         let evidence: Vec<EventId> = parties.into_iter().map(witness).collect();
-        Some(KIND.finding(moment.at, moment.event, Subject::Key(register), &evidence, text))
+        Some(KIND.finding(completion.at, completion.event, Subject::Key(register), &evidence, text))
     }
 }
 
-fn name(party: RegisterOp) -> String {
-    call_of(party.key).map_or_else(String::new, |(client, serial)| format!("{client}#{serial}"))
+fn name(operation: RegisterOp) -> String {
+    call_of(operation.key).map_or_else(String::new, |(client, serial)| format!("{client}#{serial}"))
 }
 
 /// Returns the event that represents an operation in the evidence: its response, or its request if
 /// it is still open.
-fn witness(party: RegisterOp) -> EventId {
-    let time = if party.ended == OPEN { party.began } else { party.ended };
+fn witness(operation: RegisterOp) -> EventId {
+    let time = if operation.ended == OPEN { operation.began } else { operation.ended };
     EventId((time - FIRST) as u32)
 }
 
-fn parties_of(clash: &Cycle) -> Vec<RegisterOp> {
-    let all = [clash.there.0, clash.there.1, clash.back.0, clash.back.1];
-    all.into_iter().filter(|party| party.key != 0).collect()
+fn operations_in(cycle: &Cycle) -> Vec<RegisterOp> {
+    let all = [cycle.there.0, cycle.there.1, cycle.back.0, cycle.back.1];
+    all.into_iter().filter(|operation| operation.key != 0).collect()
 }
 
 /// Explains in one sentence why two values cannot be ordered.
-fn describe_conflict(register: u64, clash: &Cycle) -> String {
+fn describe_conflict(register: u64, cycle: &Cycle) -> String {
     // `None` (the key has no value) can only be the key's initial state, so put it first in the
     // description.
-    let (values, there, back) = match clash.values {
-        (_, None) => ((None, clash.values.0), clash.back, clash.there),
-        values => (values, clash.there, clash.back),
+    let (values, there, back) = match cycle.values {
+        (_, None) => ((None, cycle.values.0), cycle.back, cycle.there),
+        values => (values, cycle.there, cycle.back),
     };
-    let word = |value: Option<u64>| value.map_or("nothing".to_owned(), |v| v.to_string());
-    let (one, other) = (word(values.0), word(values.1));
+    let format_value = |value: Option<u64>| value.map_or("nothing".to_owned(), |v| v.to_string());
+    let (one, other) = (format_value(values.0), format_value(values.1));
     let (late, between) = (name(back.1), name(back.0));
-    let one_write = !back.0.reads && back.0.key == there.1.key;
-    if back.1.reads && (one_write || values.0.is_none()) {
-        let did = if back.0.reads { "read" } else { "written" };
+    let one_write = !back.0.is_read && back.0.key == there.1.key;
+    if back.1.is_read && (one_write || values.0.is_none()) {
+        let did = if back.0.is_read { "read" } else { "written" };
         return format!(
             "{late} read {one} from k{register}, but {between} had already {did} {other}"
         );
@@ -173,8 +173,8 @@ impl Oracle for Linearizable {
             EventKind::Client(ClientReport::Returned { call, op, outcome }) => {
                 let Some(closed) = truth.history().closed() else { return };
                 let (key, began) = (call.key(), closed.called);
-                let moment = Completion { key, began, at: record.at, event: record.id };
-                out.extend(self.ended(moment, op, outcome).map(Signal::Raised));
+                let completion = Completion { key, began, at: record.at, event: record.id };
+                out.extend(self.ended(completion, op, outcome).map(Signal::Raised));
             }
             _ => {}
         }
@@ -203,8 +203,8 @@ pub fn check(history: &[Operation]) -> Result<(), Box<Finding>> {
         if !is_end {
             oracle.began(key, event, operation.op);
         } else if let Some((at, outcome)) = operation.returned {
-            let moment = Completion { key, began: operation.called, at, event };
-            if let Some(finding) = oracle.ended(moment, operation.op, outcome) {
+            let completion = Completion { key, began: operation.called, at, event };
+            if let Some(finding) = oracle.ended(completion, operation.op, outcome) {
                 return Err(Box::new(finding));
             }
         }
@@ -218,30 +218,30 @@ mod tests {
 
     #[test]
     fn a_stale_read_is_found_at_its_response() {
-        let story = "0 c1 calls 1 write 2 7; 1 c1 returns 1 ok; 2 c2 calls 1 write 2 9; \
+        let script = "0 c1 calls 1 write 2 7; 1 c1 returns 1 ok; 2 c2 calls 1 write 2 9; \
                      3 c2 returns 1 ok; 4 c1 calls 2 read 2; 5 c1 returns 2 7; \
                      6 c1 calls 3 read 2; 7 c1 returns 3 9";
         assert_eq!(
-            signals("linearizable", 3, story),
+            signals("linearizable", 3, script),
             ["0.005s + k2: c1#2 read 7 from k2, but c2#1 had already written 9"]
         );
     }
 
     #[test]
     fn a_lost_write_is_found_by_the_read_that_misses_it() {
-        let story = "0 c1 calls 1 write 2 7; 1 c1 returns 1 ok; 2 c2 calls 1 read 2; \
+        let script = "0 c1 calls 1 write 2 7; 1 c1 returns 1 ok; 2 c2 calls 1 read 2; \
                      3 c2 returns 1 nothing";
         assert_eq!(
-            signals("linearizable", 3, story),
+            signals("linearizable", 3, script),
             ["0.003s + k2: c2#1 read nothing from k2, but c1#1 had already written 7"]
         );
     }
 
     #[test]
     fn a_value_out_of_nowhere_is_found() {
-        let story = "0 c1 calls 1 write 3 7; 1 c2 calls 1 read 2; 2 c2 returns 1 7";
+        let script = "0 c1 calls 1 write 3 7; 1 c2 calls 1 read 2; 2 c2 returns 1 7";
         assert_eq!(
-            signals("linearizable", 3, story),
+            signals("linearizable", 3, script),
             ["0.002s + k2: c2#1 read 7 from k2, which no client had written"]
         );
     }
@@ -261,11 +261,11 @@ mod tests {
 
     #[test]
     fn alternating_values_are_found() {
-        let story = "0 c1 calls 1 write 2 7; 0 c2 calls 1 write 2 9; 1 c3 calls 1 read 2; \
+        let script = "0 c1 calls 1 write 2 7; 0 c2 calls 1 write 2 9; 1 c3 calls 1 read 2; \
                      2 c3 returns 1 7; 3 c3 calls 2 read 2; 4 c3 returns 2 9; \
                      5 c3 calls 3 read 2; 6 c3 returns 3 7";
         assert_eq!(
-            signals("linearizable", 3, story),
+            signals("linearizable", 3, script),
             ["0.006s + k2: k2 has no valid order: 7 precedes 9 (c3#1 ended before c3#2 \
                  began), but 9 precedes 7 (c3#2 ended before c3#3 began)"]
         );
@@ -273,16 +273,16 @@ mod tests {
 
     #[test]
     fn a_timed_out_write_may_take_effect_late_or_never() {
-        let story = "0 c1 calls 1 write 2 7; 1 c1 gives-up 1; 2 c2 calls 1 read 2; \
+        let script = "0 c1 calls 1 write 2 7; 1 c1 gives-up 1; 2 c2 calls 1 read 2; \
                      3 c2 returns 1 nothing; 4 c2 calls 2 read 2; 5 c2 returns 2 7; \
                      6 c2 calls 3 read 3; 7 c2 returns 3 nothing";
-        assert_eq!(signals("linearizable", 3, story), Vec::<String>::new());
+        assert_eq!(signals("linearizable", 3, script), Vec::<String>::new());
     }
 
     #[test]
     fn calls_that_overlap_may_take_effect_in_any_order() {
-        let story = "0 c1 calls 1 write 2 7; 0 c2 calls 1 write 2 9; 1 c1 returns 1 ok; \
+        let script = "0 c1 calls 1 write 2 7; 0 c2 calls 1 write 2 9; 1 c1 returns 1 ok; \
                      2 c2 returns 1 ok; 3 c1 calls 2 read 2; 4 c1 returns 2 7";
-        assert_eq!(signals("linearizable", 3, story), Vec::<String>::new());
+        assert_eq!(signals("linearizable", 3, script), Vec::<String>::new());
     }
 }

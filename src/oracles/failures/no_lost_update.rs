@@ -67,10 +67,10 @@ struct UnstoredWrite {
 #[derive(Clone, Debug, Default)]
 struct NoLostUpdate {
     versions: OrdMap<u64, Version>,
-    told: OrdMap<u64, Vector<AckedWrite>>,
-    held: BTreeMap<Address, OrdMap<u64, Version>>,
+    acked: OrdMap<u64, Vector<AckedWrite>>,
+    stored: BTreeMap<Address, OrdMap<u64, Version>>,
     /// The keys whose newest acknowledged write is lost, each with that write's request ID.
-    gone: OrdMap<u64, (Address, u32)>,
+    lost: OrdMap<u64, (Address, u32)>,
     /// The acknowledged writes that no replica has stored yet, oldest first.
     unstored: Vector<UnstoredWrite>,
 }
@@ -78,17 +78,17 @@ struct NoLostUpdate {
 impl NoLostUpdate {
     /// Returns the highest-versioned write to `key` that was acknowledged before `instant`.
     fn highest_before(&self, key: u64, instant: Instant) -> Option<AckedWrite> {
-        let told = self.told.get(&key)?;
-        let (mut low, mut high) = (0, told.len());
+        let acked = self.acked.get(&key)?;
+        let (mut low, mut high) = (0, acked.len());
         while low < high {
             let middle = usize::midpoint(low, high);
-            if told[middle].at < instant {
+            if acked[middle].at < instant {
                 low = middle + 1;
             } else {
                 high = middle;
             }
         }
-        told.get(low.checked_sub(1)?).copied()
+        acked.get(low.checked_sub(1)?).copied()
     }
 
     fn written(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
@@ -110,10 +110,10 @@ impl NoLostUpdate {
             let evidence = [earlier.event, closed.called, record.id];
             out.push(KIND.raised(record, Subject::Call(client, serial), &evidence, text));
         }
-        let told = AckedWrite { at: record.at, version, event: record.id, call: closed.call };
-        let all = self.told.entry(key).or_default();
+        let acked = AckedWrite { at: record.at, version, event: record.id, call: closed.call };
+        let all = self.acked.entry(key).or_default();
         let highest = all.last().copied().filter(|last| last.version > version);
-        all.push_back(highest.map_or(told, |highest| AckedWrite { at: record.at, ..highest }));
+        all.push_back(highest.map_or(acked, |highest| AckedWrite { at: record.at, ..highest }));
     }
 
     /// Starts tracking an acknowledged write that no replica has stored yet, unless a later write
@@ -125,7 +125,7 @@ impl NoLostUpdate {
         record: &Record,
     ) {
         let Some(earlier) = self.highest_before(key, closed.called_at) else { return };
-        let held = self.held.values().filter_map(|held| held.get(&key));
+        let held = self.stored.values().filter_map(|held| held.get(&key));
         if held.max().is_some_and(|newest| *newest <= earlier.version) {
             let (call, called, acknowledged) = (closed.call, closed.called, (record.at, record.id));
             self.unstored.push_back(UnstoredWrite { value, call, earlier, called, acknowledged });
@@ -157,23 +157,23 @@ impl NoLostUpdate {
         let holds = |held: &OrdMap<u64, Version>, key: u64, version: Version| {
             held.get(&key).is_some_and(|held| *held >= version)
         };
-        let newest = self.told.iter().filter_map(|(key, told)| Some((*key, *told.last()?)));
+        let newest = self.acked.iter().filter_map(|(key, acked)| Some((*key, *acked.last()?)));
         let gone: Vec<(u64, AckedWrite)> = newest
-            .filter(|(key, told)| {
-                let kept = self.held.values().any(|held| holds(held, *key, told.version));
-                !kept && self.gone.get(key) != Some(&told.call)
+            .filter(|(key, acked)| {
+                let kept = self.stored.values().any(|held| holds(held, *key, acked.version));
+                !kept && self.lost.get(key) != Some(&acked.call)
             })
             .take(NAMED_MAX)
             .collect();
-        for (key, told) in gone {
-            self.gone.insert(key, told.call);
-            let (client, serial) = told.call;
+        for (key, acked) in gone {
+            self.lost.insert(key, acked.call);
+            let (client, serial) = acked.call;
             let text = format!(
                 "write {client}#{serial} was acknowledged, but no replica has its value of \
                          k{key}"
             );
             let subject = Subject::Call(client, serial);
-            out.push(KIND.raised(record, subject, &[told.event, record.id], text));
+            out.push(KIND.raised(record, subject, &[acked.event, record.id], text));
         }
     }
 }
@@ -189,11 +189,11 @@ impl Oracle for NoLostUpdate {
             (EventKind::Noted(ProtocolEvent::Holds(held)), Some(who)) => {
                 let version = self.versions.entry(held.value).or_insert(held.version);
                 *version = (*version).max(held.version);
-                self.held.entry(who).or_default().insert(held.key, held.version);
+                self.stored.entry(who).or_default().insert(held.key, held.version);
             }
             (EventKind::Noted(ProtocolEvent::Found(copies)), Some(who)) => {
                 let found = copies.iter().map(|copy| (copy.key, copy.version)).collect();
-                self.held.insert(who, found);
+                self.stored.insert(who, found);
             }
             (EventKind::Client(ClientReport::Returned { outcome: Outcome::Written, .. }), _) => {
                 self.written(record, truth, out);
@@ -203,7 +203,7 @@ impl Oracle for NoLostUpdate {
         if let Some(reborn) = truth.reborn() {
             let found = matches!(record.what, EventKind::Noted(ProtocolEvent::Found(_)));
             if !(found && record.who == Some(reborn)) {
-                self.held.remove(&reborn);
+                self.stored.remove(&reborn);
             }
             self.report_lost_writes(record, out);
         }

@@ -41,7 +41,7 @@ const ACKED_MAX: usize = 4_096;
 /// Tracks the acknowledged writes of each key, in order of acknowledgement.
 #[derive(Clone, Debug, Default)]
 struct NoLostWrite {
-    told: OrdMap<u64, Vector<Operation>>,
+    acked: OrdMap<u64, Vector<Operation>>,
 }
 
 impl NoLostWrite {
@@ -50,22 +50,22 @@ impl NoLostWrite {
     /// completed, since a concurrent write may legitimately have been overwritten.
     fn take_lost_writes(&mut self, copies: &[Held]) -> Vec<Operation> {
         let mut lost = Vec::new();
-        let keys: Vec<u64> = self.told.keys().copied().collect();
+        let keys: Vec<u64> = self.acked.keys().copied().collect();
         for key in keys {
-            let Some(told) = self.told.get_mut(&key) else { continue };
+            let Some(acked) = self.acked.get_mut(&key) else { continue };
             let held = copies.iter().find(|copy| copy.key == key).map(|copy| copy.value);
             let wrote = |call: &Operation| match call.op {
                 Op::Write { value, .. } => Some(value),
                 Op::Read { .. } => None,
             };
-            let last = told.iter().rposition(|call| held.is_some() && wrote(call) == held);
+            let last = acked.iter().rposition(|call| held.is_some() && wrote(call) == held);
             if held.is_some() && last.is_none() {
                 continue; // That write is not acknowledged yet, and may be the newest.
             }
-            let since = last.and_then(|last| told[last].returned).map(|(at, _)| at);
+            let since = last.and_then(|last| acked[last].returned).map(|(at, _)| at);
             let is_later = |call: &Operation| since.is_none_or(|since| call.called_at > since);
-            lost.extend(told.iter().copied().filter(is_later));
-            told.retain(|call| !is_later(call));
+            lost.extend(acked.iter().copied().filter(is_later));
+            acked.retain(|call| !is_later(call));
         }
         lost.sort_by_key(|call| call.ended);
         lost
@@ -81,11 +81,11 @@ impl Oracle for NoLostWrite {
         match (&record.what, record.who) {
             (EventKind::Client(ClientReport::Returned { outcome: Outcome::Written, .. }), _) => {
                 let Some(closed) = truth.history().closed() else { return };
-                let told = self.told.entry(closed.op.key()).or_default();
-                if told.len() == ACKED_MAX {
-                    told.pop_front();
+                let acked = self.acked.entry(closed.op.key()).or_default();
+                if acked.len() == ACKED_MAX {
+                    acked.pop_front();
                 }
-                told.push_back(*closed);
+                acked.push_back(*closed);
             }
             (EventKind::Noted(ProtocolEvent::Found(copies)), Some(who)) => {
                 let lost = self.take_lost_writes(copies);
@@ -113,8 +113,8 @@ fn report_loss(who: Address, lost: &[Operation], record: &Record) -> Option<Sign
             )
         }
     };
-    let told = lost.iter().take(NAMED_MAX).map(Operation::witness);
-    let evidence: Vec<EventId> = told.chain([record.id]).collect();
+    let acked = lost.iter().take(NAMED_MAX).map(Operation::witness);
+    let evidence: Vec<EventId> = acked.chain([record.id]).collect();
     let (client, serial) = first.call;
     Some(KIND.raised(record, Subject::Call(client, serial), &evidence, text))
 }

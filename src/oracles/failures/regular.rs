@@ -32,7 +32,7 @@ pub(crate) static PROPERTY: Property = Property {
 
 /// Among the writes to a key that had completed by time `at`, the one that started last.
 #[derive(Clone, Copy, Debug)]
-struct Ended {
+struct CompletedWrite {
     at: Instant,
     /// Time at which the write started.
     begun: Instant,
@@ -45,22 +45,22 @@ struct Ended {
 #[derive(Clone, Debug, Default)]
 struct Regular {
     ended: OrdMap<u64, Instant>,
-    asked: OrdMap<u64, ()>,
-    newest: OrdMap<u64, Vector<Ended>>,
+    invoked: OrdMap<u64, ()>,
+    newest: OrdMap<u64, Vector<CompletedWrite>>,
 }
 
 impl Regular {
     fn written(&mut self, record: &Record, key: u64, value: u64, begun: Instant) {
         self.ended.insert(value, record.at);
-        let ended = Ended { at: record.at, begun, event: record.id, value };
+        let ended = CompletedWrite { at: record.at, begun, event: record.id, value };
         let writes = self.newest.entry(key).or_default();
         let last = writes.last().copied().filter(|last| last.begun > begun);
-        let newest = last.map_or(ended, |last| Ended { at: record.at, ..last });
+        let newest = last.map_or(ended, |last| CompletedWrite { at: record.at, ..last });
         writes.push_back(newest);
     }
 
     /// Returns the latest write to `key` that completed before `instant`.
-    fn newest_before(&self, key: u64, instant: Instant) -> Option<Ended> {
+    fn newest_before(&self, key: u64, instant: Instant) -> Option<CompletedWrite> {
         let writes = self.newest.get(&key)?;
         let (mut low, mut high) = (0, writes.len());
         while low < high {
@@ -83,7 +83,7 @@ impl Oracle for Regular {
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         let (call, op, outcome) = match record.what {
             EventKind::Client(ClientReport::Called { op: Op::Write { value, .. }, .. }) => {
-                self.asked.insert(value, ());
+                self.invoked.insert(value, ());
                 return;
             }
             EventKind::Client(ClientReport::Returned { call, op, outcome }) => (call, op, outcome),
@@ -96,7 +96,7 @@ impl Oracle for Regular {
             }
             (Op::Read { key }, Outcome::Read(read)) => {
                 let subject = Subject::Call(call.client, call.serial);
-                if let Some(value) = read.filter(|value| !self.asked.contains_key(value)) {
+                if let Some(value) = read.filter(|value| !self.invoked.contains_key(value)) {
                     let text = format!("{call} read k{key} = {value}, which no client wrote");
                     out.push(KIND.raised(record, subject, &[record.id], text));
                     return;

@@ -18,7 +18,7 @@ pub static SERVED: Kind = Kind {
     grade: Severity::Failure,
     says: "At least 90% of the requests of each kind and source in any 10 s window succeed.",
     hears: Subscriptions::CALLS,
-    make: |_, _| Box::new(ServiceLevel::new(&SERVED, Criterion::Answer)),
+    make: |_, _| Box::new(ServiceLevel::new(&SERVED, Criterion::Success)),
 };
 
 pub(crate) static SERVED_PROPERTY: Property = Property {
@@ -35,7 +35,7 @@ pub static WHOLE: Kind = Kind {
     grade: Severity::Failure,
     says: "At least 90% of the responses in any 10 s window are complete.",
     hears: Subscriptions::CALLS,
-    make: |_, _| Box::new(ServiceLevel::new(&WHOLE, Criterion::All)),
+    make: |_, _| Box::new(ServiceLevel::new(&WHOLE, Criterion::Complete)),
 };
 
 pub(crate) static WHOLE_PROPERTY: Property = Property {
@@ -52,7 +52,7 @@ pub static FRESH: Kind = Kind {
     grade: Severity::Failure,
     says: "No response is older than its TTL.",
     hears: Subscriptions::CALLS,
-    make: |_, _| Box::new(ServiceLevel::new(&FRESH, Criterion::New)),
+    make: |_, _| Box::new(ServiceLevel::new(&FRESH, Criterion::Fresh)),
 };
 
 pub(crate) static FRESH_PROPERTY: Property = Property {
@@ -101,11 +101,11 @@ impl UsualLatency {
 
     /// Adds a response's latency to the mean, unless the mean is frozen by a fault. Returns whether
     /// the latency is more than ten times the frozen mean.
-    pub(crate) const fn is_exceeded(&mut self, took: Span) -> bool {
+    pub(crate) const fn is_exceeded(&mut self, latency: Span) -> bool {
         if !self.is_frozen {
-            (self.responses, self.total) = (self.responses + 1, self.total + took.0);
+            (self.responses, self.total) = (self.responses + 1, self.total + latency.0);
         }
-        self.is_frozen && self.responses > 0 && took.0 > self.total / self.responses * 10
+        self.is_frozen && self.responses > 0 && latency.0 > self.total / self.responses * 10
     }
 }
 
@@ -123,11 +123,11 @@ const PERCENT_MAX: usize = 10;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Criterion {
     /// The request gets a response.
-    Answer,
+    Success,
     /// The response is complete.
-    All,
+    Complete,
     /// The response is not stale.
-    New,
+    Fresh,
     /// The response takes at most this long, or at most ten times the mean latency before the first
     /// fault.
     Fast(Span),
@@ -136,14 +136,14 @@ enum Criterion {
 impl Criterion {
     /// Returns whether the request in a client's report failed the criterion, or `None` if the
     /// report is irrelevant to the criterion.
-    const fn judge(self, note: &ClientReport) -> Option<bool> {
+    const fn is_violated_by(self, note: &ClientReport) -> Option<bool> {
         match (self, note) {
-            (Criterion::Answer, ClientReport::Returned { .. }) => Some(false),
-            (Criterion::Answer, ClientReport::GaveUp { .. }) => Some(true),
-            (Criterion::All, ClientReport::Returned { outcome, .. }) => {
+            (Criterion::Success, ClientReport::Returned { .. }) => Some(false),
+            (Criterion::Success, ClientReport::GaveUp { .. }) => Some(true),
+            (Criterion::Complete, ClientReport::Returned { outcome, .. }) => {
                 Some(matches!(*outcome, Outcome::IN_PART))
             }
-            (Criterion::New, ClientReport::Returned { outcome, .. }) => {
+            (Criterion::Fresh, ClientReport::Returned { outcome, .. }) => {
                 Some(matches!(*outcome, Outcome::OLD))
             }
             _ => None,
@@ -151,15 +151,15 @@ impl Criterion {
     }
 
     /// Returns the percentage of requests that may fail the criterion.
-    const fn bears(self) -> usize {
-        if matches!(self, Criterion::New) { 0 } else { PERCENT_MAX }
+    const fn tolerated_percent(self) -> usize {
+        if matches!(self, Criterion::Fresh) { 0 } else { PERCENT_MAX }
     }
 
-    const fn says(self) -> &'static str {
+    const fn description(self) -> &'static str {
         match self {
-            Criterion::Answer => "requests failed",
-            Criterion::All => "responses lacked data",
-            Criterion::New => "responses contained stale data",
+            Criterion::Success => "requests failed",
+            Criterion::Complete => "responses lacked data",
+            Criterion::Fresh => "responses contained stale data",
             Criterion::Fast(_) => "responses took more than ten times as long as usual",
         }
     }
@@ -170,23 +170,23 @@ impl Criterion {
 #[derive(Clone, Debug, Default)]
 struct Window {
     newest: Vector<(Instant, EventId, bool)>,
-    wrong: usize,
+    bad: usize,
 }
 
 impl Window {
     fn push(&mut self, record: &Record, wrong: bool) {
         self.newest.push_back((record.at, record.id, wrong));
-        self.wrong += usize::from(wrong);
+        self.bad += usize::from(wrong);
         while self.newest.len() > CALLS_MIN
             && self.newest.front().is_some_and(|(at, ..)| record.at.since(*at) > WINDOW)
         {
             let passed = self.newest.pop_front();
-            self.wrong -= usize::from(passed.is_some_and(|(.., wrong)| wrong));
+            self.bad -= usize::from(passed.is_some_and(|(.., wrong)| wrong));
         }
     }
 
     fn exceeds(&self, percent: usize) -> bool {
-        self.wrong * 100 > self.newest.len() * percent && self.newest.len() >= CALLS_MIN
+        self.bad * 100 > self.newest.len() * percent && self.newest.len() >= CALLS_MIN
     }
 }
 
@@ -194,7 +194,7 @@ impl Window {
 #[derive(Clone, Debug)]
 struct ServiceLevel {
     kind: &'static Kind,
-    wants: Criterion,
+    criterion: Criterion,
     all: Window,
     /// A separate sliding window for each request type, so that a rare type cannot fail unnoticed.
     kinds: BTreeMap<u64, Window>,
@@ -202,23 +202,25 @@ struct ServiceLevel {
     /// unnoticed.
     sources: BTreeMap<Address, Window>,
     usual: UsualLatency,
-    stands: bool,
+    is_violated: bool,
 }
 
 impl ServiceLevel {
-    fn new(kind: &'static Kind, wants: Criterion) -> ServiceLevel {
+    fn new(kind: &'static Kind, criterion: Criterion) -> ServiceLevel {
         let (all, kinds, sources, usual) = Default::default();
-        ServiceLevel { kind, wants, all, kinds, sources, usual, stands: false }
+        ServiceLevel { kind, criterion, all, kinds, sources, usual, is_violated: false }
     }
 
-    fn judge(&mut self, note: &ClientReport, truth: &GroundTruth) -> Option<bool> {
-        let Criterion::Fast(bound) = self.wants else { return self.wants.judge(note) };
+    fn is_bad(&mut self, note: &ClientReport, truth: &GroundTruth) -> Option<bool> {
+        let Criterion::Fast(bound) = self.criterion else {
+            return self.criterion.is_violated_by(note);
+        };
         if truth.faults().next().is_some() {
             self.usual.freeze();
         }
         let request = truth.history().closed()?;
-        let took = request.returned?.0.since(request.called_at);
-        Some(self.usual.is_exceeded(took) && took > bound)
+        let latency = request.returned?.0.since(request.called_at);
+        Some(self.usual.is_exceeded(latency) && latency > bound)
     }
 }
 
@@ -229,9 +231,9 @@ impl Oracle for ServiceLevel {
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         let EventKind::Client(note) = &record.what else { return };
-        let Some(wrong) = self.judge(note, truth) else { return };
+        let Some(wrong) = self.is_bad(note, truth) else { return };
         self.all.push(record, wrong);
-        if let (Criterion::Answer, Some(request)) = (self.wants, truth.history().closed()) {
+        if let (Criterion::Success, Some(request)) = (self.criterion, truth.history().closed()) {
             self.kinds.entry(request.op.key()).or_default().push(record, wrong);
             self.sources.entry(request.call.0).or_default().push(record, wrong);
         }
@@ -239,17 +241,17 @@ impl Oracle for ServiceLevel {
         // window one or two would exceed the percentage by chance.
         let kinds = self.kinds.values().map(|it| (it, ", counting only one kind of request"));
         let sources = self.sources.values().map(|it| (it, ", counting only one traffic source"));
-        let groups = kinds.chain(sources).filter(|(window, _)| window.wrong >= KIND_FAILURES_MIN);
+        let groups = kinds.chain(sources).filter(|(window, _)| window.bad >= KIND_FAILURES_MIN);
         let mut windows = [(&self.all, "")].into_iter().chain(groups);
-        let bad = windows.find(|(window, _)| window.exceeds(self.wants.bears()));
-        if bad.is_some() == std::mem::replace(&mut self.stands, bad.is_some()) {
+        let bad = windows.find(|(window, _)| window.exceeds(self.criterion.tolerated_percent()));
+        if bad.is_some() == std::mem::replace(&mut self.is_violated, bad.is_some()) {
             return;
         }
         let Some((window, scope)) = bad else {
             return out.push(self.kind.cleared(record, Subject::World));
         };
-        let (wrong, all) = (window.wrong, window.newest.len());
-        let text = format!("{wrong} of the last {all} {}{scope}", self.wants.says());
+        let (wrong, all) = (window.bad, window.newest.len());
+        let text = format!("{wrong} of the last {all} {}{scope}", self.criterion.description());
         // Cite only the most recent request that failed the criterion as evidence.
         let last = window.newest.iter().rev().find(|(.., wrong)| *wrong).map(|(_, id, _)| *id);
         let evidence: Vec<EventId> = last.into_iter().collect();
@@ -278,9 +280,9 @@ mod tests {
             let answer = if fails { "" } else { "ok" };
             let _ = write!(script, "; {at} c1 {end} {k} {answer}");
         }
-        let said = signals("served", 3, &script);
-        assert_eq!(said.len(), 2, "{said:?}");
-        assert!(said[0].ends_with("3 of the last 21 requests failed"), "{said:?}");
+        let lines = signals("served", 3, &script);
+        assert_eq!(lines.len(), 2, "{lines:?}");
+        assert!(lines[0].ends_with("3 of the last 21 requests failed"), "{lines:?}");
         assert_eq!(signals("fresh", 3, &script), Vec::<String>::new());
     }
 }

@@ -41,12 +41,12 @@ struct PendingRequests {
     since: Option<(Instant, EventId)>,
     /// Time at which the last pending request timed out, leaving none. `None` once a new request
     /// arrives or progress is made.
-    quiet: Option<Instant>,
+    idle_since: Option<Instant>,
 }
 
 impl PendingRequests {
     fn called(&mut self, record: &Record, within: Span) {
-        if self.quiet.take().is_some_and(|quiet| record.at.since(quiet) >= within) {
+        if self.idle_since.take().is_some_and(|quiet| record.at.since(quiet) >= within) {
             self.since = None;
         }
         self.open += 1;
@@ -55,18 +55,18 @@ impl PendingRequests {
 
     fn gave_up(&mut self, record: &Record) {
         self.open = self.open.saturating_sub(1);
-        self.quiet = (self.open == 0).then_some(record.at);
+        self.idle_since = (self.open == 0).then_some(record.at);
     }
 
     fn served(&mut self, record: &Record) {
         self.since = (self.open > 0).then_some((record.at, record.id));
-        self.quiet = None;
+        self.idle_since = None;
     }
 
     /// Returns when requests began waiting without progress, if they have waited for at least
     /// `within`.
     fn unmet(&self, now: Instant, within: Span) -> Option<(Instant, EventId)> {
-        let waits = self.open > 0 || self.quiet == Some(now);
+        let waits = self.open > 0 || self.idle_since == Some(now);
         self.since.filter(|(since, _)| waits && now.since(*since) >= within)
     }
 }
@@ -77,7 +77,7 @@ struct ConsensusProgress {
     within: Span,
     writes: PendingRequests,
     reads: PendingRequests,
-    standing: bool,
+    is_stalled: bool,
     /// Whether any entry has been committed or any request has received a response so far.
     has_served: bool,
     /// Whether requests were still stalled after the cluster had had time to recover from its last
@@ -91,13 +91,13 @@ impl ConsensusProgress {
             within: bounds.progress_within,
             writes: PendingRequests::default(),
             reads: PendingRequests::default(),
-            standing: false,
+            is_stalled: false,
             has_served: false,
             unforgiven: false,
         }
     }
 
-    fn demand(&mut self, op: Op) -> &mut PendingRequests {
+    fn pending_for(&mut self, op: Op) -> &mut PendingRequests {
         match op {
             Op::Read { .. } => &mut self.reads,
             Op::Write { .. } => &mut self.writes,
@@ -116,11 +116,13 @@ impl ConsensusProgress {
         let within = self.within;
         match record.what {
             EventKind::Client(ClientReport::Called { op, .. }) => {
-                self.demand(op).called(record, within);
+                self.pending_for(op).called(record, within);
             }
-            EventKind::Client(ClientReport::GaveUp { op, .. }) => self.demand(op).gave_up(record),
+            EventKind::Client(ClientReport::GaveUp { op, .. }) => {
+                self.pending_for(op).gave_up(record)
+            }
             EventKind::Client(ClientReport::Returned { op, .. }) => {
-                let demand = self.demand(op);
+                let demand = self.pending_for(op);
                 demand.open = demand.open.saturating_sub(1);
                 demand.served(record);
                 return true;
@@ -167,19 +169,19 @@ impl Oracle for ConsensusProgress {
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         let now = record.at;
-        if self.standing && truth.settled_for(now) > self.within {
+        if self.is_stalled && truth.settled_for(now) > self.within {
             self.unforgiven = true;
         }
         let served = self.fold(record, truth);
         self.has_served |= served;
         let unmet = self.unmet(now);
-        if self.standing {
+        if self.is_stalled {
             if served && unmet.is_none() {
-                self.standing = false;
+                self.is_stalled = false;
                 out.push(KIND.cleared(record, Subject::World));
             }
         } else if let Some((since, event)) = unmet {
-            self.standing = true;
+            self.is_stalled = true;
             self.unforgiven |= truth.settled_for(now) > self.within;
             let why = circumstances(now, truth);
             let text = if self.has_served {
@@ -200,7 +202,7 @@ impl Oracle for ConsensusProgress {
     }
 
     fn stalled(&self, now: Instant) -> bool {
-        self.standing || self.unforgiven || self.unmet(now).is_some()
+        self.is_stalled || self.unforgiven || self.unmet(now).is_some()
     }
 }
 

@@ -48,22 +48,22 @@ type Version = (u64, Address);
 
 /// The replication state of one key.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Key {
+struct KeyState {
     /// The version stored by each replica.
     held: BTreeMap<Address, Version>,
     /// The versions that some replica lacks, in the order in which they were first stored.
     open: Vec<(Version, Instant, EventId)>,
     /// Time since which at least one running replica has been lagging on this key, without
     /// interruption.
-    unlike: Option<Instant>,
+    lagging_since: Option<Instant>,
 }
 
-impl Key {
+impl KeyState {
     fn hold(&mut self, record: &Record, who: Address, version: Version, nodes: usize) {
         self.held.insert(who, version);
         let newest = self.open.iter().all(|(other, ..)| *other < version);
-        let known = self.held.iter().any(|(other, held)| *other != who && *held >= version);
-        if newest && !known {
+        let key_state = self.held.iter().any(|(other, held)| *other != who && *held >= version);
+        if newest && !key_state {
             self.open.push((version, record.at, record.id));
             if self.open.len() > VERSIONS_MAX {
                 self.open.remove(1);
@@ -91,15 +91,15 @@ struct Converges {
     /// The replicas that have never been Byzantine, whether running or not. Only these are checked
     /// for convergence.
     honest: BTreeSet<Address>,
-    keys: OrdMap<u64, Key>,
+    keys: OrdMap<u64, KeyState>,
     /// The running replicas, with the time at which each came up.
     up: BTreeMap<Address, Instant>,
     /// Each running replica that lags on a key, as (start of the lag, replica, key), oldest first.
     behind: BTreeSet<(Instant, Address, u64)>,
-    standing: BTreeSet<(Address, u64)>,
+    reported: BTreeSet<(Address, u64)>,
     sides: Sides,
     /// The key on which two sides of a partition differed at the last check.
-    apart: Option<u64>,
+    divergent_key: Option<u64>,
     unforgiven: bool,
 }
 
@@ -111,9 +111,9 @@ impl Converges {
             keys: OrdMap::new(),
             up: (1..=nodes).map(|node| (Address::Node(node), Instant::ZERO)).collect(),
             behind: BTreeSet::new(),
-            standing: BTreeSet::new(),
+            reported: BTreeSet::new(),
             sides: Sides::new(bounds.progress_within),
-            apart: None,
+            divergent_key: None,
             unforgiven: false,
         }
     }
@@ -121,32 +121,33 @@ impl Converges {
     /// Recomputes which replicas lag on `key`.
     fn update_lagging(&mut self, record: &Record, key: u64, out: &mut Vec<Signal>) {
         self.behind.retain(|(_, _, other)| *other != key);
-        let Some(known) = self.keys.get(&key) else { return };
+        let Some(key_state) = self.keys.get(&key) else { return };
         let mut alike = true;
         for (who, up) in &self.up {
-            if let Some((since, _)) = known.lacks(*who) {
+            if let Some((since, _)) = key_state.lacks(*who) {
                 alike = false;
                 self.behind.insert((since.max(*up), *who, key));
-            } else if self.standing.remove(&(*who, key)) {
+            } else if self.reported.remove(&(*who, key)) {
                 self.clear(record, out);
             }
         }
-        if let Some(known) = self.keys.get_mut(&key) {
-            known.unlike = (!alike).then(|| known.unlike.unwrap_or(record.at));
+        if let Some(key_state) = self.keys.get_mut(&key) {
+            key_state.lagging_since =
+                (!alike).then(|| key_state.lagging_since.unwrap_or(record.at));
         }
     }
 
     /// Returns whether a running replica has the newest version of `key`.
     fn is_up_with_newest(&self, key: u64) -> bool {
-        let Some(known) = self.keys.get(&key) else { return false };
-        let newest = known.held.values().max();
-        known.held.iter().any(|(who, held)| Some(held) == newest && self.up.contains_key(who))
+        let Some(key_state) = self.keys.get(&key) else { return false };
+        let newest = key_state.held.values().max();
+        key_state.held.iter().any(|(who, held)| Some(held) == newest && self.up.contains_key(who))
     }
 
     /// Reports that the convergence violation has ended, unless a replica is still overdue or the
     /// sides of a partition still differ.
     fn clear(&self, record: &Record, out: &mut Vec<Signal>) {
-        if self.standing.is_empty() && self.apart.is_none() {
+        if self.reported.is_empty() && self.divergent_key.is_none() {
             out.push(KIND.cleared(record, Subject::World));
         }
     }
@@ -160,13 +161,13 @@ impl Converges {
         text: String,
         out: &mut Vec<Signal>,
     ) {
-        let lacked = self.keys.get(&key).and_then(|known| known.lacks(who));
+        let lacked = self.keys.get(&key).and_then(|key_state| key_state.lacks(who));
         let event = lacked.map_or(record.id, |(_, event)| event);
         out.push(KIND.raised(record, Subject::World, &[event], text));
     }
 
     fn partitioned_key(&self, now: Instant) -> Option<u64> {
-        let since = |key: &u64| Some((self.keys.get(key)?.unlike?, *key));
+        let since = |key: &u64| Some((self.keys.get(key)?.lagging_since?, *key));
         let unlike = self.behind.iter().filter_map(|(.., key)| since(key));
         self.sides.longest_divergence(unlike, self.up.keys().copied(), now)
     }
@@ -174,8 +175,8 @@ impl Converges {
     /// Checks whether a partition has split the replicas into two diverging sides.
     fn check_partition(&mut self, record: &Record, out: &mut Vec<Signal>) {
         let apart = self.partitioned_key(record.at);
-        let was = std::mem::replace(&mut self.apart, apart);
-        if !self.standing.is_empty() || was.is_some() == apart.is_some() {
+        let was = std::mem::replace(&mut self.divergent_key, apart);
+        if !self.reported.is_empty() || was.is_some() == apart.is_some() {
             return;
         }
         match self.behind.iter().find(|(.., key)| Some(*key) == apart).copied() {
@@ -203,18 +204,18 @@ impl Converges {
     ) {
         let keys: Vec<u64> = self.keys.keys().copied().collect();
         for key in keys {
-            if let Some(known) = self.keys.get_mut(&key) {
-                let was = known.held.remove(&who);
+            if let Some(key_state) = self.keys.get_mut(&key) {
+                let was = key_state.held.remove(&who);
                 // The restarted node may have lost a version that all replicas had, which must be
                 // tracked again, or one that only it had, which can no longer spread.
-                let newest = was.into_iter().chain(known.held.values().copied()).max();
+                let newest = was.into_iter().chain(key_state.held.values().copied()).max();
                 if let Some(newest) = newest
-                    && known.open.is_empty()
+                    && key_state.open.is_empty()
                 {
-                    known.open.push((newest, record.at, record.id));
+                    key_state.open.push((newest, record.at, record.id));
                 }
-                let still = known.held.values().copied().max();
-                known.open.retain(|(version, ..)| Some(*version) <= still);
+                let still = key_state.held.values().copied().max();
+                key_state.open.retain(|(version, ..)| Some(*version) <= still);
             }
             self.update_lagging(record, key, out);
         }
@@ -223,7 +224,7 @@ impl Converges {
         }
     }
 
-    fn life(
+    fn on_process_state(
         &mut self,
         record: &Record,
         who: Address,
@@ -236,14 +237,14 @@ impl Converges {
             self.up.remove(&who);
         }
         self.behind.retain(|(_, other, _)| *other != who);
-        let before = self.standing.len();
-        self.standing.retain(|(other, _)| *other != who);
-        if self.standing.len() < before {
+        let before = self.reported.len();
+        self.reported.retain(|(other, _)| *other != who);
+        if self.reported.len() < before {
             self.clear(record, out);
         }
         if let Some(up) = self.up.get(&who) {
-            let lacking = self.keys.iter().filter_map(|(key, known)| {
-                let (since, _) = known.lacks(who)?;
+            let lacking = self.keys.iter().filter_map(|(key, key_state)| {
+                let (since, _) = key_state.lacks(who)?;
                 Some((since.max(*up), who, *key))
             });
             self.behind.extend(lacking);
@@ -259,7 +260,7 @@ impl Converges {
         out: &mut Vec<Signal>,
     ) {
         self.honest.remove(&byzantine);
-        self.life(record, byzantine, ProcessState::Down, out);
+        self.on_process_state(record, byzantine, ProcessState::Down, out);
         self.restore_replica(record, byzantine, &[], out);
     }
 
@@ -279,8 +280,8 @@ impl Oracle for Converges {
         // before it occurred.
         let overdue: Vec<_> = self.overdue(record.at).collect();
         for (since, who, key) in overdue {
-            let first = self.standing.is_empty() && self.apart.is_none();
-            if self.standing.insert((who, key)) && first {
+            let first = self.reported.is_empty() && self.divergent_key.is_none();
+            if self.reported.insert((who, key)) && first {
                 let rest = if self.is_up_with_newest(key) {
                     "although other replicas have it"
                 } else {
@@ -291,10 +292,10 @@ impl Oracle for Converges {
                 self.raise(record, (who, key), text, out);
             }
         }
-        if self.sides.is_time(record.at) {
+        if self.sides.is_check_due(record.at) {
             self.check_partition(record, out);
         }
-        let behind = !self.standing.is_empty() || self.apart.is_some();
+        let behind = !self.reported.is_empty() || self.divergent_key.is_some();
         if behind && truth.settled_for(record.at) > self.within {
             self.unforgiven = true;
         }
@@ -303,12 +304,12 @@ impl Oracle for Converges {
         }
         match (&record.what, record.who) {
             (EventKind::Noted(ProtocolEvent::Holds(held)), Some(who)) => {
-                self.sides.takes(who, held.version.1, record.at);
+                self.sides.record_write(who, held.version.1, record.at);
                 self.hold(record, who, held, out);
             }
             (EventKind::Life(process_state), Some(who)) if who.is_node() => {
-                self.sides.rises(who, record.at);
-                self.life(record, who, *process_state, out);
+                self.sides.record_up(who, record.at);
+                self.on_process_state(record, who, *process_state, out);
             }
             _ => {}
         }

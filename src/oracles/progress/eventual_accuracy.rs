@@ -42,8 +42,8 @@ struct EventualAccuracy {
     /// The start of each (observer, suspect) suspicion.
     suspicions: BTreeMap<(Address, Address), (Instant, EventId)>,
     /// The nodes that have ever been Byzantine. Suspicions by or about them are ignored.
-    liars: BTreeSet<Address>,
-    standing: BTreeSet<(Address, Address)>,
+    byzantine: BTreeSet<Address>,
+    reported: BTreeSet<(Address, Address)>,
     /// The most recently started false suspicion, with its start. It is kept after all false
     /// suspicions end, so that the verdict can cite it.
     newest: Option<((Address, Address), (Instant, EventId))>,
@@ -57,8 +57,8 @@ impl EventualAccuracy {
         EventualAccuracy {
             within: bounds.progress_within,
             suspicions: BTreeMap::new(),
-            liars: BTreeSet::new(),
-            standing: BTreeSet::new(),
+            byzantine: BTreeSet::new(),
+            reported: BTreeSet::new(),
             newest: None,
             wrong_at: None,
             wrong_now: false,
@@ -67,7 +67,7 @@ impl EventualAccuracy {
     }
 
     fn fold(&mut self, record: &Record) {
-        self.liars.extend(newly_byzantine(record));
+        self.byzantine.extend(newly_byzantine(record));
         let Some(who) = record.who else { return };
         match &record.what {
             EventKind::Noted(ProtocolEvent::Suspects(target)) if *target != who => {
@@ -101,11 +101,11 @@ impl Oracle for EventualAccuracy {
             self.wrong_at = Some(record.at);
         }
         self.fold(record);
-        if self.suspicions.is_empty() && self.standing.is_empty() {
+        if self.suspicions.is_empty() && self.reported.is_empty() {
             self.wrong_now = false;
             return;
         }
-        let byzantine_nodes = &self.liars;
+        let byzantine_nodes = &self.byzantine;
         let honest = |(who, target): &(Address, Address)| {
             !byzantine_nodes.contains(who) && !byzantine_nodes.contains(target)
         };
@@ -117,20 +117,20 @@ impl Oracle for EventualAccuracy {
             let since = mistakes.iter().map(|pair| (*pair, self.suspicions[pair]));
             self.newest = since.max_by_key(|(_, since)| *since);
         }
-        let active = std::mem::take(&mut self.standing);
+        let active = std::mem::take(&mut self.reported);
         for (who, target) in &active {
             if !mistakes.contains(&(*who, *target)) {
                 out.push(KIND.cleared(record, Subject::Pair(*who, *target)));
             }
         }
-        self.standing = active.into_iter().filter(|pair| mistakes.contains(pair)).collect();
+        self.reported = active.into_iter().filter(|pair| mistakes.contains(pair)).collect();
         let stable = truth.stable_for(record.at);
         if stable <= self.within {
             return;
         }
         for (who, target) in mistakes {
             self.unforgiven = true;
-            if self.standing.insert((who, target)) {
+            if self.reported.insert((who, target)) {
                 let span = crate::oracles::finding::in_millis(stable);
                 let text =
                     format!("{who} suspects {target}, although there has been no fault for {span}");

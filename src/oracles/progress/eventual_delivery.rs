@@ -61,7 +61,7 @@ struct KeyState {
     /// delivery delay is measured.
     due: Vec<(Version, Instant)>,
     /// Time since which at least one node has lacked the newest version, without interruption.
-    unlike: Option<Instant>,
+    lagging_since: Option<Instant>,
 }
 
 /// A version of a key that has not yet reached every running node.
@@ -75,7 +75,7 @@ struct Due {
 
 /// A key with an undelivered update.
 #[derive(Clone, Copy, Debug)]
-struct Unmet {
+struct Undelivered {
     key: u64,
     since: Instant,
     /// The event at which the update was first stored.
@@ -91,14 +91,14 @@ struct EventualDelivery {
     up: Vec<bool>,
     /// The nodes that have ever been Byzantine. Their state is unknown, and they need not receive
     /// updates.
-    liars: BTreeSet<Address>,
+    byzantine: BTreeSet<Address>,
     count: u32,
     keys: OrdMap<u64, KeyState>,
     due: BTreeMap<(Instant, u64, Version), Due>,
     sides: Sides,
     /// The key on which two sides of a partition differed at the last check.
-    apart: Option<u64>,
-    standing: Option<Subject>,
+    divergent_key: Option<u64>,
+    reported: Option<Subject>,
     /// Whether an update was still overdue after the cluster had had time to recover from its last
     /// fault. If so, the verdict stays `Stalled`.
     unforgiven: bool,
@@ -109,36 +109,37 @@ impl EventualDelivery {
         EventualDelivery {
             within: bounds.progress_within,
             up: vec![true; usize::from(nodes)],
-            liars: BTreeSet::new(),
+            byzantine: BTreeSet::new(),
             count: u32::from(nodes),
             keys: OrdMap::new(),
             due: BTreeMap::new(),
             sides: Sides::new(bounds.progress_within),
-            apart: None,
-            standing: None,
+            divergent_key: None,
+            reported: None,
             unforgiven: false,
         }
     }
 
     /// Returns the oldest overdue update. If there is none, falls back to `divergent_key`, the key
     /// on which the sides of a partition differ although no single update is overdue.
-    fn unmet(&self, apart: Option<u64>, now: Instant) -> Option<Unmet> {
+    fn unmet(&self, divergent_key: Option<u64>, now: Instant) -> Option<Undelivered> {
         let ((since, key, version), due) = self.due.first_key_value()?;
         if now.since(*since) >= self.within {
-            return Some(Unmet {
+            return Some(Undelivered {
                 key: *key,
                 since: *since,
                 event: due.event,
                 lacked: Some(*version),
             });
         }
-        let key = apart?;
+        let key = divergent_key?;
         let copies = self.keys.get(&key)?;
-        Some(Unmet { key, since: copies.unlike?, event: copies.event, lacked: None })
+        Some(Undelivered { key, since: copies.lagging_since?, event: copies.event, lacked: None })
     }
 
     fn partitioned_key(&self, now: Instant) -> Option<u64> {
-        let unlike = self.keys.iter().filter_map(|(key, copies)| Some((copies.unlike?, *key)));
+        let unlike =
+            self.keys.iter().filter_map(|(key, copies)| Some((copies.lagging_since?, *key)));
         let up = (1..).map(Address::Node).zip(&self.up).filter(|(_, up)| **up);
         self.sides.longest_divergence(unlike, up.map(|(who, _)| who), now)
     }
@@ -154,7 +155,7 @@ impl EventualDelivery {
             event: record.id,
             held: vec![NOTHING; nodes],
             due: Vec::new(),
-            unlike: None,
+            lagging_since: None,
         };
         let copies = self.keys.entry(key).or_insert_with(blank);
         let before = std::mem::replace(&mut copies.held[index], version);
@@ -201,12 +202,13 @@ impl EventualDelivery {
             }
             lacked
         });
-        copies.unlike = (!copies.due.is_empty()).then(|| copies.unlike.unwrap_or(now));
+        copies.lagging_since =
+            (!copies.due.is_empty()).then(|| copies.lagging_since.unwrap_or(now));
     }
 
-    fn life(&mut self, who: Address, process_state: ProcessState, now: Instant) {
+    fn on_process_state(&mut self, who: Address, process_state: ProcessState, now: Instant) {
         let process_state =
-            if self.liars.contains(&who) { ProcessState::Down } else { process_state };
+            if self.byzantine.contains(&who) { ProcessState::Down } else { process_state };
         let index = who.index();
         let Some(up) = self.up.get_mut(index) else { return };
         let was = std::mem::replace(up, process_state == ProcessState::Up);
@@ -214,7 +216,7 @@ impl EventualDelivery {
         if was && process_state != ProcessState::Up {
             self.count -= 1;
             for key in &keys {
-                let (held, newest) = self.copies(*key, index);
+                let (held, newest) = self.stored_and_newest(*key, index);
                 self.update_missing_counts(*key, held, newest.max(held), now);
             }
         }
@@ -227,15 +229,15 @@ impl EventualDelivery {
         }
         if !was && process_state == ProcessState::Up {
             self.count += 1;
-            self.sides.rises(who, now);
+            self.sides.record_up(who, now);
             for key in &keys {
-                let (held, newest) = self.copies(*key, index);
+                let (held, newest) = self.stored_and_newest(*key, index);
                 self.update_missing_counts(*key, newest.max(held), held, now);
             }
         }
     }
 
-    fn copies(&self, key: u64, index: usize) -> (Version, Version) {
+    fn stored_and_newest(&self, key: u64, index: usize) -> (Version, Version) {
         self.keys.get(&key).map_or((NOTHING, NOTHING), |c| (c.held[index], c.newest))
     }
 
@@ -244,27 +246,27 @@ impl EventualDelivery {
             && let FaultPrimitive::Lie { node: NodeSelector::Only(byzantine_nodes), .. } = &**lever
         {
             for byzantine in byzantine_nodes {
-                self.liars.insert(*byzantine);
-                self.life(*byzantine, ProcessState::Down, record.at);
+                self.byzantine.insert(*byzantine);
+                self.on_process_state(*byzantine, ProcessState::Down, record.at);
             }
         }
         let Some(who) = record.who.filter(|who| who.is_node()) else { return };
         match &record.what {
             EventKind::Noted(ProtocolEvent::Holds(held)) => {
-                self.sides.takes(who, held.version.1, record.at);
+                self.sides.record_write(who, held.version.1, record.at);
                 self.holds(record, who.index(), held);
             }
             EventKind::Noted(ProtocolEvent::Found(copies)) => {
                 copies.iter().for_each(|held| self.holds(record, who.index(), held));
             }
-            EventKind::Life(process_state) => self.life(who, *process_state, record.at),
+            EventKind::Life(process_state) => self.on_process_state(who, *process_state, record.at),
             _ => {}
         }
     }
 
     /// Describes an undelivered update.
-    fn describe(&self, unmet: Unmet) -> String {
-        let Unmet { key, since, lacked, .. } = unmet;
+    fn describe(&self, unmet: Undelivered) -> String {
+        let Undelivered { key, since, lacked, .. } = unmet;
         let Some(version) = lacked else {
             return format!(
                 "replicas of k{key} on the two sides of a partition have differed since {since}"
@@ -292,18 +294,18 @@ impl Oracle for EventualDelivery {
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         let now = record.at;
         self.fold(record);
-        if self.sides.is_time(now) {
-            self.apart = self.partitioned_key(now);
+        if self.sides.is_check_due(now) {
+            self.divergent_key = self.partitioned_key(now);
         }
         let late = truth.settled_for(now) > self.within;
-        match (self.unmet(self.apart, now), self.standing) {
+        match (self.unmet(self.divergent_key, now), self.reported) {
             (None, Some(subject)) => {
-                self.standing = None;
+                self.reported = None;
                 out.push(KIND.cleared(record, subject));
             }
             (Some(unmet), None) => {
                 let subject = Subject::Key(unmet.key);
-                self.standing = Some(subject);
+                self.reported = Some(subject);
                 self.unforgiven |= late;
                 out.push(KIND.raised(record, subject, &[unmet.event], self.describe(unmet)));
             }
@@ -322,7 +324,7 @@ impl Oracle for EventualDelivery {
 
     fn stalled(&self, now: Instant) -> bool {
         let unmet = || self.unmet(self.partitioned_key(now), now).is_some();
-        self.standing.is_some() || self.unforgiven || unmet()
+        self.reported.is_some() || self.unforgiven || unmet()
     }
 }
 

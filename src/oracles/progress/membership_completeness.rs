@@ -44,7 +44,7 @@ struct Completeness {
     /// The running nodes that have never been Byzantine.
     up: OrdSet<Address>,
     /// The nodes that have ever been Byzantine. Their membership views are ignored.
-    liars: BTreeSet<Address>,
+    byzantine: BTreeSet<Address>,
     /// For each node, the running nodes that have declared it dead.
     declared_dead_by: OrdMap<Address, OrdSet<Address>>,
     /// The crashed nodes that some running node has not yet declared dead, ordered by when the wait
@@ -55,8 +55,8 @@ struct Completeness {
     down: OrdMap<Address, (Instant, EventId)>,
     /// For each paused node, the nodes that it had declared dead. These declarations count again
     /// when it resumes.
-    frozen: OrdMap<Address, Vec<Address>>,
-    standing: Option<Subject>,
+    paused: OrdMap<Address, Vec<Address>>,
+    reported: Option<Subject>,
     /// Whether a crash was still undetected after the cluster had had time to recover from its last
     /// fault. If so, the verdict stays `Stalled`.
     unforgiven: bool,
@@ -67,12 +67,12 @@ impl Completeness {
         Completeness {
             within: bounds.progress_within,
             up: (1..=nodes).map(Address::Node).collect(),
-            liars: BTreeSet::new(),
+            byzantine: BTreeSet::new(),
             declared_dead_by: OrdMap::new(),
             due: OrdMap::new(),
             down: OrdMap::new(),
-            frozen: OrdMap::new(),
-            standing: None,
+            paused: OrdMap::new(),
+            reported: None,
             unforgiven: false,
         }
     }
@@ -111,11 +111,11 @@ impl Completeness {
     /// Returns the nodes that it had declared dead.
     fn forget(&mut self, who: Address, now: Instant) -> Vec<Address> {
         let by_it = self.declared_dead_by.iter().filter(|(_, by)| by.contains(&who));
-        let whoms: Vec<Address> = by_it.map(|(target, _)| *target).collect();
-        for target in &whoms {
+        let declared_dead: Vec<Address> = by_it.map(|(target, _)| *target).collect();
+        for target in &declared_dead {
             self.trust(who, *target, now);
         }
-        whoms
+        declared_dead
     }
 
     fn update_all_deadlines(&mut self, now: Instant) {
@@ -125,28 +125,28 @@ impl Completeness {
         }
     }
 
-    fn life(&mut self, record: &Record, who: Address, process_state: ProcessState) {
+    fn on_process_state(&mut self, record: &Record, who: Address, process_state: ProcessState) {
         let now = record.at;
         if let Some((since, _)) = self.down.remove(&who) {
             self.due.remove(&(since, who));
         }
         match process_state {
-            ProcessState::Up if self.liars.contains(&who) => {}
+            ProcessState::Up if self.byzantine.contains(&who) => {}
             ProcessState::Up => {
                 self.up.insert(who);
-                for target in self.frozen.remove(&who).unwrap_or_default() {
+                for target in self.paused.remove(&who).unwrap_or_default() {
                     self.declare_dead(who, target, now);
                 }
             }
             // A paused node cannot detect crashes, so it is not counted until it resumes.
             ProcessState::Paused => {
-                let whoms = self.forget(who, now);
-                self.frozen.insert(who, whoms);
+                let declared_dead = self.forget(who, now);
+                self.paused.insert(who, declared_dead);
                 self.up.remove(&who);
             }
             ProcessState::Down => {
                 self.forget(who, now);
-                self.frozen.remove(&who);
+                self.paused.remove(&who);
                 self.up.remove(&who);
                 self.down.insert(who, (now, record.id));
             }
@@ -157,7 +157,7 @@ impl Completeness {
     fn exclude_byzantine_nodes(&mut self, primitive: &FaultPrimitive, now: Instant) {
         if let FaultPrimitive::Lie { node: NodeSelector::Only(byzantine_nodes), .. } = primitive {
             for byzantine in byzantine_nodes {
-                self.liars.insert(*byzantine);
+                self.byzantine.insert(*byzantine);
                 self.forget(*byzantine, now);
                 self.up.remove(byzantine);
             }
@@ -188,18 +188,20 @@ impl Oracle for Completeness {
             ) => {
                 self.trust(who, *target, now);
             }
-            (EventKind::Life(process_state), Some(who)) => self.life(record, who, *process_state),
+            (EventKind::Life(process_state), Some(who)) => {
+                self.on_process_state(record, who, *process_state)
+            }
             (EventKind::Pulled { lever, .. }, _) => self.exclude_byzantine_nodes(lever, now),
             _ => {}
         }
-        match (self.unmet(now), self.standing) {
+        match (self.unmet(now), self.reported) {
             (None, Some(subject)) => {
-                self.standing = None;
+                self.reported = None;
                 out.push(KIND.cleared(record, subject));
             }
             (Some((since, target, event)), None) => {
                 let subject = Subject::Node(target);
-                self.standing = Some(subject);
+                self.reported = Some(subject);
                 let (missing, up) = (self.missing(target), self.up.len());
                 let text = format!(
                     "{target} has been down since {since}, but only {} of {} declared it dead",
@@ -210,7 +212,7 @@ impl Oracle for Completeness {
             }
             _ => {}
         }
-        self.unforgiven |= self.standing.is_some() && truth.settled_for(now) > self.within;
+        self.unforgiven |= self.reported.is_some() && truth.settled_for(now) > self.within;
     }
 
     fn fork(&self) -> Box<dyn Oracle> {
@@ -218,7 +220,7 @@ impl Oracle for Completeness {
     }
 
     fn stalled(&self, now: Instant) -> bool {
-        self.standing.is_some() || self.unforgiven || self.unmet(now).is_some()
+        self.reported.is_some() || self.unforgiven || self.unmet(now).is_some()
     }
 
     fn unforgiven(&self, _: Instant) -> bool {

@@ -119,18 +119,18 @@ struct Metastable {
     conditions: Conditions,
     /// Time at which the active faults or the stopped nodes last changed.
     since: Instant,
-    stay: Period,
+    current_period: Period,
     /// For each combination of faults and stopped nodes, the statistics of its first period with
     /// enough responses. Later goodput is compared with this baseline.
-    before: BTreeMap<Conditions, Period>,
-    parts: [Count; BUCKETS],
+    baselines: BTreeMap<Conditions, Period>,
+    buckets: [Count; BUCKETS],
     /// Index of the sliding window's newest bucket, counted from the start of the run.
-    part: u64,
+    newest_bucket: u64,
     /// The earlier, healthy period that goodput is compared with to detect recovery. `None` unless
     /// goodput is currently collapsed.
-    missed: Option<Period>,
+    recovery_baseline: Option<Period>,
     /// Whether goodput ever collapsed. A later recovery does not reset this.
-    stood: bool,
+    has_collapsed: bool,
     /// The trace record of the most recent request that timed out, cited as evidence.
     given_up: Option<EventId>,
     /// The nodes whose queue is full.
@@ -147,12 +147,12 @@ impl Metastable {
             backlog: bounds.backlog,
             conditions: Conditions::default(),
             since: Instant::ZERO,
-            stay: Period::default(),
-            before: BTreeMap::new(),
-            parts: [Count::default(); BUCKETS],
-            part: 0,
-            missed: None,
-            stood: false,
+            current_period: Period::default(),
+            baselines: BTreeMap::new(),
+            buckets: [Count::default(); BUCKETS],
+            newest_bucket: 0,
+            recovery_baseline: None,
+            has_collapsed: false,
             given_up: None,
             full: Vec::new(),
             impaired: BTreeSet::new(),
@@ -185,9 +185,9 @@ impl Metastable {
             return;
         }
         let old = std::mem::replace(&mut self.conditions, now);
-        let stay = std::mem::take(&mut self.stay);
-        if let Some(begun) = stay.begun.filter(|_| stay.count.answered >= ANSWERED_MIN) {
-            self.before.entry(old).or_insert(Period { span: record.at.since(begun), ..stay });
+        let period = std::mem::take(&mut self.current_period);
+        if let Some(begun) = period.begun.filter(|_| period.count.answered >= ANSWERED_MIN) {
+            self.baselines.entry(old).or_insert(Period { span: record.at.since(begun), ..period });
         }
         self.since = record.at;
     }
@@ -219,19 +219,20 @@ impl Metastable {
     /// has started.
     fn advance_window(&mut self, now: Instant) -> bool {
         let length = (self.within.0 / BUCKETS as u64).max(1);
-        let part = now.0 / length;
-        let passed = part.saturating_sub(self.part);
+        let bucket = now.0 / length;
+        let passed = bucket.saturating_sub(self.newest_bucket);
         for old in 0..passed.min(BUCKETS as u64) {
-            self.parts[((self.part + 1 + old) % BUCKETS as u64) as usize] = Count::default();
+            self.buckets[((self.newest_bucket + 1 + old) % BUCKETS as u64) as usize] =
+                Count::default();
         }
-        self.part = part.max(self.part);
+        self.newest_bucket = bucket.max(self.newest_bucket);
         passed > 0
     }
 
     fn fold(&mut self, record: &Record, note: &ClientReport) {
-        self.stay.begun.get_or_insert(record.at);
-        self.stay.count.add(note);
-        self.parts[(self.part % BUCKETS as u64) as usize].add(note);
+        self.current_period.begun.get_or_insert(record.at);
+        self.current_period.count.add(note);
+        self.buckets[(self.newest_bucket % BUCKETS as u64) as usize].add(note);
         if let ClientReport::GaveUp { .. } = note {
             self.given_up = Some(record.id);
         }
@@ -239,13 +240,13 @@ impl Metastable {
 
     /// Returns the totals and the duration of the window, excluding the incomplete newest bucket.
     fn window(&self) -> (Count, Span) {
-        let newest = (self.part % BUCKETS as u64) as usize;
-        let others = self.parts.iter().enumerate().filter(|(k, _)| *k != newest);
-        let sum = others.fold(Count::default(), |sum, (_, part)| sum.plus(*part));
+        let newest = (self.newest_bucket % BUCKETS as u64) as usize;
+        let others = self.buckets.iter().enumerate().filter(|(k, _)| *k != newest);
+        let sum = others.fold(Count::default(), |sum, (_, bucket)| sum.plus(*bucket));
         (sum, Span(self.within.0 / BUCKETS as u64 * (BUCKETS as u64 - 1)))
     }
 
-    /// Compares recent load and goodput with those of the earlier period `before`. Returns `None`
+    /// Compares recent load and goodput with those of the earlier period `baselines`. Returns `None`
     /// if that period has zero duration.
     fn assess(&self, before: &Period, truth: &GroundTruth) -> Option<Assessment> {
         let span = Some(before.span).filter(|span| *span > Span::ZERO)?;
@@ -261,15 +262,15 @@ impl Metastable {
         let is_backlog = is_stateless && self.impaired.is_empty();
         let sustained = now.called > 0 && (tried || !self.full.is_empty() || is_backlog);
         let none = now.answered * COLLAPSE_FACTOR < answered;
-        let back = now.answered * 2 >= answered;
-        Some(Assessment { now, stuck: load && sustained && none, back })
+        let recovered = now.answered * 2 >= answered;
+        Some(Assessment { now, stuck: load && sustained && none, recovered })
     }
 }
 
 struct Assessment {
     now: Count,
     stuck: bool,
-    back: bool,
+    recovered: bool,
 }
 
 impl Oracle for Metastable {
@@ -301,16 +302,16 @@ impl Oracle for Metastable {
         let aftermath = self.within + self.deadline + self.backlog;
         let over =
             record.at.since(self.since) >= aftermath && !self.starting.values().any(|it| *it);
-        let known = self.before.get(&self.conditions).filter(|_| over).copied();
-        let Some(before) = self.missed.or(known).filter(|_| turned) else { return };
-        let Some(Assessment { now, stuck, back }) = self.assess(&before, truth) else {
+        let known = self.baselines.get(&self.conditions).filter(|_| over).copied();
+        let Some(before) = self.recovery_baseline.or(known).filter(|_| turned) else { return };
+        let Some(Assessment { now, stuck, recovered }) = self.assess(&before, truth) else {
             return;
         };
-        if self.missed.is_some() && back {
-            self.missed = None;
+        if self.recovery_baseline.is_some() && recovered {
+            self.recovery_baseline = None;
             out.push(KIND.cleared(record, Subject::World));
-        } else if self.missed.is_none() && stuck {
-            (self.missed, self.stood) = (Some(before), true);
+        } else if self.recovery_baseline.is_none() && stuck {
+            (self.recovery_baseline, self.has_collapsed) = (Some(before), true);
             let tries = now.tried / now.called.max(1);
             let kept = match self.full.first().filter(|_| tries < 2) {
                 Some(full) => format!("{full}'s queue is full"),
@@ -337,7 +338,7 @@ impl Oracle for Metastable {
     }
 
     fn stalled(&self, _now: Instant) -> bool {
-        self.stood
+        self.has_collapsed
     }
 }
 
@@ -377,11 +378,11 @@ mod tests {
 
     #[test]
     fn goodput_collapse_that_outlasts_the_trigger_is_a_stall() {
-        let said = signals("metastable", 3, &script_of(40, 120));
-        assert_eq!(said.len(), 2, "{said:?}");
-        assert!(said[0].starts_with("8.000s + the cluster: the trigger is over"), "{said:?}");
-        assert!(said[0].contains("times on average"), "{said:?}");
-        assert!(said[1].starts_with("13."), "it comes back: {said:?}");
+        let lines = signals("metastable", 3, &script_of(40, 120));
+        assert_eq!(lines.len(), 2, "{lines:?}");
+        assert!(lines[0].starts_with("8.000s + the cluster: the trigger is over"), "{lines:?}");
+        assert!(lines[0].contains("times on average"), "{lines:?}");
+        assert!(lines[1].starts_with("13."), "it comes back: {lines:?}");
         assert_eq!(verdict("metastable", 3, &script_of(40, 120), 15_000), State::Stalled);
     }
 
@@ -390,8 +391,8 @@ mod tests {
         let script = script_of(40, 120);
         let (calm, stormy) = script.split_once("; 1000 ").expect("there is a call each tenth");
         let borne = format!("{calm}; 950 F2 injected; 950 n3 down; 1000 {stormy}");
-        let said = signals("metastable", 3, &borne);
-        assert!(said[0].contains("the trigger is over"), "{said:?}");
+        let lines = signals("metastable", 3, &borne);
+        assert!(lines[0].contains("the trigger is over"), "{lines:?}");
         let (storm, after) = script.split_once("; 3000 ").expect("there is a call each tenth");
         let new = format!("{storm}; 2950 F2 injected; 2950 n3 down; 3000 {after}");
         assert_eq!(signals("metastable", 3, &new), Vec::<String>::new());
@@ -407,8 +408,8 @@ mod tests {
     fn time_to_drain_queues_is_allowed_for() {
         let raised = |backlog: u64| {
             let bounds = Bounds { backlog: Span::secs(backlog), ..Bounds::default() };
-            let (_, said) = play_within(&bounds, 3, &script_of(40, 120));
-            said.iter().filter(|signal| signal.property() == "metastable").cloned().collect()
+            let (_, lines) = play_within(&bounds, 3, &script_of(40, 120));
+            lines.iter().filter(|signal| signal.property() == "metastable").cloned().collect()
         };
         let soon: Vec<Signal> = raised(3);
         assert_eq!(soon.len(), 2, "{soon:?}");

@@ -18,39 +18,39 @@ pub(super) struct Sides {
     /// Time without exchanged writes after which two groups of nodes count as separate sides of a
     /// partition. It is twice the time allowed for delivery, so that any write from its first half
     /// has had time to arrive.
-    silent: Span,
+    silence_min: Span,
     /// The last time that a node stored another node's write, by (receiver, writer).
-    took: OrdMap<(Address, Address), Instant>,
+    last_received: OrdMap<(Address, Address), Instant>,
     /// The last time that each node came up. A recently restarted node has received no writes yet,
     /// and must not be mistaken for one side of a partition.
-    rose: OrdMap<Address, Instant>,
-    looked: Instant,
+    up_since: OrdMap<Address, Instant>,
+    last_check: Instant,
 }
 
 impl Sides {
     /// Creates an empty tracker. `within` is the time allowed for an update to reach every node.
     pub fn new(within: Span) -> Sides {
-        let (took, rose) = (OrdMap::new(), OrdMap::new());
-        Sides { silent: within + within, took, rose, looked: Instant::ZERO }
+        let (last_received, up_since) = (OrdMap::new(), OrdMap::new());
+        Sides { silence_min: within + within, last_received, up_since, last_check: Instant::ZERO }
     }
 
     /// Records that `who` stored a write from `writer`.
-    pub fn takes(&mut self, who: Address, writer: Address, now: Instant) {
+    pub fn record_write(&mut self, who: Address, writer: Address, now: Instant) {
         if who != writer {
-            self.took.insert((who, writer), now);
+            self.last_received.insert((who, writer), now);
         }
     }
 
     /// Records that node `who` restarted or resumed.
-    pub fn rises(&mut self, who: Address, now: Instant) {
-        self.rose.insert(who, now);
+    pub fn record_up(&mut self, who: Address, now: Instant) {
+        self.up_since.insert(who, now);
     }
 
     /// Returns whether a partition check is due, and if so restarts the interval.
-    pub fn is_time(&mut self, now: Instant) -> bool {
-        let due = now.since(self.looked) >= CHECK_INTERVAL;
+    pub fn is_check_due(&mut self, now: Instant) -> bool {
+        let due = now.since(self.last_check) >= CHECK_INTERVAL;
         if due {
-            self.looked = now;
+            self.last_check = now;
         }
         due
     }
@@ -60,27 +60,29 @@ impl Sides {
     /// `differing` yields each differing key with the time since which it has differed.
     pub fn longest_divergence(
         &self,
-        unlike: impl Iterator<Item = (Instant, u64)>,
+        differing: impl Iterator<Item = (Instant, u64)>,
         up: impl Iterator<Item = Address>,
         now: Instant,
     ) -> Option<u64> {
-        let (since, key) = unlike.min()?;
+        let (since, key) = differing.min()?;
         (self.is_long(since, now) && self.are_partitioned(up, now)).then_some(key)
     }
 
     /// Returns whether enough time has passed since `since` for a lack of exchanged writes to
     /// indicate a partition.
     fn is_long(&self, since: Instant, now: Instant) -> bool {
-        now.since(since) >= self.silent
+        now.since(since) >= self.silence_min
     }
 
     /// Returns whether `nodes` form at least two groups that have not recently exchanged writes.
     fn are_partitioned(&self, nodes: impl Iterator<Item = Address>, now: Instant) -> bool {
-        let settled =
-            |who: &Address| self.rose.get(who).is_none_or(|rose| self.is_long(*rose, now));
+        let settled = |who: &Address| {
+            self.up_since.get(who).is_none_or(|up_since| self.is_long(*up_since, now))
+        };
         // Union-find: nodes that recently exchanged writes are on the same side.
         let mut joined = Table::default();
-        for ((one, two), _) in self.took.iter().filter(|(_, at)| !self.is_long(**at, now)) {
+        for ((one, two), _) in self.last_received.iter().filter(|(_, at)| !self.is_long(**at, now))
+        {
             let (one, two) = (side_of(&mut joined, *one), side_of(&mut joined, *two));
             *joined.get_or(one.max(two), || one) = one.min(two);
         }

@@ -39,8 +39,8 @@ struct ServiceCompleteness {
     /// The time and event of the first request in the current series of failed requests.
     unserved: Option<(Instant, EventId)>,
     last: Instant,
-    standing: bool,
-    missed: bool,
+    is_violated: bool,
+    was_violated: bool,
 }
 
 impl ServiceCompleteness {
@@ -50,8 +50,8 @@ impl ServiceCompleteness {
             suspicions: BTreeSet::new(),
             unserved: None,
             last: Instant::ZERO,
-            standing: false,
-            missed: false,
+            is_violated: false,
+            was_violated: false,
         }
     }
 
@@ -62,8 +62,8 @@ impl ServiceCompleteness {
         }
         self.last = now;
         let (since, first) = *self.unserved.get_or_insert((now, record.id));
-        if now.since(since) >= self.within && !self.standing {
-            (self.standing, self.missed) = (true, true);
+        if now.since(since) >= self.within && !self.is_violated {
+            (self.is_violated, self.was_violated) = (true, true);
             let text =
                 format!("requests have been failing since {since}, but no node is suspected");
             out.push(KIND.raised(record, Subject::World, &[first, record.id], text));
@@ -94,7 +94,7 @@ impl Oracle for ServiceCompleteness {
         }
         if !self.suspicions.is_empty() {
             self.unserved = None;
-            if std::mem::take(&mut self.standing) {
+            if std::mem::take(&mut self.is_violated) {
                 out.push(KIND.cleared(record, Subject::World));
             }
         }
@@ -105,7 +105,7 @@ impl Oracle for ServiceCompleteness {
     }
 
     fn stalled(&self, _: Instant) -> bool {
-        self.missed
+        self.was_violated
     }
 }
 

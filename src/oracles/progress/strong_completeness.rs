@@ -43,13 +43,13 @@ struct StrongCompleteness {
     down: BTreeMap<Address, (Instant, EventId)>,
     watching: BTreeMap<Address, Instant>,
     /// The observers (nodes that run a failure detector) that are currently paused.
-    frozen: BTreeSet<Address>,
+    paused: BTreeSet<Address>,
     /// The nodes that have ever been Byzantine. Their reports are ignored, so they are not required
     /// to suspect crashed nodes.
-    liars: BTreeSet<Address>,
+    byzantine: BTreeSet<Address>,
     suspicions: BTreeSet<(Address, Address)>,
-    standing: BTreeSet<(Address, Address)>,
-    missed: bool,
+    reported: BTreeSet<(Address, Address)>,
+    was_violated: bool,
 }
 
 impl StrongCompleteness {
@@ -58,11 +58,11 @@ impl StrongCompleteness {
             within: bounds.progress_within,
             down: BTreeMap::new(),
             watching: BTreeMap::new(),
-            frozen: BTreeSet::new(),
-            liars: BTreeSet::new(),
+            paused: BTreeSet::new(),
+            byzantine: BTreeSet::new(),
             suspicions: BTreeSet::new(),
-            standing: BTreeSet::new(),
-            missed: false,
+            reported: BTreeSet::new(),
+            was_violated: false,
         }
     }
 
@@ -82,7 +82,7 @@ impl StrongCompleteness {
         out: &mut Vec<Signal>,
         gone: impl Fn(Address, Address) -> bool,
     ) {
-        self.standing.retain(|&(who, target)| {
+        self.reported.retain(|&(who, target)| {
             let gone = gone(who, target);
             if gone {
                 out.push(KIND.cleared(record, Subject::Pair(who, target)));
@@ -91,7 +91,7 @@ impl StrongCompleteness {
         });
     }
 
-    fn life(
+    fn on_process_state(
         &mut self,
         record: &Record,
         who: Address,
@@ -100,7 +100,7 @@ impl StrongCompleteness {
     ) {
         match process_state {
             ProcessState::Up => {
-                if self.frozen.remove(&who) {
+                if self.paused.remove(&who) {
                     self.watching.insert(who, record.at);
                 }
                 self.down.remove(&who);
@@ -108,13 +108,13 @@ impl StrongCompleteness {
             }
             ProcessState::Paused => {
                 if self.watching.remove(&who).is_some() {
-                    self.frozen.insert(who);
+                    self.paused.insert(who);
                 }
                 self.clear(record, out, |by, _| by == who);
             }
             ProcessState::Down => {
                 self.watching.remove(&who);
-                self.frozen.remove(&who);
+                self.paused.remove(&who);
                 self.suspicions.retain(|(by, _)| *by != who);
                 self.down.insert(who, (record.at, record.id));
                 self.clear(record, out, |by, _| by == who);
@@ -133,8 +133,8 @@ impl Oracle for StrongCompleteness {
         // before it occurred.
         let overdue: Vec<_> = self.overdue(record.at).collect();
         for (who, target, crash) in overdue {
-            if self.standing.insert((who, target)) {
-                self.missed = true;
+            if self.reported.insert((who, target)) {
+                self.was_violated = true;
                 let span = crate::oracles::finding::exact(self.within);
                 let text =
                     format!("{who} does not suspect {target}, which has been down for {span}");
@@ -142,9 +142,9 @@ impl Oracle for StrongCompleteness {
             }
         }
         for byzantine in newly_byzantine(record) {
-            self.liars.insert(*byzantine);
+            self.byzantine.insert(*byzantine);
             self.watching.remove(byzantine);
-            self.frozen.remove(byzantine);
+            self.paused.remove(byzantine);
             self.clear(record, out, |by, _| by == *byzantine);
         }
         let Some(who) = record.who else { return };
@@ -160,7 +160,7 @@ impl Oracle for StrongCompleteness {
                 self.watching.entry(who).or_insert(record.at);
             }
             EventKind::Life(process_state) if who.is_node() => {
-                self.life(record, who, *process_state, out);
+                self.on_process_state(record, who, *process_state, out);
             }
             _ => {}
         }
@@ -171,7 +171,7 @@ impl Oracle for StrongCompleteness {
     }
 
     fn stalled(&self, now: Instant) -> bool {
-        self.missed || self.overdue(now).next().is_some()
+        self.was_violated || self.overdue(now).next().is_some()
     }
 }
 

@@ -39,7 +39,7 @@ pub struct Member {
     /// Whether the node has run before, so that its next boot is a restart.
     has_booted: bool,
     /// Whether the node is a non-voting learner. This survives restarts.
-    listens: bool,
+    is_learner: bool,
 }
 
 impl Member {
@@ -51,7 +51,7 @@ impl Member {
     /// Returns whether the node is a non-voting learner, whose replica does not count towards a
     /// quorum.
     pub fn only_listens(&self) -> bool {
-        self.listens
+        self.is_learner
     }
 
     /// Describes the state of a live node: `running` or `only paused`.
@@ -90,15 +90,15 @@ pub struct GroundTruth {
     stable_since: Option<Instant>,
     /// The number of unavailable nodes that the cluster must tolerate, and the time within which it
     /// must then make progress.
-    bears: (u16, Span),
+    tolerance: (u16, Span),
     settled_since: Option<Instant>,
     ledger: LogTracker,
     history: History,
     views: ObservedHealth,
     /// The nodes that each fault affects, directly or through their links.
-    holds: BTreeMap<FaultId, Vec<Address>>,
+    affected_nodes: BTreeMap<FaultId, Vec<Address>>,
     /// For each node, the last time that a fault affecting it was healed.
-    freed: BTreeMap<Address, Instant>,
+    last_healed: BTreeMap<Address, Instant>,
     booting: Option<Address>,
     reborn: Option<Address>,
     cut: Option<Cut>,
@@ -118,13 +118,13 @@ impl GroundTruth {
             active: BTreeMap::new(),
             not_up: 0,
             stable_since: Some(Instant::ZERO),
-            bears: (0, bounds.progress_within),
+            tolerance: (0, bounds.progress_within),
             settled_since: Some(Instant::ZERO),
             ledger: LogTracker::default(),
             history: History::default(),
             views: ObservedHealth::new(nodes, bounds.on_time),
-            holds: BTreeMap::new(),
-            freed: BTreeMap::new(),
+            affected_nodes: BTreeMap::new(),
+            last_healed: BTreeMap::new(),
             booting: None,
             reborn: None,
             cut: None,
@@ -135,8 +135,8 @@ impl GroundTruth {
     }
 
     /// Sets the number of unavailable nodes that the cluster must tolerate.
-    pub(crate) fn bear(&mut self, away: u16) {
-        self.bears.0 = away;
+    pub(crate) fn set_tolerated(&mut self, away: u16) {
+        self.tolerance.0 = away;
     }
 
     /// Returns the protocol's name for an epoch, such as `term` or `view`.
@@ -201,7 +201,7 @@ impl GroundTruth {
     /// that follows a change of faults or process states, provided that the cluster should tolerate
     /// the faults that remain.
     pub fn is_due(&self, now: Instant) -> bool {
-        self.settled_since.is_none_or(|since| now.since(since) >= self.bears.1)
+        self.settled_since.is_none_or(|since| now.since(since) >= self.tolerance.1)
     }
 
     /// Returns the committed log.
@@ -222,8 +222,8 @@ impl GroundTruth {
     /// Returns whether a fault affects `node` or one of its links, or did so within the last
     /// `span`.
     pub fn held_within(&self, node: Address, now: Instant, span: Span) -> bool {
-        self.holds.values().any(|held| held.contains(&node))
-            || self.freed.get(&node).is_some_and(|freed| now.since(*freed) < span)
+        self.affected_nodes.values().any(|held| held.contains(&node))
+            || self.last_healed.get(&node).is_some_and(|freed| now.since(*freed) < span)
     }
 
     /// Returns the restarted node whose recovered log became known with the trace record just
@@ -261,7 +261,9 @@ impl GroundTruth {
         self.views.observe(record);
         match (&record.what, record.who) {
             (EventKind::Noted(note), Some(who)) => self.noted(record, who, note),
-            (EventKind::Life(process_state), Some(who)) => self.life(record, who, *process_state),
+            (EventKind::Life(process_state), Some(who)) => {
+                self.on_process_state(record, who, *process_state)
+            }
             (EventKind::Booted, Some(who)) => self.booted(who),
             (EventKind::Client(note), _) => self.client(record, note),
             (EventKind::Injected(fault), _) => {
@@ -274,7 +276,7 @@ impl GroundTruth {
                 // A fault on a monitor's link affects the monitor, not the node at the other end.
                 let watches =
                     |group: &[Address]| matches!(group.first(), Some(Address::Monitor(_)));
-                let held = self.holds.entry(*fault).or_default();
+                let held = self.affected_nodes.entry(*fault).or_default();
                 for node in groups().filter(|_| !groups().any(watches)).flatten() {
                     if node.is_node() && !held.contains(node) {
                         held.push(*node);
@@ -283,8 +285,8 @@ impl GroundTruth {
                 self.settle_stable(record.at);
             }
             (EventKind::Healed(fault), _) => {
-                for node in self.holds.remove(fault).into_iter().flatten() {
-                    self.freed.insert(node, record.at);
+                for node in self.affected_nodes.remove(fault).into_iter().flatten() {
+                    self.last_healed.insert(node, record.at);
                 }
                 self.active.remove(fault);
                 self.settle_stable(record.at);
@@ -306,7 +308,7 @@ impl GroundTruth {
     /// Returns whether few enough nodes are faulty or stopped that the rest must make progress. A
     /// fault that targets no node, such as a load surge, never counts as tolerated.
     fn is_tolerated(&self) -> bool {
-        let held = |fault: &FaultId| self.holds.get(fault).filter(|held| !held.is_empty());
+        let held = |fault: &FaultId| self.affected_nodes.get(fault).filter(|held| !held.is_empty());
         if !self.active.keys().all(|fault| held(fault).is_some()) {
             return false;
         }
@@ -315,7 +317,7 @@ impl GroundTruth {
             .map(|(who, _)| who)
             .chain(self.active.keys().filter_map(held).flatten().copied())
             .collect();
-        away.len() <= usize::from(self.bears.0)
+        away.len() <= usize::from(self.tolerance.0)
     }
 
     /// Determines the log of a node that just rebooted. A node reports its recovered log in the
@@ -341,7 +343,7 @@ impl GroundTruth {
         }
     }
 
-    fn life(&mut self, record: &Record, who: Address, process_state: ProcessState) {
+    fn on_process_state(&mut self, record: &Record, who: Address, process_state: ProcessState) {
         let Some(member) = self.member_mut(who) else { return };
         let was = std::mem::replace(&mut member.life, process_state);
         member.changed = record.id;
@@ -369,7 +371,7 @@ impl GroundTruth {
         match note {
             ProtocolEvent::Role { role, epoch } => {
                 (member.role, member.epoch, member.took_role) = (*role, *epoch, record.id);
-                member.listens = *role == Role::Listener;
+                member.is_learner = *role == Role::Listener;
                 self.leading.retain(|leader| *leader != who);
                 if role.is_alone() {
                     self.leading.push(who);

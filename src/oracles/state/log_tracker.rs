@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 #[doc(hidden)]
 pub use crate::compat::types::oracles_state_log_tracker::*;
-use crate::sim::collections::Chunks;
+use crate::sim::collections::ChunkedList;
 use crate::sim::rng::mix;
 use crate::sim::{Address, EventId, Slot};
 
@@ -30,7 +30,7 @@ fn chained(before: u64, slot: Slot) -> u64 {
 /// One node's log. Slots are numbered from 1.
 #[derive(Clone, Debug, Default)]
 pub struct Log {
-    entries: Chunks<Entry>,
+    entries: ChunkedList<Entry>,
     /// Cumulative hash of all entries in the log.
     chain: u64,
     held: u64,
@@ -159,7 +159,7 @@ impl Decision {
 /// The decided log, which every node's log should match.
 #[derive(Clone, Debug, Default)]
 pub struct LogTracker {
-    dense: Chunks<Decision>,
+    dense: ChunkedList<Decision>,
     /// Decisions that arrived out of order, while an earlier slot is still undecided.
     ahead: BTreeMap<u64, Decision>,
     /// For each epoch, the last slot decided in that epoch or an earlier one.

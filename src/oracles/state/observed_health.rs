@@ -39,8 +39,8 @@ impl Cell {
     /// All four health states, in the order of the table in Huang et al. 2017.
     pub const ALL: [Cell; 4] = [Cell::Well, Cell::Alarm, Cell::Gray, Cell::Detected];
 
-    const fn of(users_ill: bool, monitor_ill: bool) -> Cell {
-        match (users_ill, monitor_ill) {
+    const fn of(unhealthy_to_users: bool, unhealthy_to_monitor: bool) -> Cell {
+        match (unhealthy_to_users, unhealthy_to_monitor) {
             (false, false) => Cell::Well,
             (false, true) => Cell::Alarm,
             (true, false) => Cell::Gray,
@@ -147,13 +147,13 @@ pub struct ObservedHealth {
     changes: Vec<Change>,
     /// The latency baselines of a service graph, in which the clients also act as monitors. `None`
     /// for other protocols.
-    services: Option<Services>,
+    services: Option<ServiceBaselines>,
 }
 
 /// The baseline against which the health of a service graph's instances is judged. Services have no
 /// common latency bound, and may fail some requests even without a fault.
 #[derive(Clone, Debug, Default)]
-struct Services {
+struct ServiceBaselines {
     has_fault: bool,
     usual: Vec<UsualLatency>,
     /// The (client, instance) pairs in which the client has called the instance at least once.
@@ -192,24 +192,24 @@ impl ObservedHealth {
             ClientReport::Watches { probe, within } => self.watch(who, probe, *within),
             ClientReport::Saw(sample) if !self.eyes.is_empty() => {
                 self.expire(record);
-                let Some(place) = self.place(sample.node) else { return };
+                let Some(index) = self.node_index(sample.node) else { return };
                 let bad = self.is_bad(sample);
                 if let Some(services) = &mut self.services {
                     services.called.insert((who, sample.node));
                     if sample.answered {
-                        services.usual[place].is_exceeded(sample.took);
+                        services.usual[index].is_exceeded(sample.took);
                     }
                 }
-                self.window.push_back((record.at, place as u16, bad));
-                self.users[place].add(bad);
-                self.update_cells(place, record);
+                self.window.push_back((record.at, index as u16, bad));
+                self.users[index].add(bad);
+                self.update_cells(index, record);
             }
             ClientReport::Judged { node, healthy, .. } => {
                 self.expire(record);
                 let eye = self.eyes.iter().position(|eye| eye.monitor == who);
-                let (Some(eye), Some(place)) = (eye, self.place(*node)) else { return };
-                self.health_records[eye * usize::from(self.nodes) + place].ill = !healthy;
-                self.update_cells(place, record);
+                let (Some(eye), Some(index)) = (eye, self.node_index(*node)) else { return };
+                self.health_records[eye * usize::from(self.nodes) + index].ill = !healthy;
+                self.update_cells(index, record);
             }
             _ => {}
         }
@@ -225,44 +225,46 @@ impl ObservedHealth {
         }
         if matches!(monitor, Address::Client(_)) {
             let usual = vec![UsualLatency::default(); count];
-            self.services = Some(Services { usual, ..Services::default() });
+            self.services = Some(ServiceBaselines { usual, ..ServiceBaselines::default() });
         }
         self.eyes.push(Eye { monitor, probe, within });
         self.health_records.extend(std::iter::repeat_n(Standing::default(), count));
     }
 
-    fn place(&self, node: Address) -> Option<usize> {
-        let place = usize::from(node.node()?.checked_sub(1)?);
-        (place < usize::from(self.nodes)).then_some(place)
+    fn node_index(&self, node: Address) -> Option<usize> {
+        let index = usize::from(node.node()?.checked_sub(1)?);
+        (index < usize::from(self.nodes)).then_some(index)
     }
 
     /// Drops attempts that have left the sliding window.
     fn expire(&mut self, record: &Record) {
-        while let Some(&(at, place, bad)) = self.window.front() {
+        while let Some(&(at, index, bad)) = self.window.front() {
             if record.at.since(at) <= LATELY {
                 return;
             }
             self.window.pop_front();
-            let place = usize::from(place);
-            let users = &mut self.users[place];
+            let index = usize::from(index);
+            let users = &mut self.users[index];
             users.all -= 1;
             users.bad -= u32::from(bad);
-            self.update_cells(place, record);
+            self.update_cells(index, record);
         }
     }
 
     /// Recomputes a node's state for each monitor and records any transitions.
-    fn update_cells(&mut self, place: usize, record: &Record) {
-        let (users, node) = (self.users[place], Address::Node(place as u16 + 1));
+    fn update_cells(&mut self, index: usize, record: &Record) {
+        let (users, node) = (self.users[index], Address::Node(index as u16 + 1));
         for (k, eye) in self.eyes.iter().enumerate() {
-            let users_ill = users.find_ill()
+            let unhealthy_to_users = users.find_ill()
                 && self.services.as_ref().is_none_or(|services| {
                     services.called.contains(&(eye.monitor, node))
                         && users.bad * 100 >= users.all * SERVICE_BAD_PERCENT
                 });
-            let at = k * usize::from(self.nodes) + place;
-            let (was, is) =
-                (self.health_records[at].cell, Cell::of(users_ill, self.health_records[at].ill));
+            let at = k * usize::from(self.nodes) + index;
+            let (was, is) = (
+                self.health_records[at].cell,
+                Cell::of(unhealthy_to_users, self.health_records[at].ill),
+            );
             if was == is {
                 continue;
             }
@@ -285,26 +287,26 @@ impl ObservedHealth {
 
     /// Returns the counts of recent user attempts on a node.
     pub fn users(&self, node: Address) -> Users {
-        let users = self.place(node).and_then(|place| self.users.get(place));
+        let users = self.node_index(node).and_then(|index| self.users.get(index));
         users.copied().unwrap_or_default()
     }
 
     /// Iterates over the monitors, each with the health of `node` as observed by it and by users.
     pub fn of(&self, node: Address) -> impl Iterator<Item = (&Eye, &Standing)> {
         let nodes = usize::from(self.nodes);
-        let place = self.place(node);
+        let index = self.node_index(node);
         self.eyes
             .iter()
             .enumerate()
-            .filter_map(move |(k, eye)| Some((eye, self.health_records.get(k * nodes + place?)?)))
+            .filter_map(move |(k, eye)| Some((eye, self.health_records.get(k * nodes + index?)?)))
     }
 
     /// Returns whether a request attempt got no response or exceeded this run's latency bound. In a
     /// service graph, a fault must also have been injected, and a response must be far slower than
     /// before that fault.
     pub fn is_bad(&self, sample: &Sample) -> bool {
-        let is_unusual = |services: &Services| {
-            let mut usual = self.place(sample.node).map(|place| services.usual[place]);
+        let is_unusual = |services: &ServiceBaselines| {
+            let mut usual = self.node_index(sample.node).map(|index| services.usual[index]);
             let is_slow = usual.as_mut().is_some_and(|usual| usual.is_exceeded(sample.took));
             services.has_fault && (is_slow || !sample.answered)
         };

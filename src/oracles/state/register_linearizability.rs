@@ -15,7 +15,7 @@
 
 use imbl::OrdMap;
 
-use crate::sim::collections::Chunks;
+use crate::sim::collections::ChunkedList;
 
 /// One read or write of the register. Its times are logical: the trace record's number plus
 /// `FIRST`.
@@ -28,7 +28,7 @@ pub(crate) struct RegisterOp {
     /// Response time, or `OPEN` if the operation is pending.
     pub ended: u64,
     /// Whether the operation is a read.
-    pub reads: bool,
+    pub is_read: bool,
 }
 
 /// Logical time of the first trace record. Times 0 and 1 are the invocation and response of the
@@ -91,9 +91,9 @@ pub(crate) struct Register {
     refused: OrdMap<u64, RegisterOp>,
     /// The time interval (zone) of each value with a completed read or write, ordered by earliest
     /// response.
-    zones: Chunks<Zone>,
+    zones: ChunkedList<Zone>,
     /// Index into `zones` for each value.
-    places: OrdMap<u64, usize>,
+    zone_indexes: OrdMap<u64, usize>,
     /// Index into `zones` of each forward zone, an interval throughout which the register must have
     /// held one value. Keyed by the start of the interval.
     forward: OrdMap<u64, usize>,
@@ -103,14 +103,14 @@ impl Register {
     /// Creates an empty register, modelled as an initial write of `None` before all other
     /// operations.
     pub fn new() -> Register {
-        let origin = RegisterOp { key: 0, began: 0, ended: 1, reads: false };
-        let mut zones = Chunks::default();
+        let origin = RegisterOp { key: 0, began: 0, ended: 1, is_read: false };
+        let mut zones = ChunkedList::default();
         zones.push(Zone { value: None, first: origin, last: origin });
         Register {
             pending: OrdMap::new(),
             refused: OrdMap::new(),
             zones,
-            places: OrdMap::new(),
+            zone_indexes: OrdMap::new(),
             forward: OrdMap::new(),
         }
     }
@@ -135,7 +135,7 @@ impl Register {
     /// Fails if a read already returned the value. The register must not be used after an error.
     pub fn write_refused(&mut self, value: u64, write: RegisterOp) -> Result<(), Violation> {
         self.pending.remove(&value);
-        let place = self.places.get(&value);
+        let place = self.zone_indexes.get(&value);
         if let Some(zone) = place.and_then(|place| self.zones.get(*place)) {
             return Err(Violation::Refused(write, zone.first));
         }
@@ -149,7 +149,7 @@ impl Register {
     /// Fails if no ordering of the operations explains the value read. The history then stays
     /// non-linearizable, and the register must not be used again.
     pub fn read_ended(&mut self, value: Value, read: RegisterOp) -> Result<(), Violation> {
-        let Some(place) = self.place(value) else {
+        let Some(place) = self.zone_index(value) else {
             // No operation on this value has completed before, so its interval ends now and cannot
             // lie within another value's. It is enough to check that the value was written.
             let write = value.and_then(|value| self.pending.remove(&value));
@@ -184,13 +184,13 @@ impl Register {
 
     /// Returns the index in `zones` of a value's time interval. The initial value `None` is at
     /// index 0.
-    fn place(&self, value: Value) -> Option<usize> {
-        value.map_or(Some(0), |value| self.places.get(&value).copied())
+    fn zone_index(&self, value: Value) -> Option<usize> {
+        value.map_or(Some(0), |value| self.zone_indexes.get(&value).copied())
     }
 
     fn open_zone(&mut self, value: Value, first: RegisterOp, last: RegisterOp) {
         if let Some(value) = value {
-            self.places.insert(value, self.zones.len());
+            self.zone_indexes.insert(value, self.zones.len());
         }
         self.zones.push(Zone { value, first, last });
     }
@@ -233,11 +233,11 @@ mod tests {
     use super::*;
 
     fn read(key: u64, began: u64, ended: u64) -> RegisterOp {
-        RegisterOp { key, began, ended, reads: true }
+        RegisterOp { key, began, ended, is_read: true }
     }
 
     fn write(key: u64, began: u64) -> RegisterOp {
-        RegisterOp { key, began, ended: OPEN, reads: false }
+        RegisterOp { key, began, ended: OPEN, is_read: false }
     }
 
     fn clash(result: Result<(), Violation>) -> (Value, Value) {

@@ -25,12 +25,14 @@ pub fn bound(spec: &ProtocolSpec, nodes: u16) -> Bound {
         ProtocolSpec::Raft(spec) => {
             (spec.members.fewest().map_or(minority, |members| (members - 1) / 2), 0)
         }
-        ProtocolSpec::Paxos(spec) => {
-            (spare_nodes(Quorums::of(nodes, spec.prepare_quorum, spec.accept_quorum), nodes), 0)
-        }
-        ProtocolSpec::MultiPaxos(spec) => {
-            (spare_nodes(Quorums::of(nodes, spec.prepare_quorum, spec.accept_quorum), nodes), 0)
-        }
+        ProtocolSpec::Paxos(spec) => (
+            crashes_tolerated(Quorums::of(nodes, spec.prepare_quorum, spec.accept_quorum), nodes),
+            0,
+        ),
+        ProtocolSpec::MultiPaxos(spec) => (
+            crashes_tolerated(Quorums::of(nodes, spec.prepare_quorum, spec.accept_quorum), nodes),
+            0,
+        ),
         // These tolerate faults in fewer than a third of the nodes (Castro and Liskov 1999, §2;
         // Buchman, Kwon and Milosevic 2018).
         ProtocolSpec::Pbft(_) | ProtocolSpec::Tendermint(_) | ProtocolSpec::HotStuff(_) => {
@@ -68,13 +70,13 @@ pub fn quorum(spec: &ProtocolSpec, nodes: u16, writes: bool) -> (Vec<Address>, u
     match spec {
         // The lock server is not a replica.
         ProtocolSpec::PrimaryBackup(spec) => {
-            let copies: Vec<Address> = all.into_iter().filter(|who| *who != spec.lock).collect();
+            let replicas: Vec<Address> = all.into_iter().filter(|who| *who != spec.lock).collect();
             let needed = match (writes && !spec.copy_first, spec.semi_sync) {
                 (true, false) => 1,
                 (true, true) => 2,
-                (false, _) => copies.len() / 2 + 1,
+                (false, _) => replicas.len() / 2 + 1,
             };
-            (copies, needed)
+            (replicas, needed)
         }
         // Any node serves a read from its local replica.
         ProtocolSpec::TwoPhaseCommit(_) | ProtocolSpec::ThreePhaseCommit(_) if !writes => (all, 1),
@@ -86,7 +88,7 @@ pub fn quorum(spec: &ProtocolSpec, nodes: u16, writes: bool) -> (Vec<Address>, u
 }
 
 /// Returns how many nodes can fail while the larger quorum remains available.
-fn spare_nodes(quorums: Quorums, nodes: u16) -> u16 {
+fn crashes_tolerated(quorums: Quorums, nodes: u16) -> u16 {
     nodes.saturating_sub(quorums.prepare.max(quorums.accept))
 }
 

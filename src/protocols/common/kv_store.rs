@@ -11,7 +11,7 @@ use std::hash::{Hash, Hasher};
 
 use imbl::OrdMap;
 
-use crate::sim::collections::Chunks;
+use crate::sim::collections::ChunkedList;
 use crate::sim::rng::mix;
 use crate::sim::{Address, CallId, Op, Outcome, Slot};
 
@@ -137,34 +137,34 @@ pub enum Applied {
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct Session {
     /// Highest request serial number whose outcome has been evicted from the deduplication table.
-    forgotten: u32,
+    evicted_up_to: u32,
     /// Outcomes of recent requests, sorted by serial number. Shared between snapshots, because each
     /// replica keeps thousands per client.
-    outcomes: Chunks<(u32, Outcome)>,
+    outcomes: ChunkedList<(u32, Outcome)>,
 }
 
 impl Session {
     #[inline]
-    fn place(&self, serial: u32) -> Result<usize, usize> {
+    fn position(&self, serial: u32) -> Result<usize, usize> {
         self.outcomes.search(serial, |(known, _)| *known)
     }
 
-    fn known(&self, serial: u32) -> Option<Applied> {
-        if serial <= self.forgotten {
+    fn lookup(&self, serial: u32) -> Option<Applied> {
+        if serial <= self.evicted_up_to {
             return Some(Applied::Forgotten);
         }
-        Some(Applied::Duplicate(self.outcomes[self.place(serial).ok()?].1))
+        Some(Applied::Duplicate(self.outcomes[self.position(serial).ok()?].1))
     }
 
     fn remember(&mut self, serial: u32, outcome: Outcome) {
-        match self.place(serial) {
+        match self.position(serial) {
             Ok(place) => self.outcomes[place].1 = outcome,
             Err(place) => self.outcomes.insert(place, (serial, outcome)),
         }
         if self.outcomes.len() > CALLS_KEPT
             && let Some((oldest, _)) = self.outcomes.pop_front()
         {
-            self.forgotten = self.forgotten.max(oldest);
+            self.evicted_up_to = self.evicted_up_to.max(oldest);
         }
     }
 }
@@ -189,7 +189,7 @@ impl Store {
     /// Returns `Duplicate` or `Forgotten` for a request that must not be applied again, or `None`
     /// for a new one.
     pub fn known(&self, call: CallId) -> Option<Applied> {
-        self.sessions.get(&call.series())?.known(call.serial)
+        self.sessions.get(&call.series())?.lookup(call.serial)
     }
 
     /// Applies a command to the store. If `command.once` is set, a request that was already applied
@@ -202,7 +202,7 @@ impl Store {
         };
         if command.once
             && !is_new
-            && let Some(before) = session.known(serial)
+            && let Some(before) = session.lookup(serial)
         {
             return before;
         }
@@ -296,7 +296,7 @@ mod tests {
         assert_eq!(store.apply(&write(4, 2, 4)), Applied::Duplicate(Outcome::Written));
         assert_eq!(store.read(1), Some(u64::from(last)));
         let session = store.sessions.get(&(Address::Client(1), 0)).expect("it called");
-        assert_eq!((session.outcomes.len(), session.forgotten), (CALLS_KEPT, 3));
+        assert_eq!((session.outcomes.len(), session.evicted_up_to), (CALLS_KEPT, 3));
     }
 
     /// A client's load-surge requests have higher serial numbers than its later normal requests.

@@ -17,7 +17,7 @@ use std::collections::VecDeque;
 use imbl::OrdMap;
 
 use super::kv_store::{Command, Store};
-use crate::sim::collections::Chunks;
+use crate::sim::collections::ChunkedList;
 use crate::sim::{Address, CallId, LogRow, NodeStatus, Op, Outbox, Outcome, Protocol, Role};
 
 /// Number of transaction outcomes that a node retains per client. It is larger than the number of
@@ -64,9 +64,9 @@ pub struct Prepared {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct SeriesOutcomes {
     /// Whether each transaction committed, sorted by (serial, attempt).
-    known: Chunks<((u32, u16), bool)>,
+    retained: ChunkedList<((u32, u16), bool)>,
     /// The (serial, attempt) of the newest evicted transaction.
-    forgotten: Option<(u32, u16)>,
+    evicted_up_to: Option<(u32, u16)>,
 }
 
 /// The outcomes of each client's most recent transactions.
@@ -95,10 +95,10 @@ impl Outcomes {
     pub fn of(&self, transaction: CallId) -> Known {
         let Some(kept) = self.clients.get(&transaction.series()) else { return Known::Nothing };
         let age = (transaction.serial, transaction.attempt);
-        match kept.known.search(age, |(age, _)| *age) {
-            Ok(place) if kept.known[place].1 => Known::Committed,
+        match kept.retained.search(age, |(age, _)| *age) {
+            Ok(index) if kept.retained[index].1 => Known::Committed,
             Ok(_) => Known::Aborted,
-            Err(_) if kept.forgotten.is_some_and(|last| age <= last) => Known::Forgotten,
+            Err(_) if kept.evicted_up_to.is_some_and(|last| age <= last) => Known::Forgotten,
             Err(_) => Known::Nothing,
         }
     }
@@ -107,15 +107,15 @@ impl Outcomes {
     pub fn remember(&mut self, transaction: CallId, commit: bool) {
         let kept = self.clients.entry(transaction.series()).or_default();
         let age = (transaction.serial, transaction.attempt);
-        let Err(place) = kept.known.search(age, |(age, _)| *age) else { return };
-        if kept.forgotten.is_some_and(|last| age <= last) {
+        let Err(index) = kept.retained.search(age, |(age, _)| *age) else { return };
+        if kept.evicted_up_to.is_some_and(|last| age <= last) {
             return;
         }
-        kept.known.insert(place, (age, commit));
+        kept.retained.insert(index, (age, commit));
         self.ended += 1;
         self.committed += u64::from(commit);
-        if kept.known.len() > OUTCOMES_KEPT as usize {
-            kept.forgotten = kept.known.pop_front().map(|(oldest, _)| oldest);
+        if kept.retained.len() > OUTCOMES_KEPT as usize {
+            kept.evicted_up_to = kept.retained.pop_front().map(|(oldest, _)| oldest);
         }
     }
 
@@ -190,15 +190,15 @@ impl Records {
 
     /// Returns the (label, value) rows that the UI's node inspector shows for a participant.
     pub fn rows(&self, locks: &Locks) -> Vec<(&'static str, String)> {
-        let doubts = self.prepared.len();
-        let waits = match doubts {
+        let in_doubt = self.prepared.len();
+        let waits = match in_doubt {
             0 => "the next transaction".to_owned(),
             _ => "the decision; it cannot commit or abort on its own".to_owned(),
         };
         let (locked, waiting) = locks.counts();
         vec![
             ("waiting for", waits),
-            ("in doubt", doubts.to_string()),
+            ("in doubt", in_doubt.to_string()),
             ("locked keys", locked.to_string()),
             ("waiting reads", waiting.to_string()),
             ("outcomes", self.outcomes.in_words()),
@@ -207,12 +207,12 @@ impl Records {
 
     /// Flips a bit in a committed value or an in-doubt write.
     pub fn flip(&mut self, bit: u64) -> bool {
-        let doubts = self.prepared.len() as u64;
-        if doubts == 0 || bit.is_multiple_of(2) {
+        let in_doubt = self.prepared.len() as u64;
+        if in_doubt == 0 || bit.is_multiple_of(2) {
             return self.store.flip(bit / 2);
         }
-        let place = (bit / 2 % doubts) as usize;
-        let Some(transaction) = self.prepared.keys().nth(place).copied() else { return false };
+        let index = (bit / 2 % in_doubt) as usize;
+        let Some(transaction) = self.prepared.keys().nth(index).copied() else { return false };
         let Some(prepared) = self.prepared.get_mut(&transaction) else { return false };
         prepared.write.value = flip_value(prepared.write.value, bit / 64);
         true
@@ -221,7 +221,7 @@ impl Records {
     /// Formats the last `rows` in-doubt transactions for display as the participant's log.
     pub fn log_rows(&self, rows: usize) -> Vec<LogRow> {
         let skipped = self.prepared.len().saturating_sub(rows);
-        let doubts = (1..).zip(&self.prepared).skip(skipped);
+        let in_doubt = (1..).zip(&self.prepared).skip(skipped);
         let row = |(slot, (transaction, prepared)): (u64, (&CallId, &Prepared))| {
             let Prepared { write, phase } = prepared;
             let how = match phase {
@@ -231,7 +231,7 @@ impl Records {
             let text = format!("{} k{} := {} {how}", name(*transaction), write.key, write.value);
             LogRow { slot, epoch: 0, text, decided: false }
         };
-        doubts.map(row).collect()
+        in_doubt.map(row).collect()
     }
 }
 
@@ -348,7 +348,7 @@ mod tests {
         for serial in 1..=OUTCOMES_KEPT + 2 {
             outcomes.remember(transaction(serial, 1), true);
         }
-        let kept = outcomes.clients.values().map(|kept| kept.known.len() as u32);
+        let kept = outcomes.clients.values().map(|kept| kept.retained.len() as u32);
         assert_eq!(kept.sum::<u32>(), OUTCOMES_KEPT);
         assert_eq!(outcomes.of(transaction(2, 1)), Known::Forgotten);
         assert_eq!(outcomes.of(transaction(3, 1)), Known::Committed);

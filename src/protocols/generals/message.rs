@@ -126,18 +126,18 @@ impl Message {
     /// signature that the Byzantine node cannot forge.
     pub(super) fn with_order(
         &self,
-        said: Option<Order>,
+        replacement: Option<Order>,
         signer: &ByzantineSigner,
     ) -> Option<Message> {
         match self {
             Message::Oral { slot, path, .. } => {
-                Some(Message::Oral { slot: *slot, order: said, path: path.clone() })
+                Some(Message::Oral { slot: *slot, order: replacement, path: path.clone() })
             }
             Message::Signed { order, chain } => {
                 let slot = order.value().0;
-                let again = |vow: &SignedOrder| signer.sign(vow.by(), (slot, said));
-                let chain = chain.iter().map(again).collect::<Option<Vec<SignedOrder>>>()?;
-                Some(Message::Signed { order: again(order)?, chain })
+                let re_sign = |signed: &SignedOrder| signer.sign(signed.by(), (slot, replacement));
+                let chain = chain.iter().map(re_sign).collect::<Option<Vec<SignedOrder>>>()?;
+                Some(Message::Signed { order: re_sign(order)?, chain })
             }
         }
     }
@@ -159,7 +159,7 @@ impl Message {
         match self {
             Message::Oral { path, .. } => path.clone(),
             Message::Signed { order, chain } => {
-                let by = |vow: &SignedOrder| match vow.by() {
+                let by = |signed: &SignedOrder| match signed.by() {
                     Address::Node(node) => node,
                     Address::Client(_) | Address::Monitor(_) => 0,
                 };

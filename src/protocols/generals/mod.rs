@@ -261,9 +261,9 @@ pub struct State {
     me: u16,
     // Commander state.
     begun: u64,
-    given: BTreeMap<u64, Given>,
+    in_progress: BTreeMap<u64, Given>,
     waiting: VecDeque<(CallId, Order)>,
-    answered: VecDeque<u64>,
+    completed_requests: VecDeque<u64>,
     // Lieutenant state.
     received_orders: BTreeMap<u64, Hearing>,
     done: BTreeSet<u64>,
@@ -274,7 +274,7 @@ pub struct State {
     // The key-value store that obeyed orders write to, and the history of those orders.
     store: OrdMap<u64, u64>,
     obeyed: u64,
-    last: VecDeque<LogLine>,
+    recent_orders: VecDeque<LogLine>,
 }
 
 /// A recently decided order and its sequence number, kept for display. `None` means "retreat".
@@ -331,25 +331,25 @@ impl Protocol for Generals {
         let state = State {
             me,
             begun,
-            given: BTreeMap::new(),
+            in_progress: BTreeMap::new(),
             waiting: VecDeque::new(),
-            answered: VecDeque::new(),
+            completed_requests: VecDeque::new(),
             received_orders: BTreeMap::new(),
             done: BTreeSet::new(),
             done_up_to: 0,
             has_just_restarted: disk.is_some() && me != self.commander(),
             store: OrdMap::new(),
             obeyed: 0,
-            last: VecDeque::new(),
+            recent_orders: VecDeque::new(),
         };
         if state.has_just_restarted {
-            out.arm(Timer::Rejoin, self.all_rounds());
+            out.arm(Timer::Rejoin, self.order_duration());
         }
         state
     }
 
     fn step(&self, state: &mut State, event: Event<Generals>, out: &mut Outbox<Generals>) {
-        Step { generals: self, s: state, out }.take(event);
+        Step { generals: self, s: state, out }.handle(event);
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {
@@ -365,7 +365,7 @@ impl Protocol for Generals {
             role: self.role(state.me),
             epoch: 0,
             leader: Some(Address::Node(commander)).filter(|_| state.me != commander),
-            length: state.obeyed + (state.given.len() + state.received_orders.len()) as u64,
+            length: state.obeyed + (state.in_progress.len() + state.received_orders.len()) as u64,
             decided: state.obeyed,
         }
     }
@@ -375,10 +375,10 @@ impl Protocol for Generals {
         let algorithm = if self.spec.signatures { "SM" } else { "OM" };
         let mut lines = vec![
             ("algorithm", format!("{algorithm}({depth}) with {} generals", self.nodes)),
-            ("tolerates", self.bears()),
+            ("tolerates", self.describe_tolerance()),
         ];
         if state.me == self.commander() {
-            lines.push(("in progress", state.given.len().to_string()));
+            lines.push(("in progress", state.in_progress.len().to_string()));
             lines.push(("queued", state.waiting.len().to_string()));
         }
         if state.has_just_restarted {
@@ -388,8 +388,8 @@ impl Protocol for Generals {
             lines.push(("deciding", format!("order {slot}, in round {}", hearing.round)));
             lines.extend(hearing.describe_values(RECEIVED_ROWS_MAX).map(|text| ("received", text)));
         }
-        let skipped = state.last.len().saturating_sub(rows);
-        let log = state.last.iter().skip(skipped).map(LogLine::row).collect();
+        let skipped = state.recent_orders.len().saturating_sub(rows);
+        let log = state.recent_orders.iter().skip(skipped).map(LogLine::row).collect();
         let store = state.store.iter().map(|(key, value)| (*key, *value)).collect();
         Report { glance: self.glance(state), rows: lines, log, store }
     }
@@ -409,8 +409,8 @@ impl Protocol for Generals {
         // Let the user toggle signatures only if the unsigned algorithm, which sends far more
         // messages, would stay within `MESSAGES_MAX`.
         let oral = GeneralsSpec { signatures: false, ..self.spec.clone() };
-        let may_turn = oral.check(self.nodes).is_ok();
-        may_turn.then_some(("signatures", &mut self.spec.signatures)).into_iter().collect()
+        let can_toggle = oral.check(self.nodes).is_ok();
+        can_toggle.then_some(("signatures", &mut self.spec.signatures)).into_iter().collect()
     }
 
     /// A traitor sends the opposite order or a fabricated one, or denies having received an order.
@@ -422,13 +422,13 @@ impl Protocol for Generals {
         signer: &ByzantineSigner,
     ) -> Option<Message> {
         let truth = msg.order();
-        let untrue = match (signer.tells(), truth) {
+        let forged = match (signer.tells(), truth) {
             (LieKind::Contrary | LieKind::Denial, Some(_)) => None,
-            (LieKind::Contrary, None) => Some(state.contrary_to_retreat(msg.slot())?),
+            (LieKind::Contrary, None) => Some(state.forged_attack_order(msg.slot())?),
             (LieKind::Denial, None) => return None,
             (LieKind::Value, truth) => Some(Order::fabricate(truth)),
         };
-        msg.with_order(untrue, signer)
+        msg.with_order(forged, signer)
     }
 
     fn flip(what: Flip<'_, Generals>, bit: u64) -> bool {
@@ -450,7 +450,7 @@ impl Protocol for Generals {
 impl Enumerable for Generals {}
 
 impl Generals {
-    fn bears(&self) -> String {
+    fn describe_tolerance(&self) -> String {
         let depth = self.depth();
         let traitors = if depth == 1 { "traitor" } else { "traitors" };
         if self.spec.signatures || self.nodes > 3 * depth {

@@ -27,7 +27,7 @@ impl Hearing {
 
     /// Records an unsigned order, unless one was already received on `path`. Returns whether it was
     /// recorded.
-    pub(super) fn tell(&mut self, path: Path, order: Option<Order>) -> bool {
+    pub(super) fn record_oral(&mut self, path: Path, order: Option<Order>) -> bool {
         let is_new = !self.told.contains_key(&path);
         self.told.entry(path).or_insert(order);
         is_new
@@ -35,11 +35,11 @@ impl Hearing {
 
     /// Records a signed order, unless it is a duplicate or the limit is reached. Returns whether it
     /// was recorded.
-    pub(super) fn show(&mut self, vow: &SignedOrder) -> bool {
-        let known = self.signed.iter().any(|other| other.value() == vow.value());
+    pub(super) fn record_signed(&mut self, signed_order: &SignedOrder) -> bool {
+        let known = self.signed.iter().any(|other| other.value() == signed_order.value());
         let is_new = !known && self.signed.len() < SIGNED_MAX;
         if is_new {
-            self.signed.push(*vow);
+            self.signed.push(*signed_order);
         }
         is_new
     }
@@ -92,7 +92,7 @@ impl Hearing {
     }
 
     /// Formats up to `limit` received orders for display, shortest relay path first.
-    pub(super) fn describe_values(&self, most: usize) -> impl Iterator<Item = String> + '_ {
+    pub(super) fn describe_values(&self, limit: usize) -> impl Iterator<Item = String> + '_ {
         let mut oral: Vec<_> = self.told.iter().collect();
         oral.sort_by_key(|(path, _)| path.len());
         let oral = oral.into_iter().map(|(path, order)| {
@@ -100,11 +100,11 @@ impl Hearing {
                 path.iter().rev().map(|node| Address::Node(*node).to_string()).collect();
             format!("{}: {}", names.join(" via "), format_order(*order))
         });
-        let signed = self.signed.iter().map(|vow| {
-            let signed = format_order(vow.value().1);
-            format!("signed by {}: {signed}", vow.by())
+        let signed = self.signed.iter().map(|signed_order| {
+            let signed = format_order(signed_order.value().1);
+            format!("signed by {}: {signed}", signed_order.by())
         });
-        oral.chain(signed).take(most)
+        oral.chain(signed).take(limit)
     }
 }
 

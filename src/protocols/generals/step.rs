@@ -23,14 +23,14 @@ pub(super) struct Step<'a> {
 impl Generals {
     /// Returns the time needed to agree on one order: all m + 1 rounds, plus one spare round for
     /// generals that started late.
-    pub(super) fn all_rounds(&self) -> RangeInclusive<Span> {
+    pub(super) fn order_duration(&self) -> RangeInclusive<Span> {
         let rounds = u64::from(self.depth()) + 2;
         let (low, high) = (self.spec.round.0.start(), self.spec.round.0.end());
         Span(low.0 * rounds)..=Span(high.0 * rounds)
     }
 
     /// Returns the number of messages that a lieutenant receives per order if none is omitted.
-    fn audience(&self) -> usize {
+    fn messages_per_lieutenant(&self) -> usize {
         let mut of_round: usize = 1;
         (0..self.depth()).fold(1, |sum, hops| {
             of_round *= usize::from(self.nodes).saturating_sub(2 + usize::from(hops));
@@ -42,9 +42,10 @@ impl Generals {
 impl State {
     /// Returns the order that a traitor sends instead of "retreat": the order that it obeyed with
     /// sequence number `slot`, or else its most recent one.
-    pub(super) fn contrary_to_retreat(&self, slot: u64) -> Option<Order> {
-        let last = self.last.iter().rev().find(|line| line.slot == slot);
-        last.and_then(|line| line.order).or_else(|| self.last.back().and_then(|line| line.order))
+    pub(super) fn forged_attack_order(&self, slot: u64) -> Option<Order> {
+        let last = self.recent_orders.iter().rev().find(|line| line.slot == slot);
+        last.and_then(|line| line.order)
+            .or_else(|| self.recent_orders.back().and_then(|line| line.order))
     }
 
     fn is_done(&self, slot: u64) -> bool {
@@ -67,14 +68,14 @@ impl State {
 }
 
 impl Step<'_> {
-    pub(super) fn take(&mut self, event: Event<Generals>) {
+    pub(super) fn handle(&mut self, event: Event<Generals>) {
         match event {
             Event::Request { call, op } => self.request(call, op),
             Event::Deliver { from: Address::Node(from), msg } => self.receive(from, msg),
-            Event::Timeout(Timer::Round(slot)) if self.s.given.contains_key(&slot) => {
-                self.commanded_round_over(slot);
+            Event::Timeout(Timer::Round(slot)) if self.s.in_progress.contains_key(&slot) => {
+                self.end_commander_round(slot);
             }
-            Event::Timeout(Timer::Round(slot)) => self.round_over(slot),
+            Event::Timeout(Timer::Round(slot)) => self.end_lieutenant_round(slot),
             Event::Timeout(Timer::Rejoin) => self.s.has_just_restarted = false,
             Event::Deliver { .. } | Event::Saved(_) => {}
         }
@@ -98,15 +99,15 @@ impl Step<'_> {
     /// Handles a client's write by issuing it as an order, or queueing it if too many orders are in
     /// progress. A retried write is not issued again.
     fn handle_write(&mut self, call: CallId, order: Order) {
-        if self.s.answered.contains(&order.call) {
+        if self.s.completed_requests.contains(&order.call) {
             return self.out.answer(call, Outcome::Written);
         }
         let waits = self.s.waiting.iter().any(|(_, other)| other.call == order.call);
-        let open = self.s.given.values().any(|given| given.order.call == order.call);
+        let open = self.s.in_progress.values().any(|given| given.order.call == order.call);
         if waits || open {
             return; // A retry; the response is sent when the order completes.
         }
-        if self.s.given.len() >= OPEN_MAX {
+        if self.s.in_progress.len() >= OPEN_MAX {
             if self.s.waiting.len() < WAITING_MAX {
                 self.s.waiting.push_back((call, order));
             }
@@ -130,25 +131,25 @@ impl Step<'_> {
         for lieutenant in (1..=self.generals.nodes).filter(|node| *node != me) {
             self.out.send(Address::Node(lieutenant), msg.clone());
         }
-        self.decided(slot, Some(order));
-        self.s.given.insert(slot, Given { call, order, round: 1 });
+        self.report_decision(slot, Some(order));
+        self.s.in_progress.insert(slot, Given { call, order, round: 1 });
         self.out.arm(Timer::Round(slot), self.generals.spec.round.0.clone());
     }
 
     /// Advances an order's round at the commander. After the last round, all loyal lieutenants have
     /// obeyed, so the client receives its response.
-    fn commanded_round_over(&mut self, slot: u64) {
+    fn end_commander_round(&mut self, slot: u64) {
         let rounds = self.generals.depth() + 1;
-        let Some(given) = self.s.given.get_mut(&slot) else { return };
+        let Some(given) = self.s.in_progress.get_mut(&slot) else { return };
         if given.round < rounds {
             given.round += 1;
             return self.out.arm(Timer::Round(slot), self.generals.spec.round.0.clone());
         }
-        let Some(Given { call, order, .. }) = self.s.given.remove(&slot) else { return };
+        let Some(Given { call, order, .. }) = self.s.in_progress.remove(&slot) else { return };
         self.obey(slot, Some(order));
-        self.s.answered.push_back(order.call);
-        if self.s.answered.len() > ANSWERED_MAX {
-            self.s.answered.pop_front();
+        self.s.completed_requests.push_back(order.call);
+        if self.s.completed_requests.len() > ANSWERED_MAX {
+            self.s.completed_requests.pop_front();
         }
         self.out.answer(call, Outcome::Written);
         if let Some((call, order)) = self.s.waiting.pop_front() {
@@ -180,20 +181,20 @@ impl Step<'_> {
             self.s.received_orders.insert(slot, Hearing::new());
             self.out.arm(Timer::Round(slot), self.generals.spec.round.0.clone());
         }
-        let Some(hearing) = self.s.received_orders.get_mut(&slot) else { return };
-        if path.len() < usize::from(hearing.round) {
+        let Some(received) = self.s.received_orders.get_mut(&slot) else { return };
+        if path.len() < usize::from(received.round) {
             return; // Its round is over, so treat it as absent.
         }
         match msg {
             Message::Oral { order, .. } if !self.generals.spec.signatures => {
-                if hearing.tell(path.clone(), order) {
-                    self.report(slot, order, path);
+                if received.record_oral(path.clone(), order) {
+                    self.relay_oral(slot, order, path);
                     self.decide_if_complete(slot);
                 }
             }
             Message::Signed { order, chain } if self.generals.spec.signatures => {
-                let same = chain.iter().all(|vow| vow.value() == order.value());
-                if same && hearing.show(&order) {
+                let same = chain.iter().all(|signed| signed.value() == order.value());
+                if same && received.record_signed(&order) {
                     self.countersign(&order, &chain, &path);
                 }
             }
@@ -215,7 +216,7 @@ impl Step<'_> {
 
     /// Relays a received oral order to all generals that it has not passed through (step 2 of the
     /// paper's OM(m)).
-    fn report(&mut self, slot: u64, order: Option<Order>, mut path: Path) {
+    fn relay_oral(&mut self, slot: u64, order: Option<Order>, mut path: Path) {
         if path.len() > usize::from(self.generals.depth()) {
             return;
         }
@@ -245,17 +246,17 @@ impl Step<'_> {
     /// Decides on order number `slot` without waiting for the round timer if all its expected
     /// messages have arrived.
     fn decide_if_complete(&mut self, slot: u64) {
-        let all = self.generals.audience();
-        if self.s.received_orders.get(&slot).is_some_and(|hearing| hearing.count() >= all) {
+        let all = self.generals.messages_per_lieutenant();
+        if self.s.received_orders.get(&slot).is_some_and(|received| received.count() >= all) {
             self.decide(slot);
         }
     }
 
-    fn round_over(&mut self, slot: u64) {
+    fn end_lieutenant_round(&mut self, slot: u64) {
         let rounds = self.generals.depth() + 1;
-        let Some(hearing) = self.s.received_orders.get_mut(&slot) else { return };
-        hearing.round += 1;
-        if hearing.round <= rounds {
+        let Some(received) = self.s.received_orders.get_mut(&slot) else { return };
+        received.round += 1;
+        if received.round <= rounds {
             return self.out.arm(Timer::Round(slot), self.generals.spec.round.0.clone());
         }
         self.decide(slot);
@@ -264,44 +265,46 @@ impl Step<'_> {
     /// Decides on the majority of the oral messages, or on the only signed order (step 3 of both
     /// algorithms in the paper).
     fn decide(&mut self, slot: u64) {
-        let Some(hearing) = self.s.received_orders.remove(&slot) else { return };
+        let Some(received) = self.s.received_orders.remove(&slot) else { return };
         self.out.disarm(Timer::Round(slot));
         let (generals, me) = (self.generals, self.s.me);
         let commander = generals.commander();
         let order = if generals.spec.signatures {
-            if hearing.proves_treason() {
+            if received.proves_treason() {
                 let from = Address::Node(commander);
                 self.out.note(ProtocolEvent::Contained { by: "signed orders", from });
             }
-            hearing.choice()
+            received.choice()
         } else {
             let shape = (me, generals.nodes, generals.depth());
             let root = Path::from_slice(&[commander]);
-            let order = hearing.majority_order(&root, shape);
-            if hearing.told(&root) != order {
-                self.outvoted(commander);
+            let order = received.majority_order(&root, shape);
+            if received.told(&root) != order {
+                self.report_outvoted(commander);
             }
             if generals.depth() > 0 {
                 for other in (1..=generals.nodes).filter(|node| *node != me && *node != commander) {
                     let path = Path::from_slice(&[commander, other]);
-                    if hearing.majority_order(&path, shape) != order {
-                        self.outvoted(other);
+                    if received.majority_order(&path, shape) != order {
+                        self.report_outvoted(other);
                     }
                 }
             }
             order
         };
         self.s.finish(slot);
-        self.decided(slot, order);
+        self.report_decision(slot, order);
         self.obey(slot, order);
     }
 
-    fn outvoted(&mut self, who: u16) {
-        self.out
-            .note(ProtocolEvent::Contained { by: "majority of reports", from: Address::Node(who) });
+    fn report_outvoted(&mut self, general: u16) {
+        self.out.note(ProtocolEvent::Contained {
+            by: "majority of reports",
+            from: Address::Node(general),
+        });
     }
 
-    fn decided(&mut self, slot: u64, order: Option<Order>) {
+    fn report_decision(&mut self, slot: u64, order: Option<Order>) {
         self.out.note(ProtocolEvent::Decided { slot, entry: Order::slot(order) });
     }
 
@@ -310,9 +313,9 @@ impl Step<'_> {
             self.s.store.insert(order.key, order.value);
         }
         self.s.obeyed += 1;
-        self.s.last.push_back(LogLine { slot, order });
-        if self.s.last.len() > LOG_ROWS_MAX {
-            self.s.last.pop_front();
+        self.s.recent_orders.push_back(LogLine { slot, order });
+        if self.s.recent_orders.len() > LOG_ROWS_MAX {
+            self.s.recent_orders.pop_front();
         }
     }
 }

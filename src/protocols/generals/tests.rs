@@ -9,13 +9,13 @@ use crate::sim::{Effect, Instant, Op, WriteId};
 
 /// A Byzantine general, the way in which it forges messages, and the recipients of those messages.
 struct Traitor {
-    who: u16,
-    tells: LieKind,
+    node: u16,
+    lie_kind: LieKind,
     to: Vec<u16>,
 }
 
-fn traitor(who: u16, to: &[u16]) -> Traitor {
-    Traitor { who, tells: LieKind::Contrary, to: to.to_vec() }
+fn traitor(node: u16, to: &[u16]) -> Traitor {
+    Traitor { node, lie_kind: LieKind::Contrary, to: to.to_vec() }
 }
 
 /// The decisions, message count and final states after the generals have agreed on one order.
@@ -28,7 +28,7 @@ struct Outcome {
     states: Vec<State>,
 }
 
-const GIVEN: Order = Order { call: 1 << 32 | 1, key: 1, value: 7 };
+const ATTACK: Order = Order { call: 1 << 32 | 1, key: 1, value: 7 };
 
 fn generals(nodes: u16, depth: u16, signatures: bool) -> Generals {
     let spec = GeneralsSpec { depth: Some(depth), signatures, ..GeneralsSpec::default() };
@@ -40,22 +40,22 @@ fn outbox(me: u16) -> Outbox<Generals> {
 }
 
 /// Runs one order to completion: delivers all messages in round order, then fires the round timers.
-fn play(generals: &Generals, traitors: &[Traitor]) -> Outcome {
+fn run_order(generals: &Generals, traitors: &[Traitor]) -> Outcome {
     let boot = |me| generals.boot(Address::Node(me), None, &mut outbox(me));
     let states = (1..=generals.nodes).map(boot).collect();
-    let nobody = vec![Vec::new(); usize::from(generals.nodes)];
-    let mut run = Outcome { decided: nobody, messages: 0, states };
-    let mut flights = VecDeque::new();
+    let no_decisions = vec![Vec::new(); usize::from(generals.nodes)];
+    let mut run = Outcome { decided: no_decisions, messages: 0, states };
+    let mut in_flight = VecDeque::new();
     let call = CallId { client: Address::Client(1), serial: 1, attempt: 1 };
-    let op = Op::Write { key: GIVEN.key, value: GIVEN.value };
-    step(generals, traitors, &mut run, 1, Event::Request { call, op }, &mut flights);
-    while let Some((from, to, msg)) = flights.pop_front() {
+    let op = Op::Write { key: ATTACK.key, value: ATTACK.value };
+    step(generals, traitors, &mut run, 1, Event::Request { call, op }, &mut in_flight);
+    while let Some((from, to, msg)) = in_flight.pop_front() {
         let event = Event::Deliver { from: Address::Node(from), msg };
-        step(generals, traitors, &mut run, to, event, &mut flights);
+        step(generals, traitors, &mut run, to, event, &mut in_flight);
     }
     for _ in 0..=generals.depth() {
         for me in 2..=generals.nodes {
-            step(generals, traitors, &mut run, me, Event::Timeout(Timer::Round(1)), &mut flights);
+            step(generals, traitors, &mut run, me, Event::Timeout(Timer::Round(1)), &mut in_flight);
         }
     }
     run
@@ -67,27 +67,27 @@ fn step(
     run: &mut Outcome,
     me: u16,
     event: Event<Generals>,
-    flights: &mut VecDeque<(u16, u16, Message)>,
+    in_flight: &mut VecDeque<(u16, u16, Message)>,
 ) {
     let mut out = outbox(me);
     let state = &mut run.states[usize::from(me) - 1];
     generals.step(state, event, &mut out);
-    let with: Vec<Address> = traitors.iter().map(|other| Address::Node(other.who)).collect();
+    let with: Vec<Address> = traitors.iter().map(|other| Address::Node(other.node)).collect();
     for effect in out.drain() {
         match effect {
             Effect::Send { to, mut msg } => {
                 let to = to.node().expect("generals talk to generals");
-                let lies = traitors.iter().find(|t| t.who == me && t.to.contains(&to));
+                let lies = traitors.iter().find(|t| t.node == me && t.to.contains(&to));
                 if let Some(lies) = lies {
                     let byzantine =
-                        ByzantineSigner::new(Address::Node(me), lies.tells, with.clone());
+                        ByzantineSigner::new(Address::Node(me), lies.lie_kind, with.clone());
                     msg = generals.forge(state, &msg, Address::Node(to), &byzantine).unwrap_or(msg);
                 }
                 run.messages += 1;
-                flights.push_back((me, to, msg));
+                in_flight.push_back((me, to, msg));
             }
             Effect::Note(ProtocolEvent::Decided { entry, .. }) => {
-                let order = (entry.value != 0).then_some(Order { call: entry.value, ..GIVEN });
+                let order = (entry.value != 0).then_some(Order { call: entry.value, ..ATTACK });
                 run.decided[usize::from(me) - 1].push(order);
             }
             _ => {}
@@ -98,7 +98,7 @@ fn step(
 /// Returns the decisions of the loyal lieutenants.
 fn loyal(run: &Outcome, traitors: &[Traitor]) -> Vec<Option<Order>> {
     let lieutenants = (2..).zip(&run.decided[1..]);
-    let loyal = lieutenants.filter(|(who, _)| traitors.iter().all(|t| t.who != *who));
+    let loyal = lieutenants.filter(|(who, _)| traitors.iter().all(|t| t.node != *who));
     let one = |(who, orders): (u16, &Vec<Option<Order>>)| {
         assert_eq!(orders.len(), 1, "n{who} decides once");
         orders[0]
@@ -114,9 +114,9 @@ fn all_nodes(nodes: u16) -> Vec<u16> {
 fn an_order_takes_as_many_messages_as_the_recursion_says() {
     for (nodes, depth, count) in [(4, 1, 9), (7, 2, 156), (10, 3, 3_609)] {
         assert_eq!(messages(nodes, depth), count);
-        let run = play(&generals(nodes, depth, false), &[]);
+        let run = run_order(&generals(nodes, depth, false), &[]);
         assert_eq!(run.messages, count, "n = {nodes}");
-        assert!(loyal(&run, &[]).iter().all(|order| *order == Some(GIVEN)));
+        assert!(loyal(&run, &[]).iter().all(|order| *order == Some(ATTACK)));
         assert_eq!(GeneralsSpec::default().depth_for(nodes), depth);
     }
     assert_eq!(messages(13, 4), 108_384);
@@ -125,19 +125,19 @@ fn an_order_takes_as_many_messages_as_the_recursion_says() {
 #[test]
 fn one_traitor_defeats_three_generals_but_not_four() {
     let lieutenant = [traitor(3, &[2])];
-    let run = play(&generals(3, 1, false), &lieutenant);
+    let run = run_order(&generals(3, 1, false), &lieutenant);
     assert_eq!(loyal(&run, &lieutenant), [None], "IC2 is broken");
     for nodes in [4, 5, 6] {
         for who in 2..=nodes {
             let lies = [traitor(who, &all_nodes(nodes))];
-            let run = play(&generals(nodes, 1, false), &lies);
-            assert!(loyal(&run, &lies).iter().all(|order| *order == Some(GIVEN)), "n{who} lies");
+            let run = run_order(&generals(nodes, 1, false), &lies);
+            assert!(loyal(&run, &lies).iter().all(|order| *order == Some(ATTACK)), "n{who} lies");
         }
-        for tell in 1_u16..1 << (nodes - 1) {
+        for subset in 1_u16..1 << (nodes - 1) {
             // The commander sends the opposite order to each possible subset of lieutenants.
-            let to: Vec<u16> = (2..=nodes).filter(|who| tell >> (who - 2) & 1 == 1).collect();
+            let to: Vec<u16> = (2..=nodes).filter(|who| subset >> (who - 2) & 1 == 1).collect();
             let lies = [traitor(1, &to)];
-            let decided = loyal(&play(&generals(nodes, 1, false), &lies), &lies);
+            let decided = loyal(&run_order(&generals(nodes, 1, false), &lies), &lies);
             assert!(decided.iter().all(|order| *order == decided[0]), "{to:?}: {decided:?}");
         }
     }
@@ -149,27 +149,27 @@ fn seven_generals_tolerate_two_traitors_but_not_three() {
     for a in 2..=7 {
         for b in a + 1..=7 {
             let lies = of(&[a, b]);
-            let decided = loyal(&play(&generals(7, 2, false), &lies), &lies);
-            assert!(decided.iter().all(|order| *order == Some(GIVEN)), "n{a} and n{b} lie");
+            let decided = loyal(&run_order(&generals(7, 2, false), &lies), &lies);
+            assert!(decided.iter().all(|order| *order == Some(ATTACK)), "n{a} and n{b} lie");
         }
     }
     let lies = of(&[5, 6, 7]);
-    let decided = loyal(&play(&generals(7, 2, false), &lies), &lies);
+    let decided = loyal(&run_order(&generals(7, 2, false), &lies), &lies);
     assert_eq!(decided, [None; 3], "all obey alike, and not as they were told");
     // If the commander is one of the three traitors, the loyal lieutenants also disagree with each
     // other.
     let lies = [traitor(1, &[4, 5]), traitor(6, &[4, 5]), traitor(7, &[4, 5])];
-    let decided = loyal(&play(&generals(7, 2, false), &lies), &lies);
-    assert_eq!(decided, [Some(GIVEN), Some(GIVEN), None, None]);
+    let decided = loyal(&run_order(&generals(7, 2, false), &lies), &lies);
+    assert_eq!(decided, [Some(ATTACK), Some(ATTACK), None, None]);
 }
 
 #[test]
 fn signatures_tolerate_any_number_of_traitors() {
     let lies = [traitor(3, &[2])];
-    assert_eq!(loyal(&play(&generals(3, 1, true), &lies), &lies), [Some(GIVEN)]);
+    assert_eq!(loyal(&run_order(&generals(3, 1, true), &lies), &lies), [Some(ATTACK)]);
     // An equivocating commander is detected: both loyal lieutenants receive both signed orders.
     let lies = [traitor(1, &[2]), traitor(4, &[2, 3])];
-    assert_eq!(loyal(&play(&generals(4, 2, true), &lies), &lies), [None, None]);
+    assert_eq!(loyal(&run_order(&generals(4, 2, true), &lies), &lies), [None, None]);
 }
 
 #[test]
@@ -177,20 +177,20 @@ fn missing_report_counts_as_retreat_and_does_not_block() {
     // n4's report never arrives, so n2 decides when its rounds end.
     let generals = generals(4, 1, false);
     let mut state = generals.boot(Address::Node(2), None, &mut outbox(2));
-    let said = |from: u16, path: &[u16]| {
-        let (order, path) = (Some(GIVEN), Path::from_slice(path));
+    let delivery = |from: u16, path: &[u16]| {
+        let (order, path) = (Some(ATTACK), Path::from_slice(path));
         Event::Deliver { from: Address::Node(from), msg: Message::Oral { slot: 1, order, path } }
     };
     let mut out = outbox(2);
-    generals.step(&mut state, said(1, &[1]), &mut out);
+    generals.step(&mut state, delivery(1, &[1]), &mut out);
     generals.step(&mut state, Event::Timeout(Timer::Round(1)), &mut out);
-    generals.step(&mut state, said(3, &[1, 3]), &mut out);
+    generals.step(&mut state, delivery(3, &[1, 3]), &mut out);
     generals.step(&mut state, Event::Timeout(Timer::Round(1)), &mut out);
     let decided = out.drain().filter_map(|effect| match effect {
         Effect::Note(ProtocolEvent::Decided { entry, .. }) => Some(entry.value),
         _ => None,
     });
-    assert_eq!(decided.collect::<Vec<_>>(), [GIVEN.call], "two of three say so");
+    assert_eq!(decided.collect::<Vec<_>>(), [ATTACK.call], "two of three say so");
 }
 
 /// A lieutenant's inputs with three generals: the commander's order and the other lieutenant's
@@ -203,15 +203,15 @@ fn inputs_of(me: u16, ordered: bool, reported: bool) -> Inputs {
     let generals = generals(3, 1, false);
     let other = 5 - me;
     let mut state = generals.boot(Address::Node(me), None, &mut outbox(me));
-    let word = |attack: bool| attack.then_some(GIVEN);
+    let to_order = |attack: bool| attack.then_some(ATTACK);
     let ours = Path::from_slice(&[1]);
     let theirs = Path::from_slice(&[1, other]);
-    let msg = Message::Oral { slot: 1, order: word(ordered), path: ours.clone() };
+    let msg = Message::Oral { slot: 1, order: to_order(ordered), path: ours.clone() };
     generals.step(&mut state, Event::Deliver { from: Address::Node(1), msg }, &mut outbox(me));
     // Read the commander's order now, because the lieutenant decides and discards the received
     // values when the second message arrives.
     let direct = state.hearing(1).map(|hearing| hearing.told(&ours).is_some());
-    let msg = Message::Oral { slot: 1, order: word(reported), path: theirs };
+    let msg = Message::Oral { slot: 1, order: to_order(reported), path: theirs };
     let mut out = outbox(me);
     generals.step(&mut state, Event::Deliver { from: Address::Node(other), msg }, &mut out);
     assert!(state.hearing(1).is_none(), "it has heard all that there is");
@@ -226,20 +226,20 @@ fn obeys(rule: u8, (ordered, reported): Inputs) -> bool {
 
 #[test]
 fn no_decision_rule_lets_three_generals_tolerate_a_traitor() {
-    let words = [false, true];
+    let choices = [false, true];
     for (second, third) in (0..16).flat_map(|a| (0..16).map(move |b| (a, b))) {
         // Check whether a traitorous lieutenant can make the loyal lieutenant disobey a loyal
         // commander (a violation of IC2).
-        let loses_to_lieutenant = words.iter().any(|&order| {
-            words.iter().any(|&lie| {
+        let loses_to_lieutenant = choices.iter().any(|&order| {
+            choices.iter().any(|&lie| {
                 obeys(second, inputs_of(2, order, lie)) != order
                     || obeys(third, inputs_of(3, order, lie)) != order
             })
         });
         // Check whether a traitorous commander can make the two loyal lieutenants disagree (a
         // violation of IC1).
-        let loses_to_commander = words.iter().any(|&to_second| {
-            words.iter().any(|&to_third| {
+        let loses_to_commander = choices.iter().any(|&to_second| {
+            choices.iter().any(|&to_third| {
                 obeys(second, inputs_of(2, to_second, to_third))
                     != obeys(third, inputs_of(3, to_third, to_second))
             })
@@ -262,7 +262,7 @@ fn message_with_an_invalid_path_is_ignored() {
         (9, &[1, 9]),
     ] {
         let mut state = fresh.clone();
-        let msg = Message::Oral { slot: 1, order: Some(GIVEN), path: Path::from_slice(path) };
+        let msg = Message::Oral { slot: 1, order: Some(ATTACK), path: Path::from_slice(path) };
         let event = Event::Deliver { from: Address::Node(from), msg };
         generals.step(&mut state, event, &mut outbox(2));
         assert_eq!(state, fresh, "{path:?} from n{from}");
@@ -275,7 +275,7 @@ fn restarted_lieutenant_skips_orders_until_it_rejoins() {
     let mut state = generals.boot(Address::Node(2), Some(&Stable::default()), &mut outbox(2));
     let order = |slot| Event::Deliver {
         from: Address::Node(1),
-        msg: Message::Oral { slot, order: Some(GIVEN), path: Path::from_slice(&[1]) },
+        msg: Message::Oral { slot, order: Some(ATTACK), path: Path::from_slice(&[1]) },
     };
     generals.step(&mut state, order(5), &mut outbox(2));
     assert!(state.hearing(5).is_none());
@@ -294,7 +294,7 @@ fn signed_orders_default_to_the_maximum_depth() {
     }
     // The commander sends different orders to its two lieutenants.
     let lies = [traitor(1, &[2])];
-    let decided = loyal(&play(&Generals::new(3, signed), &lies), &lies);
+    let decided = loyal(&run_order(&Generals::new(3, signed), &lies), &lies);
     assert_eq!(decided[0], decided[1]);
 }
 

@@ -20,7 +20,7 @@ impl Step<'_> {
         self.arm_exchange();
         self.expire_death_certificates();
         if self.gossip.spec.anti_entropy
-            && let Some(to) = self.pick()
+            && let Some(to) = self.random_peer()
         {
             let compare = self.next_digest();
             self.out.send(to, compare);
@@ -42,7 +42,7 @@ impl Step<'_> {
 
     /// Handles a peer's digest: sends the updates that the peer lacks and requests those missing
     /// locally.
-    pub fn compared(
+    pub fn on_digest(
         &mut self,
         from: Address,
         (first, last): (u64, u64),
@@ -61,13 +61,13 @@ impl Step<'_> {
             let mine = item.line(*key);
             // In synchronous mode, do not send the peer an update that arrived in the current
             // round.
-            let mut lacked = !self.is_fresh(item.learnt);
+            let mut lacked = !self.arrived_this_round(item.learnt);
             if let Some(line) = line {
                 if *line == mine {
                     continue;
                 }
-                if line.print != mine.print && self.stays_dead(item, *key, line.version) {
-                    self.barred = Some(from);
+                if line.print != mine.print && self.blocks_resurrection(item, *key, line.version) {
+                    self.stale_sender = Some(from);
                 }
                 if line.version >= mine.version {
                     wants.push(*key);
@@ -87,7 +87,7 @@ impl Step<'_> {
     }
 
     /// Handles `Updates`: merges the received updates and sends the requested ones.
-    pub fn settled(&mut self, from: Address, updates: &[Update], wants: &[u64]) {
+    pub fn on_updates(&mut self, from: Address, updates: &[Update], wants: &[u64]) {
         let sends = self.updates_of(wants.iter().take(UPDATES_MAX).copied());
         for update in updates {
             self.merge(from, update);

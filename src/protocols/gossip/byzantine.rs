@@ -35,8 +35,8 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
         Message::Compare { .. } => {
             let updates: Batch =
                 state.items.iter().take(1).map(|(k, i)| lie(&i.update(*k))).collect();
-            let told = !updates.is_empty();
-            told.then_some(Message::Updates { updates, wants: SmallVec::new() })
+            let has_updates = !updates.is_empty();
+            has_updates.then_some(Message::Updates { updates, wants: SmallVec::new() })
         }
         Message::Ask | Message::Feedback { .. } => None,
     }
@@ -81,16 +81,16 @@ pub(super) fn flip(what: Flip<'_, Gossip>, bit: u64) -> bool {
         Flip::State(state) => flip_item(&mut state.items, bit),
         Flip::Stable(stable) => flip_item(&mut stable.items, bit),
         Flip::Msg(Message::Rumours { updates, .. } | Message::Updates { updates, .. }) => {
-            let place = (bit / BITS % updates.len().max(1) as u64) as usize;
-            updates.get_mut(place).is_some_and(|update| flip_value(&mut update.claim, bit))
+            let index = (bit / BITS % updates.len().max(1) as u64) as usize;
+            updates.get_mut(index).is_some_and(|update| flip_value(&mut update.claim, bit))
         }
         Flip::Msg(_) => false,
     }
 }
 
 fn flip_item(items: &mut imbl::OrdMap<u64, Item>, bit: u64) -> bool {
-    let place = (bit / BITS % items.len().max(1) as u64) as usize;
-    let Some(key) = items.keys().nth(place).copied() else { return false };
+    let index = (bit / BITS % items.len().max(1) as u64) as usize;
+    let Some(key) = items.keys().nth(index).copied() else { return false };
     items.get_mut(&key).is_some_and(|item| flip_value(&mut item.claim, bit))
 }
 

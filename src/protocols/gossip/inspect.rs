@@ -6,10 +6,10 @@ use super::state::State;
 use crate::sim::{Address, NodeStatus, Report, Role};
 
 /// Maximum number of rumours that a node's report lists by key. The rest are only counted.
-const HOT_NAMED: usize = 4;
+const RUMOURS_LISTED_MAX: usize = 4;
 
 impl Gossip {
-    pub(super) fn in_brief(s: &State) -> NodeStatus {
+    pub(super) fn status_summary(s: &State) -> NodeStatus {
         NodeStatus {
             role: if s.hot.is_empty() { Role::Listener } else { Role::Spreader },
             // Gossip has no epochs. Report the newest timestamp instead, so that the UI can show
@@ -21,7 +21,7 @@ impl Gossip {
         }
     }
 
-    pub(super) fn in_full(&self, s: &State, rows: usize) -> Report {
+    pub(super) fn full_report(&self, s: &State, rows: usize) -> Report {
         let mut lines = vec![
             ("newest", newest(s.newest)),
             ("keys", s.items.len().to_string()),
@@ -31,13 +31,13 @@ impl Gossip {
             ("anti-entropy", self.exchanges()),
         ];
         if !s.certificates.is_empty() {
-            let process_state = self.spec.certificate_life;
+            let retention = self.spec.certificate_life;
             let count = s.certificates.len();
-            lines.push(("tombstones", format!("{count}, each kept for {process_state}")));
+            lines.push(("tombstones", format!("{count}, each kept for {retention}")));
         }
         let held = s.items.keys().filter_map(|key| Some((*key, s.read(*key)?)));
         let store = held.take(rows).collect();
-        Report { glance: Gossip::in_brief(s), rows: lines, log: Vec::new(), store }
+        Report { glance: Gossip::status_summary(s), rows: lines, log: Vec::new(), store }
     }
 
     fn rumours(&self) -> String {
@@ -76,8 +76,8 @@ fn hot(s: &State) -> String {
         0 => format!("k{}", hot.key),
         vain => format!("k{} ({vain} already had it)", hot.key),
     };
-    let named: Vec<String> = s.hot.iter().take(HOT_NAMED).map(name).collect();
-    let more = s.hot.len().saturating_sub(HOT_NAMED);
+    let named: Vec<String> = s.hot.iter().take(RUMOURS_LISTED_MAX).map(name).collect();
+    let more = s.hot.len().saturating_sub(RUMOURS_LISTED_MAX);
     let more = if more > 0 { format!(" and {more} more") } else { String::new() };
     named.join(", ") + &more
 }

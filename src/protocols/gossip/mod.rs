@@ -200,11 +200,11 @@ impl GossipSpec {
         super::within("k", u64::from(self.k), 1..=100)?;
         super::timer("period", self.period)?;
         super::timer("exchange_period", self.exchange_period)?;
-        let process_state = self.certificate_life;
-        if (super::TIMER_MIN..=CERTIFICATE_MAX).contains(&process_state) {
+        let retention = self.certificate_life;
+        if (super::TIMER_MIN..=CERTIFICATE_MAX).contains(&retention) {
             return Ok(());
         }
-        let message = format!("`{process_state}` is out of range");
+        let message = format!("`{retention}` is out of range");
         let expected = format!("a duration from {} to {CERTIFICATE_MAX}", super::TIMER_MIN);
         Err(Wrong { field: "certificate_life", message, expected })
     }
@@ -287,7 +287,7 @@ impl Protocol for Gossip {
     }
 
     fn step(&self, state: &mut State, event: Event<Gossip>, out: &mut Outbox<Gossip>) {
-        Step::new(self, state, out).take(event);
+        Step::new(self, state, out).handle(event);
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {
@@ -295,11 +295,11 @@ impl Protocol for Gossip {
     }
 
     fn glance(&self, state: &State) -> NodeStatus {
-        Gossip::in_brief(state)
+        Gossip::status_summary(state)
     }
 
     fn report(&self, state: &State, rows: usize) -> Report {
-        self.in_full(state, rows)
+        self.full_report(state, rows)
     }
 
     fn describe(msg: &Message) -> MessageSummary {

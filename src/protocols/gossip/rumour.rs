@@ -27,10 +27,10 @@ impl Step<'_> {
         self.s.armed = false;
         self.lose_interest();
         let way = self.gossip.spec.rumour;
-        let tells = way.pushes() && !self.s.hot.is_empty();
+        let should_push = way.pushes() && !self.s.hot.is_empty();
         if self.gossip.spec.rumours
-            && (tells || way.pulls())
-            && let Some(to) = self.pick()
+            && (should_push || way.pulls())
+            && let Some(to) = self.random_peer()
         {
             if way.pushes() {
                 let updates = self.updates_of(self.s.hot.iter().map(|hot| hot.key));
@@ -55,7 +55,7 @@ impl Step<'_> {
     /// Drops rumours that were sent redundantly too often. All sends in one period count as one,
     /// which is redundant only if no recipient found the rumour new.
     fn lose_interest(&mut self) {
-        let were = self.s.hot.len();
+        let count_before = self.s.hot.len();
         let spec = &self.gossip.spec;
         let (counter, k, reset) = (spec.counter, spec.k, spec.reset);
         let out = &mut *self.out;
@@ -78,17 +78,17 @@ impl Step<'_> {
             hot.vain < k
         };
         self.s.hot.retain_mut(stays);
-        self.cooled(were);
+        self.report_if_done_spreading(count_before);
     }
 
     /// Handles received rumours: merges them and sends feedback. If `asks` is set, also replies
     /// with the rumours that this node is spreading.
-    pub fn told(&mut self, from: Address, updates: &[Update], asks: bool) {
+    pub fn on_rumours(&mut self, from: Address, updates: &[Update], asks: bool) {
         let mut heard: SmallVec<[Heard; 1]> = SmallVec::new();
         let own = if asks { self.own_rumours() } else { None };
         for update in updates {
             let merged = self.merge(from, update);
-            if merged != Merged::Refused {
+            if merged != Merged::Rejected {
                 let (key, version) = (update.key, update.claim.version);
                 heard.push(Heard { key, version, knew: merged == Merged::Known });
             }
@@ -102,7 +102,7 @@ impl Step<'_> {
     }
 
     /// Handles a peer's pull by replying with the rumours that this node is spreading.
-    pub fn asked(&mut self, from: Address) {
+    pub fn on_pull(&mut self, from: Address) {
         if let Some(own) = self.own_rumours() {
             self.out.send(from, own);
         }
@@ -111,7 +111,8 @@ impl Step<'_> {
     /// Builds the reply to a peer's pull from the rumours that this node is spreading, if there are
     /// any.
     fn own_rumours(&mut self) -> Option<Message> {
-        let known = |key: &u64| self.s.items.get(key).is_some_and(|i| !self.is_fresh(i.learnt));
+        let known =
+            |key: &u64| self.s.items.get(key).is_some_and(|i| !self.arrived_this_round(i.learnt));
         let updates = self.updates_of(self.s.hot.iter().map(|hot| hot.key).filter(known));
         if updates.is_empty() {
             return None;

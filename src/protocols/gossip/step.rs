@@ -14,27 +14,27 @@ pub(super) struct Step<'a> {
     /// A peer that offered a stale value for a deleted key, which a tombstone blocked. It is
     /// reported after the event's other effects, because an earlier report would change the random
     /// latencies of the messages.
-    pub barred: Option<Address>,
+    pub stale_sender: Option<Address>,
 }
 
 /// The result of merging a received update.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Merged {
     /// The update was new, or first arrived in the current synchronous cycle.
-    News,
+    New,
     /// The node already had this update or a newer one.
     Known,
     /// The update was rejected.
-    Refused,
+    Rejected,
 }
 
 impl<'a> Step<'a> {
     pub fn new(gossip: &'a Gossip, s: &'a mut State, out: &'a mut Outbox<Gossip>) -> Step<'a> {
-        Step { gossip, s, out, barred: None }
+        Step { gossip, s, out, stale_sender: None }
     }
 
     /// Handles one event.
-    pub fn take(mut self, event: Event<Gossip>) {
+    pub fn handle(mut self, event: Event<Gossip>) {
         match event {
             Event::Deliver { from, msg } => self.deliver(from, msg),
             Event::Timeout(Timer::Rumour) => self.rumour_due(),
@@ -42,7 +42,7 @@ impl<'a> Step<'a> {
             Event::Request { call, op } => self.request(call, op),
             Event::Saved(_) => {}
         }
-        if let Some(from) = self.barred {
+        if let Some(from) = self.stale_sender {
             self.out.note(ProtocolEvent::Contained { by: "death certificate", from });
         }
     }
@@ -52,13 +52,13 @@ impl<'a> Step<'a> {
             return;
         }
         match msg {
-            Message::Rumours { updates, asks } => self.told(from, &updates, asks),
-            Message::Ask => self.asked(from),
+            Message::Rumours { updates, asks } => self.on_rumours(from, &updates, asks),
+            Message::Ask => self.on_pull(from),
             Message::Feedback { heard } => self.on_feedback(&heard),
             Message::Compare { first, last, lines, pulls, pushes } => {
-                self.compared(from, (first, last), &lines, pulls, pushes);
+                self.on_digest(from, (first, last), &lines, pulls, pushes);
             }
-            Message::Updates { updates, wants } => self.settled(from, &updates, &wants),
+            Message::Updates { updates, wants } => self.on_updates(from, &updates, &wants),
         }
     }
 
@@ -97,31 +97,31 @@ impl<'a> Step<'a> {
     /// Returns a version higher than the stored one for `key`. Uses the local clock unless it is
     /// behind.
     fn next_version(&self, key: u64) -> Version {
-        let known = self.s.items.get(&key).map_or(0, |item| item.claim.version.stamp);
-        Version { stamp: self.out.now().0.max(known.saturating_add(1)), by: self.s.me }
+        let stored = self.s.items.get(&key).map_or(0, |item| item.claim.version.stamp);
+        Version { stamp: self.out.now().0.max(stored.saturating_add(1)), by: self.s.me }
     }
 
     /// Merges an update from a peer, storing it if it is newer and valid.
     pub fn merge(&mut self, from: Address, update: &Update) -> Merged {
-        let known = self.s.items.get(&update.key);
-        if let Some(item) = known.filter(|item| item.claim >= update.claim) {
+        let stored = self.s.items.get(&update.key);
+        if let Some(item) = stored.filter(|item| item.claim >= update.claim) {
             if !update.claim.is_certificate()
-                && self.stays_dead(item, update.key, update.claim.version)
+                && self.blocks_resurrection(item, update.key, update.claim.version)
             {
-                self.barred = Some(from);
+                self.stale_sender = Some(from);
             }
-            let fresh = item.claim == update.claim && self.is_fresh(item.learnt);
-            return if fresh { Merged::News } else { Merged::Known };
+            let fresh = item.claim == update.claim && self.arrived_this_round(item.learnt);
+            return if fresh { Merged::New } else { Merged::Known };
         }
         if self.gossip.spec.update_signatures && !update.is_sealed() {
             self.out.note(ProtocolEvent::Contained { by: "update signature", from });
-            return Merged::Refused;
+            return Merged::Rejected;
         }
         if update.claim.is_certificate() && !self.accepts_certificate(update) {
-            return Merged::Refused;
+            return Merged::Rejected;
         }
         self.store(update);
-        Merged::News
+        Merged::New
     }
 
     /// Returns whether death certificates are enabled and this one has not expired.
@@ -133,7 +133,7 @@ impl<'a> Step<'a> {
     /// Returns whether `item` is a tombstone that stops the older `version` from being resurrected.
     /// Returns `false` while this node is still spreading the delete, because peers are then
     /// expected to have older values.
-    pub fn stays_dead(&self, item: &Item, key: u64, version: Version) -> bool {
+    pub fn blocks_resurrection(&self, item: &Item, key: u64, version: Version) -> bool {
         item.claim.is_certificate()
             && version < item.claim.version
             && self.gossip.spec.rumours
@@ -168,9 +168,9 @@ impl<'a> Step<'a> {
     /// Removes expired death certificates (§2).
     pub fn expire_death_certificates(&mut self) {
         let now = self.out.now().0;
-        let process_state = self.gossip.spec.certificate_life.0;
+        let retention = self.gossip.spec.certificate_life.0;
         while let Some(((version, key), ())) = self.s.certificates.get_min().copied() {
-            if version.stamp.saturating_add(process_state) >= now {
+            if version.stamp.saturating_add(retention) >= now {
                 return;
             }
             self.s.certificates.remove(&(version, key));
@@ -200,22 +200,22 @@ impl<'a> Step<'a> {
     }
 
     fn stop_spreading(&mut self, key: u64) {
-        let were = self.s.hot.len();
+        let count_before = self.s.hot.len();
         self.s.hot.retain(|hot| hot.key != key);
-        self.cooled(were);
+        self.report_if_done_spreading(count_before);
     }
 
     /// Reports the role `Listener` if the node has just stopped spreading its last rumour.
     /// `count_before` is the number of rumours that it was spreading before.
-    pub fn cooled(&mut self, were: usize) {
-        if were > 0 && self.s.hot.is_empty() {
+    pub fn report_if_done_spreading(&mut self, count_before: usize) {
+        if count_before > 0 && self.s.hot.is_empty() {
             self.out.note(ProtocolEvent::Role { role: Role::Listener, epoch: 0 });
         }
     }
 
     /// Returns whether synchronous mode is on and `learnt` is in the current gossip round. An
     /// update received in the current round still counts as unknown to this node.
-    pub fn is_fresh(&self, learnt: Instant) -> bool {
+    pub fn arrived_this_round(&self, learnt: Instant) -> bool {
         let spec = &self.gossip.spec;
         let cycle = if spec.rumours { spec.period.0 } else { spec.exchange_period.0 };
         spec.synchronous && learnt.0 / cycle == self.out.now().0 / cycle
@@ -228,7 +228,7 @@ impl<'a> Step<'a> {
     }
 
     /// Picks a peer uniformly at random, or returns `None` if there are no other nodes.
-    pub fn pick(&mut self) -> Option<Address> {
+    pub fn random_peer(&mut self) -> Option<Address> {
         let others = u64::from(self.gossip.nodes).checked_sub(1).filter(|others| *others > 0)?;
         let drawn = self.out.draw(&(1..=others)) as u16;
         Some(Address::Node(if drawn >= self.s.me { drawn + 1 } else { drawn }))

@@ -15,13 +15,14 @@ struct Harness {
 
 impl Harness {
     fn new(nodes: u16, spec: GossipSpec) -> Harness {
-        let mut bench = Harness { gossip: Gossip::new(nodes, spec), states: Vec::new(), steps: 0 };
+        let mut harness =
+            Harness { gossip: Gossip::new(nodes, spec), states: Vec::new(), steps: 0 };
         for node in 1..=nodes {
-            let mut out = bench.outbox(node, 0);
-            let state = bench.gossip.boot(Address::Node(node), None, &mut out);
-            bench.states.push(state);
+            let mut out = harness.outbox(node, 0);
+            let state = harness.gossip.boot(Address::Node(node), None, &mut out);
+            harness.states.push(state);
         }
-        bench
+        harness
     }
 
     fn outbox(&mut self, node: u16, now: u64) -> Outbox<Gossip> {
@@ -48,7 +49,7 @@ impl Harness {
         self.states[usize::from(node) - 1].items[&key].update(key)
     }
 
-    fn tell(&mut self, node: u16, now: u64, update: Update) -> Vec<Effect<Gossip>> {
+    fn deliver_rumour(&mut self, node: u16, now: u64, update: Update) -> Vec<Effect<Gossip>> {
         let updates = std::iter::once(update).collect();
         let msg = Message::Rumours { updates, asks: false };
         self.step(node, now, Event::Deliver { from: Address::Node(1), msg })
@@ -65,12 +66,12 @@ fn contained(effects: &[Effect<Gossip>]) -> bool {
 
 #[test]
 fn periodic_timer_is_aligned_to_the_node_phase() {
-    let mut bench = Harness::new(2, GossipSpec { period: Span(100), ..GossipSpec::default() });
+    let mut harness = Harness::new(2, GossipSpec { period: Span(100), ..GossipSpec::default() });
     for (phase, now, wait) in [(0, 0, 100), (0, 30, 70), (30, 0, 30), (30, 30, 100), (230, 131, 99)]
     {
-        bench.states[0].phase = phase;
-        let mut out = bench.outbox(1, now);
-        Step::new(&bench.gossip, &mut bench.states[0], &mut out)
+        harness.states[0].phase = phase;
+        let mut out = harness.outbox(1, now);
+        Step::new(&harness.gossip, &mut harness.states[0], &mut out)
             .arm_periodic(Timer::Rumour, Span(100));
         let armed: Vec<_> = out.drain().collect();
         assert!(
@@ -82,118 +83,118 @@ fn periodic_timer_is_aligned_to_the_node_phase() {
 
 #[test]
 fn higher_version_wins_regardless_of_arrival_order() {
-    let mut bench = Harness::new(3, GossipSpec::default());
-    bench.write(1, 50, 7, 100);
-    bench.write(2, 40, 7, 200);
-    let (newer, older) = (bench.update(1, 7), bench.update(2, 7));
-    bench.tell(3, 60, older);
-    bench.tell(3, 61, newer);
-    bench.tell(3, 62, older);
-    bench.tell(2, 63, newer);
-    assert_eq!((bench.read(3, 7), bench.read(2, 7)), (Some(100), Some(100)));
+    let mut harness = Harness::new(3, GossipSpec::default());
+    harness.write(1, 50, 7, 100);
+    harness.write(2, 40, 7, 200);
+    let (newer, older) = (harness.update(1, 7), harness.update(2, 7));
+    harness.deliver_rumour(3, 60, older);
+    harness.deliver_rumour(3, 61, newer);
+    harness.deliver_rumour(3, 62, older);
+    harness.deliver_rumour(2, 63, newer);
+    assert_eq!((harness.read(3, 7), harness.read(2, 7)), (Some(100), Some(100)));
     // A node whose clock is behind the stored version still generates a higher version.
-    bench.write(3, 10, 7, 300);
-    assert!(bench.update(3, 7).claim.version > newer.claim.version);
+    harness.write(3, 10, 7, 300);
+    assert!(harness.update(3, 7).claim.version > newer.claim.version);
 }
 
 #[test]
 fn larger_value_breaks_version_ties() {
-    let mut bench = Harness::new(3, GossipSpec::default());
-    bench.write(1, 50, 7, 100);
-    let mut flipped = bench.update(1, 7);
+    let mut harness = Harness::new(3, GossipSpec::default());
+    harness.write(1, 50, 7, 100);
+    let mut flipped = harness.update(1, 7);
     flipped.claim.value ^= 1 << 20;
-    bench.tell(2, 60, bench.update(1, 7));
-    bench.tell(2, 61, flipped);
-    bench.tell(1, 61, flipped);
-    assert_eq!(bench.read(1, 7), bench.read(2, 7));
+    harness.deliver_rumour(2, 60, harness.update(1, 7));
+    harness.deliver_rumour(2, 61, flipped);
+    harness.deliver_rumour(1, 61, flipped);
+    assert_eq!(harness.read(1, 7), harness.read(2, 7));
 }
 
 #[test]
 fn with_signatures_only_signed_updates_are_accepted() {
-    let mut bench =
+    let mut harness =
         Harness::new(2, GossipSpec { update_signatures: true, ..GossipSpec::default() });
-    bench.write(1, 50, 7, 100);
-    let honest = bench.update(1, 7);
+    harness.write(1, 50, 7, 100);
+    let honest = harness.update(1, 7);
     let mut flipped = honest;
     flipped.claim.value ^= 1;
     let byzantine = ByzantineSigner::new(Address::Node(1), LieKind::Value, Vec::new());
     let msg = Message::Rumours { updates: std::iter::once(honest).collect(), asks: false };
-    let lie = bench.gossip.forge(&bench.states[0], &msg, Address::Node(2), &byzantine);
+    let lie = harness.gossip.forge(&harness.states[0], &msg, Address::Node(2), &byzantine);
     let Some(Message::Rumours { updates, .. }) = lie else { panic!("{lie:?}") };
     let unsigned = Update { seal: None, ..honest };
     let moved = Update { key: 8, ..honest };
     for bad in [flipped, updates[0], unsigned, moved] {
-        assert!(contained(&bench.tell(2, 60, bad)), "{bad:?}");
-        assert_eq!(bench.read(2, bad.key), None);
+        assert!(contained(&harness.deliver_rumour(2, 60, bad)), "{bad:?}");
+        assert_eq!(harness.read(2, bad.key), None);
     }
-    assert!(!contained(&bench.tell(2, 60, honest)));
-    assert_eq!(bench.read(2, 7), Some(100));
+    assert!(!contained(&harness.deliver_rumour(2, 60, honest)));
+    assert_eq!(harness.read(2, 7), Some(100));
 }
 
 #[test]
 fn without_signatures_a_forged_version_wins_and_is_offset_only_once() {
-    let mut bench = Harness::new(2, GossipSpec::default());
-    bench.write(1, 50, 7, 100);
+    let mut harness = Harness::new(2, GossipSpec::default());
+    harness.write(1, 50, 7, 100);
     let byzantine = ByzantineSigner::new(Address::Node(1), LieKind::Value, Vec::new());
-    let lie = |bench: &Harness| {
-        let updates = std::iter::once(bench.update(1, 7)).collect();
+    let lie = |harness: &Harness| {
+        let updates = std::iter::once(harness.update(1, 7)).collect();
         let msg = Message::Rumours { updates, asks: false };
-        let lie = bench.gossip.forge(&bench.states[0], &msg, Address::Node(2), &byzantine);
+        let lie = harness.gossip.forge(&harness.states[0], &msg, Address::Node(2), &byzantine);
         let Some(Message::Rumours { updates, .. }) = lie else { panic!("{lie:?}") };
         updates[0]
     };
-    let first = lie(&bench);
-    bench.tell(2, 60, first);
-    assert!(bench.read(2, 7).is_some_and(|value| value != 100));
-    bench.tell(1, 70, first);
-    assert_eq!(lie(&bench), first);
+    let first = lie(&harness);
+    harness.deliver_rumour(2, 60, first);
+    assert!(harness.read(2, 7).is_some_and(|value| value != 100));
+    harness.deliver_rumour(1, 70, first);
+    assert_eq!(lie(&harness), first);
 }
 
 #[test]
 fn tombstones_expire_and_a_delete_without_one_leaves_nothing() {
     let spec = GossipSpec { certificate_life: Span(2_000), ..GossipSpec::default() };
-    let mut bench = Harness::new(2, spec);
-    bench.write(1, 50, 7, 100);
-    let old = bench.update(1, 7);
-    bench.write(1, 60, 7, DELETED);
-    assert_eq!((bench.read(1, 7), bench.states[0].certificates.len()), (None, 1));
-    bench.tell(1, 70, old);
-    assert_eq!(bench.read(1, 7), None, "the certificate wins");
-    bench.step(1, 2_060, Event::Timeout(Timer::Exchange));
-    assert_eq!(bench.states[0].items.len(), 1);
-    bench.step(1, 2_061, Event::Timeout(Timer::Exchange));
-    assert!(bench.states[0].items.is_empty() && bench.states[0].certificates.is_empty());
-    bench.tell(1, 2_070, old);
-    assert_eq!(bench.read(1, 7), Some(100), "and then the item rises again");
+    let mut harness = Harness::new(2, spec);
+    harness.write(1, 50, 7, 100);
+    let old = harness.update(1, 7);
+    harness.write(1, 60, 7, DELETED);
+    assert_eq!((harness.read(1, 7), harness.states[0].certificates.len()), (None, 1));
+    harness.deliver_rumour(1, 70, old);
+    assert_eq!(harness.read(1, 7), None, "the certificate wins");
+    harness.step(1, 2_060, Event::Timeout(Timer::Exchange));
+    assert_eq!(harness.states[0].items.len(), 1);
+    harness.step(1, 2_061, Event::Timeout(Timer::Exchange));
+    assert!(harness.states[0].items.is_empty() && harness.states[0].certificates.is_empty());
+    harness.deliver_rumour(1, 2_070, old);
+    assert_eq!(harness.read(1, 7), Some(100), "and then the item rises again");
 
     let spec = GossipSpec { death_certificates: false, ..GossipSpec::default() };
-    let mut bench = Harness::new(2, spec);
-    bench.write(1, 50, 7, 100);
-    bench.write(1, 60, 7, DELETED);
-    assert!(bench.states[0].items.is_empty() && bench.states[0].hot.is_empty());
+    let mut harness = Harness::new(2, spec);
+    harness.write(1, 50, 7, 100);
+    harness.write(1, 60, 7, DELETED);
+    assert!(harness.states[0].items.is_empty() && harness.states[0].hot.is_empty());
 }
 
 #[test]
 fn a_large_store_is_compared_piece_by_piece() {
-    let mut bench = Harness::new(2, GossipSpec { rumours: false, ..GossipSpec::default() });
+    let mut harness = Harness::new(2, GossipSpec { rumours: false, ..GossipSpec::default() });
     let keys = LINES_MAX as u64 * 2 + 10;
     for key in 1..=keys {
-        bench.write(1, 50, key, key + 1_000);
+        harness.write(1, 50, key, key + 1_000);
     }
     // Several rounds are needed, because a digest covers one key range and a reply requests at most
     // `UPDATES_MAX` keys.
     for round in 0..8 {
         let now = 100 + round;
-        let mut queue = bench.step(1, now, Event::Timeout(Timer::Exchange));
+        let mut queue = harness.step(1, now, Event::Timeout(Timer::Exchange));
         let mut from = 1;
         while let Some(msg) = queue.into_iter().find_map(|effect| match effect {
             Effect::Send { msg, .. } => Some(msg),
             _ => None,
         }) {
             let to = 3 - from;
-            queue = bench.step(to, now, Event::Deliver { from: Address::Node(from), msg });
+            queue = harness.step(to, now, Event::Deliver { from: Address::Node(from), msg });
             from = to;
         }
     }
-    assert_eq!(bench.states[1].items.len() as u64, keys);
+    assert_eq!(harness.states[1].items.len() as u64, keys);
 }

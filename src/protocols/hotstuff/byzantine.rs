@@ -17,9 +17,9 @@ use crate::sim::{ByzantineSigner, Flip, LieKind};
 /// It cannot forge a certificate, which needs other replicas' signatures.
 pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
     match (msg, signer.tells()) {
-        (Message::Prepare { block, .. }, tells) => {
+        (Message::Prepare { block, .. }, lie_kind) => {
             let last = state.chain.last().map(|decided| &decided.block);
-            let other = match (tells, last) {
+            let other = match (lie_kind, last) {
                 (LieKind::Denial, _) => return None,
                 (LieKind::Value, Some(last)) => block.replayed(last),
                 _ => block.contrary(),

@@ -9,7 +9,7 @@ use crate::protocols::common::bft_block::{Block, quorum};
 use crate::sim::{Address, LogRow, NodeStatus, Op, Report, Role};
 
 impl HotStuff {
-    pub(super) fn in_brief(&self, s: &State) -> NodeStatus {
+    pub(super) fn node_status(&self, s: &State) -> NodeStatus {
         let leader = self.leader(s.view);
         let open = s.open().map_or(0, |block| block.requests().len() as u64);
         NodeStatus {
@@ -21,18 +21,18 @@ impl HotStuff {
         }
     }
 
-    pub(super) fn in_full(&self, s: &State, rows: usize) -> Report {
+    pub(super) fn node_report(&self, s: &State, rows: usize) -> Report {
         let on = |certificate: Option<&Arc<Certificate>>| match certificate {
             Some(certificate) => format!("{} in view {}", certificate.block.id(), certificate.view),
             None => "genesis".to_owned(),
         };
-        let said = match (s.promise.view == s.view, s.promise.voted) {
+        let last_vote = match (s.promise.view == s.view, s.promise.voted) {
             (true, Some(phase)) => phase.word(),
             _ => "none yet",
         };
         let mut lines = vec![
             ("view", format!("{}, leader {}", s.view, Address::Node(self.leader(s.view)))),
-            ("last vote", said.to_owned()),
+            ("last vote", last_vote.to_owned()),
             ("prepared", on(s.promise.prepared.as_ref())),
             ("locked on", on(s.promise.locked.as_ref())),
             ("height", s.height().to_string()),
@@ -55,7 +55,7 @@ impl HotStuff {
             }
         }
         let log = log(s, rows);
-        Report { glance: self.in_brief(s), rows: lines, log, store: s.store.values().collect() }
+        Report { glance: self.node_status(s), rows: lines, log, store: s.store.values().collect() }
     }
 }
 

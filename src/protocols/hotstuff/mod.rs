@@ -212,14 +212,14 @@ impl Protocol for HotStuff {
             }
         }
         let mut step = Step { h: self, s: &mut state, out };
-        step.set_role();
+        step.report_role();
         step.send_new_view();
-        step.pace();
+        step.update_view_timer();
         state
     }
 
     fn step(&self, state: &mut State, event: Event<HotStuff>, out: &mut Outbox<HotStuff>) {
-        Step { h: self, s: state, out }.take(event);
+        Step { h: self, s: state, out }.handle(event);
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {
@@ -227,11 +227,11 @@ impl Protocol for HotStuff {
     }
 
     fn glance(&self, state: &State) -> NodeStatus {
-        self.in_brief(state)
+        self.node_status(state)
     }
 
     fn report(&self, state: &State, rows: usize) -> Report {
-        self.in_full(state, rows)
+        self.node_report(state, rows)
     }
 
     fn describe(msg: &Message) -> MessageSummary {

@@ -28,10 +28,10 @@ pub const BLOCKS_MAX: u64 = 32;
 impl Step<'_> {
     /// Arms the view timer if requests or blocks are waiting to be decided, and disarms it
     /// otherwise.
-    pub(super) fn pace(&mut self) {
+    pub(super) fn update_view_timer(&mut self) {
         let runs = self.s.has_work() && !self.s.wished;
         if runs && !self.s.times {
-            let rounds = self.s.failures / u32::from(self.some_honest());
+            let rounds = self.s.failures / u32::from(self.weak_quorum());
             let doublings = rounds.min(PATIENCE_DOUBLINGS_MAX);
             let wait = Span(self.h.spec.timeout.0 << doublings).min(super::super::TIMER_MAX);
             self.out.arm(Timer::View, wait..=wait);
@@ -47,11 +47,11 @@ impl Step<'_> {
 
     pub(super) fn view_timeout(&mut self) {
         self.s.times = false;
-        self.wish();
+        self.send_timeout_vote();
     }
 
     /// Broadcasts a timeout vote for the current view, and schedules its retransmission.
-    pub(super) fn wish(&mut self) {
+    pub(super) fn send_timeout_vote(&mut self) {
         self.s.wished = true;
         let (view, height) = (self.s.view, self.s.height());
         let wish = self.out.sign(Wish { view });
@@ -70,7 +70,7 @@ impl Step<'_> {
     /// paper assumes reliable links, so it has no such step.
     pub(super) fn retry(&mut self) {
         if self.s.wished {
-            return self.wish();
+            return self.send_timeout_vote();
         }
         self.arm_retry();
         if let Some(last) = self.s.announced.clone() {
@@ -94,22 +94,22 @@ impl Step<'_> {
     /// Handles a vote for a past view by sending catch-up data if the voter is lagging. A first
     /// late vote for the previous view is ignored: only `n - f` votes are needed, so it is normal,
     /// and the view's result is already on its way to the voter.
-    pub(super) fn late_vote(&mut self, from: u16, view: u64) {
+    pub(super) fn on_late_vote(&mut self, from: u16, view: u64) {
         let just_over = view.saturating_add(1) == self.s.view;
         if !just_over || !self.s.late.insert(from) {
-            self.left_behind(from);
+            self.send_view_proof(from);
         }
     }
 
     /// Sends a replica that is in an earlier view the certificate that it needs to enter the
     /// current one.
-    pub(super) fn left_behind(&mut self, from: u16) {
+    pub(super) fn send_view_proof(&mut self, from: u16) {
         let height = self.s.height();
         self.send_catch_up(from, height);
     }
 
     /// Handles another replica's timeout vote.
-    pub(super) fn wished(&mut self, from: u16, wish: Signed<Wish>, height: u64) {
+    pub(super) fn on_timeout_vote(&mut self, from: u16, wish: Signed<Wish>, height: u64) {
         let view = wish.value().view;
         if !is_replica(wish.by(), self.h.nodes) {
             return;
@@ -127,13 +127,13 @@ impl Step<'_> {
         // honest, so this replica can safely join them.
         let mut views: Vec<u64> = self.s.wishes.values().map(|wish| wish.value().view).collect();
         views.sort_unstable_by(|a, b| b.cmp(a));
-        let joined = views.get(usize::from(self.some_honest()) - 1).copied();
+        let joined = views.get(usize::from(self.weak_quorum()) - 1).copied();
         if let Some(joined) = joined.filter(|joined| *joined >= self.s.view) {
             if joined > self.s.view {
                 self.enter(joined, None);
             }
             if !self.s.wished {
-                return self.wish();
+                return self.send_timeout_vote();
             }
         }
         self.advance_if_timed_out();
@@ -152,7 +152,7 @@ impl Step<'_> {
 
     /// Enters the view that the certificate `entry` justifies, if that view is later than the
     /// current one.
-    pub(super) fn enter_by(&mut self, entry: Entry) {
+    pub(super) fn enter_with_proof(&mut self, entry: Entry) {
         let view = entry.view(self.h.nodes, self.quorum());
         if let Some(view) = view.filter(|view| *view > self.s.view) {
             self.enter(view, Some(entry));
@@ -163,14 +163,14 @@ impl Step<'_> {
     /// interrupt of algorithm 2).
     fn enter(&mut self, view: u64, entry: Option<Entry>) {
         (self.s.view, self.s.entry) = (view, entry);
-        phases::forget_view(self);
+        phases::clear_view_state(self);
         (self.s.times, self.s.wished) = (false, false);
         self.out.disarm(Timer::View);
         self.out.disarm(Timer::Retry);
-        self.set_role();
+        self.report_role();
         self.send_new_view();
         if let Some((from, early)) = self.s.early.take() {
-            self.ahead(from, early);
+            self.on_future_proposal(from, early);
         }
     }
 
@@ -187,7 +187,7 @@ impl Step<'_> {
     /// Handles a proposal for a later view: enters that view if the proposal carries a certificate
     /// for it, and otherwise buffers the proposal. Called again for a buffered proposal on each
     /// view change.
-    pub(super) fn ahead(&mut self, from: u16, msg: Message) {
+    pub(super) fn on_future_proposal(&mut self, from: u16, msg: Message) {
         let Message::Prepare { view, block, high, branch, entry } = &msg else { return };
         if from != self.h.leader(*view) {
             return;
@@ -258,7 +258,7 @@ impl Step<'_> {
             self.retry_pending_decision(&waiting);
         }
         if let Some(entry) = entry {
-            self.enter_by(entry.clone());
+            self.enter_with_proof(entry.clone());
         }
     }
 
@@ -277,7 +277,7 @@ impl Step<'_> {
             let proof = (block.id() == proof.block.id()).then(|| Arc::clone(proof));
             self.execute(Decided { block: Arc::clone(block), proof });
         }
-        self.settle();
+        self.prune_decided();
     }
 
     /// Executes the block that the commit certificate `waiting` decides if all its ancestors have

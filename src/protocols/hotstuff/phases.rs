@@ -25,9 +25,9 @@ impl Step<'_> {
         if high.as_ref().is_some_and(|high| !self.is_prepared(high)) {
             return;
         }
-        branch.iter().for_each(|block| self.keep(block));
+        branch.iter().for_each(|block| self.store_block(block));
         if let Some(high) = &high {
-            self.keep(&high.block);
+            self.store_block(&high.block);
         }
         self.s.new_views.insert(from, (view, high));
     }
@@ -66,7 +66,7 @@ impl Step<'_> {
         }
         let block = Block::new(height, parent, view, requests);
         self.s.proposal = Some(Arc::clone(&block));
-        self.keep(&block);
+        self.store_block(&block);
         let (branch, entry) = (self.branch(high.as_ref()), self.s.entry.clone());
         let proposal = Message::Prepare {
             view,
@@ -97,7 +97,7 @@ impl Step<'_> {
 
     /// Collects a vote for the leader's proposal. On `n - f` votes, forms a certificate and
     /// broadcasts it.
-    pub(super) fn voted(&mut self, signed: Signed<Vote>) {
+    pub(super) fn on_vote(&mut self, signed: Signed<Vote>) {
         let vote = *signed.value();
         let Some(block) = self.s.proposal.clone().filter(|block| block.id() == vote.block) else {
             return;
@@ -120,7 +120,7 @@ impl Step<'_> {
         let announced = Message::Certified(Arc::clone(&certificate));
         self.broadcast(&announced);
         self.s.announced = Some(announced);
-        self.certified(self.s.me, &certificate);
+        self.on_certificate(self.s.me, &certificate);
     }
 }
 
@@ -142,9 +142,9 @@ impl Step<'_> {
         if high.is_some_and(|high| high.view >= view || !self.is_prepared(high)) {
             return;
         }
-        branch.iter().for_each(|block| self.keep(block));
+        branch.iter().for_each(|block| self.store_block(block));
         if let Some(high) = high {
-            self.keep(&high.block);
+            self.store_block(&high.block);
         }
         let Some((path, parent, height)) = self.extension_point(high) else {
             let height = self.s.height() + 1;
@@ -161,7 +161,7 @@ impl Step<'_> {
             self.out.note(ProtocolEvent::Contained { by: "lock", from: by });
             return;
         }
-        self.keep(block);
+        self.store_block(block);
         self.vote(Phase::Prepare, block);
     }
 
@@ -187,20 +187,20 @@ impl Step<'_> {
 
     /// Handles a quorum certificate from the leader: votes in the next phase, or executes the block
     /// if it is a commit certificate.
-    pub(super) fn certified(&mut self, from: u16, certificate: &Arc<Certificate>) {
+    pub(super) fn on_certificate(&mut self, from: u16, certificate: &Arc<Certificate>) {
         if !certificate.is_proven(self.h.nodes, self.quorum()) {
             return;
         }
         if certificate.phase == Phase::Commit {
             self.decide(from, certificate);
-            return self.enter_by(Entry::Certified(Arc::clone(certificate)));
+            return self.enter_with_proof(Entry::Certified(Arc::clone(certificate)));
         }
         if certificate.view > self.s.view {
             // The certificate proves that an honest replica has reached a later view, so enter that
             // view.
-            self.enter_by(Entry::Certified(Arc::clone(certificate)));
+            self.enter_with_proof(Entry::Certified(Arc::clone(certificate)));
         }
-        self.keep(&certificate.block);
+        self.store_block(&certificate.block);
         match certificate.phase {
             Phase::Prepare if certificate.view > view_of(self.s.promise.prepared.as_ref()) => {
                 self.s.promise.prepared = Some(Arc::clone(certificate));
@@ -235,7 +235,7 @@ impl Step<'_> {
         self.s.cast = Some(signed);
         let leader = self.h.leader(view);
         if leader == self.s.me {
-            self.voted(signed);
+            self.on_vote(signed);
         } else {
             self.send(leader, Message::Vote(signed));
         }
@@ -243,7 +243,7 @@ impl Step<'_> {
 }
 
 /// Clears the state that belongs to earlier views.
-pub(super) fn forget_view(step: &mut Step<'_>) {
+pub(super) fn clear_view_state(step: &mut Step<'_>) {
     (step.s.proposal, step.s.announced) = (None, None);
     step.s.votes.clear();
     step.s.late.clear();

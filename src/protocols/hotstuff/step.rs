@@ -25,7 +25,7 @@ pub(super) struct Step<'a> {
 impl Step<'_> {
     /// Dispatches one event to its handler, then proposes a block if possible and updates the view
     /// timer.
-    pub fn take(mut self, event: Event<HotStuff>) {
+    pub fn handle(mut self, event: Event<HotStuff>) {
         match event {
             Event::Deliver { from, msg } => {
                 let Some(node) = from.node().filter(|node| *node <= self.h.nodes) else { return };
@@ -37,7 +37,7 @@ impl Step<'_> {
             Event::Saved(_) => return,
         }
         self.propose();
-        self.pace();
+        self.update_view_timer();
     }
 
     /// Returns the quorum size: `n - f`, more than two thirds.
@@ -46,7 +46,7 @@ impl Step<'_> {
     }
 
     /// Returns `f + 1`, the smallest number of replicas that must include an honest one.
-    pub fn some_honest(&self) -> u16 {
+    pub fn weak_quorum(&self) -> u16 {
         bears(self.h.nodes) + 1
     }
 
@@ -67,18 +67,20 @@ impl Step<'_> {
 
     fn deliver(&mut self, from: u16, msg: Message) {
         match msg {
-            Message::NewView { view, .. } if view < self.s.view => self.left_behind(from),
+            Message::NewView { view, .. } if view < self.s.view => self.send_view_proof(from),
             Message::NewView { view, high, branch } => self.new_view(from, view, high, &branch),
-            Message::Prepare { view, .. } if view > self.s.view => self.ahead(from, msg),
+            Message::Prepare { view, .. } if view > self.s.view => {
+                self.on_future_proposal(from, msg)
+            }
             Message::Prepare { view, block, high, branch, .. } => {
                 self.prepare(from, view, &block, high.as_ref(), &branch);
             }
             Message::Vote(signed) if signed.value().view < self.s.view => {
-                self.late_vote(from, signed.value().view);
+                self.on_late_vote(from, signed.value().view);
             }
-            Message::Vote(signed) => self.voted(signed),
-            Message::Certified(certificate) => self.certified(from, &certificate),
-            Message::Timeout { wish, height } => self.wished(from, wish, height),
+            Message::Vote(signed) => self.on_vote(signed),
+            Message::Certified(certificate) => self.on_certificate(from, &certificate),
+            Message::Timeout { wish, height } => self.on_timeout_vote(from, wish, height),
             Message::Fetch { height } => self.send_catch_up(from, height),
             Message::Decided { blocks, proof, entry } => {
                 self.on_catch_up(from, &blocks, proof.as_ref(), entry.as_ref());
@@ -108,7 +110,7 @@ impl Step<'_> {
     }
 
     /// Records in the trace whether this replica is the leader of its current view.
-    pub fn set_role(&mut self) {
+    pub fn report_role(&mut self) {
         let leads = self.h.leader(self.s.view) == self.s.me;
         let role = if leads { Role::Proposer } else { Role::Validator };
         self.out.note(ProtocolEvent::Role { role, epoch: self.s.view });
@@ -116,7 +118,7 @@ impl Step<'_> {
 
     /// Stores an undecided block. At the limit, evicts the lowest block other than the prepared
     /// one.
-    pub fn keep(&mut self, block: &Arc<Block>) {
+    pub fn store_block(&mut self, block: &Arc<Block>) {
         if block.height() <= self.s.height() {
             return;
         }
@@ -141,7 +143,7 @@ impl Step<'_> {
         if certificate.block.height() <= self.s.height() {
             return;
         }
-        self.keep(&certificate.block);
+        self.store_block(&certificate.block);
         let Some(path) = self.s.path(&certificate.block) else {
             self.s.waiting = Some(Arc::clone(certificate));
             let height = self.s.height() + 1;
@@ -152,11 +154,11 @@ impl Step<'_> {
             self.execute(Decided { block, proof });
         }
         self.s.failures = 0;
-        self.settle();
+        self.prune_decided();
     }
 
     /// Discards undecided blocks and any pending decision at or below the decided height.
-    pub fn settle(&mut self) {
+    pub fn prune_decided(&mut self) {
         let height = self.s.height();
         self.s.tree.retain(|_, block| block.height() > height);
         self.s.waiting = self.s.waiting.take().filter(|last| last.block.height() > height);

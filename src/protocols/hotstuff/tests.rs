@@ -47,7 +47,7 @@ fn certificate(phase: Phase, view: u64, block: &Arc<Block>) -> Arc<Certificate> 
     Arc::new(Certificate { phase, view, block: Arc::clone(block), votes })
 }
 
-fn wishes(view: u64) -> Entry {
+fn timeout_certificate(view: u64) -> Entry {
     Entry::Wished((1..=3).map(|k| sign(Address::Node(k), Wish { view })).collect())
 }
 
@@ -68,10 +68,10 @@ impl Node {
     fn boot(&mut self) {
         let mut out = self.out();
         self.state = self.h.boot(ME, Some(&self.disk), &mut out);
-        self.keep(out);
+        self.apply_effects(out);
     }
 
-    fn keep(&mut self, mut out: Outbox<HotStuff>) {
+    fn apply_effects(&mut self, mut out: Outbox<HotStuff>) {
         self.effects = out.drain().collect();
         for effect in &self.effects {
             if let Effect::Save(delta) = effect {
@@ -81,11 +81,11 @@ impl Node {
         }
     }
 
-    fn hear(&mut self, from: u16, msg: Message) {
+    fn deliver(&mut self, from: u16, msg: Message) {
         let mut out = self.out();
         let event = Event::Deliver { from: Address::Node(from), msg };
         self.h.step(&mut self.state, event, &mut out);
-        self.keep(out);
+        self.apply_effects(out);
     }
 
     /// Delivers a proposal from the leader of `view`.
@@ -98,12 +98,12 @@ impl Node {
     ) {
         let (block, high, branch) = (Arc::clone(block), high.cloned(), Branch::default());
         let msg = Message::Prepare { view, block, high, branch, entry };
-        self.hear(self.h.leader(view), msg);
+        self.deliver(self.h.leader(view), msg);
     }
 
     fn certified(&mut self, phase: Phase, view: u64, block: &Arc<Block>) {
         let certificate = certificate(phase, view, block);
-        self.hear(self.h.leader(view), Message::Certified(certificate));
+        self.deliver(self.h.leader(view), Message::Certified(certificate));
     }
 
     /// Returns the view and phase of each vote that the replica sent while handling the last event.
@@ -134,7 +134,7 @@ impl Node {
 fn locked_replica_votes_only_for_extensions_of_its_block() {
     let (mine, other) = (block(None, 1), block(None, 2));
     let mut node = Node::locked(&mine);
-    node.propose(2, &other, None, Some(wishes(1)));
+    node.propose(2, &other, None, Some(timeout_certificate(1)));
     assert_eq!((node.state.view, node.voted()), (2, vec![]));
     let contained = |effect: &Effect<_>| {
         matches!(
@@ -146,7 +146,7 @@ fn locked_replica_votes_only_for_extensions_of_its_block() {
     // A proposal that extends the locked block is safe.
     let mut node = Node::locked(&mine);
     let high = certificate(Phase::Prepare, 1, &mine);
-    node.propose(2, &block(Some(&mine), 3), Some(&high), Some(wishes(1)));
+    node.propose(2, &block(Some(&mine), 3), Some(&high), Some(timeout_certificate(1)));
     assert_eq!(node.voted(), [(2, Phase::Prepare)]);
 }
 
@@ -155,12 +155,12 @@ fn newer_certificate_overrides_the_lock() {
     let (mine, other) = (block(None, 1), block(None, 2));
     let mut node = Node::locked(&mine);
     let newer = certificate(Phase::Prepare, 2, &other);
-    node.propose(3, &block(Some(&other), 3), Some(&newer), Some(wishes(2)));
+    node.propose(3, &block(Some(&other), 3), Some(&newer), Some(timeout_certificate(2)));
     assert_eq!(node.voted(), [(3, Phase::Prepare)]);
     // A certificate from the same view as the lock does not override it.
     let mut node = Node::locked(&mine);
     let same = certificate(Phase::Prepare, 1, &other);
-    node.propose(3, &block(Some(&other), 3), Some(&same), Some(wishes(2)));
+    node.propose(3, &block(Some(&other), 3), Some(&same), Some(timeout_certificate(2)));
     assert_eq!((node.state.view, node.voted()), (3, vec![]));
 }
 
@@ -181,7 +181,7 @@ fn certificate_needs_matching_votes_from_three_distinct_replicas() {
     for bad in [two, one, view, stolen, phase, outside] {
         assert!(!bad.is_proven(4, 3), "{bad:?}");
         let mut node = Node::start();
-        node.hear(1, Message::Certified(Arc::new(bad)));
+        node.deliver(1, Message::Certified(Arc::new(bad)));
         assert_eq!((node.voted(), node.state.height()), (vec![], 0));
     }
 }
@@ -213,7 +213,7 @@ fn a_later_view_is_entered_by_proof_alone() {
     // view 5 proposal that it received before entering that view.
     for k in 1..=3 {
         let wish = sign(Address::Node(k), Wish { view: 4 });
-        node.hear(k, Message::Timeout { wish, height: 0 });
+        node.deliver(k, Message::Timeout { wish, height: 0 });
     }
     assert_eq!((node.state.view, node.voted()), (5, vec![]));
     let wrong = Entry::Wished([sign(Address::Node(1), Wish { view: 8 })].into());
@@ -221,7 +221,7 @@ fn a_later_view_is_entered_by_proof_alone() {
     assert_eq!(node.state.view, 5);
     // A single Byzantine timeout vote causes neither a view change nor a timeout.
     let wish = sign(Address::Node(2), Wish { view: u64::MAX });
-    node.hear(2, Message::Timeout { wish, height: u64::MAX });
+    node.deliver(2, Message::Timeout { wish, height: u64::MAX });
     assert_eq!((node.state.view, node.state.wished), (5, false));
 }
 
@@ -238,9 +238,9 @@ fn missing_blocks_of_a_decision_are_fetched() {
     assert_eq!((node.state.height(), node.state.view), (0, 3));
     let proof = Some(certificate(Phase::Commit, 2, &second));
     let blocks: Branch = [first, second].into();
-    node.hear(1, Message::Decided { blocks: Arc::clone(&blocks), proof: None, entry: None });
+    node.deliver(1, Message::Decided { blocks: Arc::clone(&blocks), proof: None, entry: None });
     assert_eq!(node.state.height(), 0, "nothing proves it");
-    node.hear(1, Message::Decided { blocks, proof, entry: None });
+    node.deliver(1, Message::Decided { blocks, proof, entry: None });
     assert_eq!((node.state.height(), node.state.slots), (2, 2));
     node.boot();
     assert_eq!(node.state.height(), 2);
@@ -257,9 +257,9 @@ fn byzantine_messages_cannot_exhaust_memory() {
         let lie = Block::new(mix(k) % 400, BlockId(mix(k)), k, [request(serial)].into());
         let branch: Branch = (0..20).map(|j| lie.flipped(j)).collect();
         let view = mix(k) % 8;
-        node.hear(3, Message::NewView { view, high: None, branch: Arc::clone(&branch) });
+        node.deliver(3, Message::NewView { view, high: None, branch: Arc::clone(&branch) });
         let (block, high, entry) = (lie, None, None);
-        node.hear(1, Message::Prepare { view, block, high, branch, entry });
+        node.deliver(1, Message::Prepare { view, block, high, branch, entry });
     }
     assert!(node.state.tree.len() <= 256 && node.state.new_views.len() <= 4);
     assert_eq!(node.state.view, 1);
@@ -280,8 +280,8 @@ fn divergent_chain_is_not_fetched_again() {
         node.effects.iter().filter(fetch).count()
     };
     let mut node = Node::start();
-    node.hear(1, chain(1));
+    node.deliver(1, chain(1));
     assert_eq!((node.state.height(), asks(&node)), (pacemaker::BLOCKS_MAX, 1));
-    node.hear(2, chain(101));
+    node.deliver(2, chain(101));
     assert_eq!((node.state.height(), asks(&node)), (pacemaker::BLOCKS_MAX, 0));
 }

@@ -45,7 +45,7 @@ pub(crate) fn current(former: &str) -> impl Iterator<Item = &'static str> {
 
 /// Maps a struct's name in serde, such as `Part`, to the name used in error messages, such as
 /// `Service`.
-pub(crate) fn title(owner: &str) -> &str {
+pub(crate) fn display_name(owner: &str) -> &str {
     match owner {
         "Part" => "Service",
         "Need" => "Dependency",

@@ -209,7 +209,7 @@ impl Mesh {
         Mesh { layout: Arc::new(Layout::new(spec)) }
     }
 
-    fn part(&self, me: Address) -> &Part {
+    fn service_of(&self, me: Address) -> &Part {
         self.layout.of(me).expect("there are as many nodes as the parts have copies")
     }
 }
@@ -224,15 +224,15 @@ impl Protocol for Mesh {
     const SERVICES: bool = true;
 
     fn boot(&self, me: Address, disk: Option<&DiskContents>, out: &mut Outbox<Mesh>) -> State {
-        let part = self.part(me);
-        let mut state = State::new(me, part, &self.layout);
-        Step { mesh: self, part, s: &mut state, out }.boot(disk);
+        let service = self.service_of(me);
+        let mut state = State::new(me, service, &self.layout);
+        Step { mesh: self, service, s: &mut state, out }.boot(disk);
         state
     }
 
     fn step(&self, state: &mut State, event: Event<Mesh>, out: &mut Outbox<Mesh>) {
-        let part = self.part(state.me);
-        Step { mesh: self, part, s: state, out }.take(event);
+        let service = self.service_of(state.me);
+        Step { mesh: self, service, s: state, out }.handle(event);
     }
 
     fn persist(stable: &mut DiskContents, write: &DiskWrite) {
@@ -240,12 +240,12 @@ impl Protocol for Mesh {
     }
 
     fn exit(&self, state: &mut State, why: Exit, out: &mut Outbox<Mesh>) {
-        let part = self.part(state.me);
-        Step { mesh: self, part, s: state, out }.exit(why);
+        let service = self.service_of(state.me);
+        Step { mesh: self, service, s: state, out }.exit(why);
     }
 
-    fn hang_limit(&self, who: Address) -> Option<Span> {
-        let probe = self.layout.of(who)?.spec.liveness.as_ref()?;
+    fn hang_limit(&self, node: Address) -> Option<Span> {
+        let probe = self.layout.of(node)?.spec.liveness.as_ref()?;
         Some(Span(probe.interval.0 * u64::from(probe.failure_threshold)) + probe.timeout)
     }
 
@@ -267,15 +267,15 @@ impl Protocol for Mesh {
     }
 
     fn glance(&self, state: &State) -> NodeStatus {
-        inspect::in_brief(state)
+        inspect::status_summary(state)
     }
 
     fn report(&self, state: &State, _rows: usize) -> Report {
-        inspect::in_full(self, self.part(state.me), state)
+        inspect::full_report(self, self.service_of(state.me), state)
     }
 
     fn pressure(&self, state: &State) -> Option<Utilisation> {
-        Some(inspect::pressure(self.part(state.me), state))
+        Some(inspect::utilisation(self.service_of(state.me), state))
     }
 
     fn describe(msg: &Message) -> MessageSummary {
@@ -314,14 +314,14 @@ impl Protocol for Mesh {
 
     fn awaited(&self, state: &State, timer: &Timer) -> Option<Address> {
         match timer {
-            Timer::Reply(attempt) => state.attempts.get(attempt)?.asked,
+            Timer::Reply(attempt) => state.attempts.get(attempt)?.target,
             Timer::Silence { copy, .. } => Some(*copy),
             _ => None,
         }
     }
 
-    fn needs(&self, who: Address, target: Address) -> bool {
-        self.layout.reaches(who, target)
+    fn needs(&self, node: Address, target: Address) -> bool {
+        self.layout.reaches(node, target)
     }
 
     fn aside(msg: &Message) -> Option<HealthMessage> {

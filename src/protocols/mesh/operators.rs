@@ -12,24 +12,24 @@ use super::instance::state::WorkOrigin;
 use super::message::Message;
 use super::service_graph::Part;
 use crate::sim::ProtocolEvent;
-use crate::sim::display_names::SEES;
+use crate::sim::display_names::OUTAGE_NOTICED;
 use crate::sim::protocol::events::LOCKED_OUT;
 
 impl Step<'_> {
     /// Handles a monitoring result. After enough consecutive failures, starts the incident
     /// response.
-    pub fn watched(&mut self, well: bool) {
-        let Some(repairs) = &self.part.spec.repairs else { return };
-        if well {
-            return self.stand_down();
+    pub fn on_monitoring_result(&mut self, is_healthy: bool) {
+        let Some(repairs) = &self.service.spec.repairs else { return };
+        if is_healthy {
+            return self.end_incident_response();
         }
         self.s.people.misses = self.s.people.misses.saturating_add(1);
-        if self.s.people.misses < self.part.spec.check.misses
+        if self.s.people.misses < self.service.spec.check.misses
             || mem::replace(&mut self.s.people.at_work, true)
         {
             return;
         }
-        self.out.note(ProtocolEvent::Other(SEES, [0; 2]));
+        self.out.note(ProtocolEvent::Other(OUTAGE_NOTICED, [0; 2]));
         if !repairs.actions.is_empty() {
             return self.begin_response();
         }
@@ -41,17 +41,17 @@ impl Step<'_> {
     /// Makes the operators try their repair tools, by calling the services that those tools depend
     /// on.
     pub fn use_tools(&mut self) {
-        self.run(WorkOrigin::Repair);
+        self.start_internal_job(WorkOrigin::Repair);
     }
 
     /// Returns the dependency that gives the operators out-of-band access.
     pub fn out_of_band(&self) -> Option<&String> {
-        self.part.spec.repairs.as_ref()?.out_of_band.as_ref()
+        self.service.spec.repairs.as_ref()?.out_of_band.as_ref()
     }
 
     /// Handles the result of the operators' attempt to use their repair tools. If the tools work,
     /// repairs the system. Otherwise reports that the operators are locked out, and retries later.
-    pub fn tried(&mut self, works: bool) {
+    pub fn on_tools_result(&mut self, works: bool) {
         if !self.s.people.at_work {
             return;
         }
@@ -61,25 +61,25 @@ impl Step<'_> {
         if !mem::replace(&mut self.s.people.locked_out, true) {
             self.out.note(ProtocolEvent::Impaired { by: LOCKED_OUT });
         }
-        let every = self.part.spec.check.every;
+        let every = self.service.spec.check.every;
         self.out.arm(Timer::Tools, every..=every);
     }
 
     /// Undoes all admin commands and repairs any other faults.
     pub fn repair(&mut self) {
         let parts = &self.mesh.layout.parts;
-        let orders = parts.iter().filter_map(|part| part.spec.command.as_ref());
-        for order in orders {
-            let stopped = parts.iter().find(|part| part.name == order.stops);
-            for copy in stopped.into_iter().flat_map(Part::copies) {
-                self.out.send(copy, Message::Start);
+        let commands = parts.iter().filter_map(|part| part.spec.command.as_ref());
+        for command in commands {
+            let stopped = parts.iter().find(|part| part.name == command.stops);
+            for instance in stopped.into_iter().flat_map(Part::copies) {
+                self.out.send(instance, Message::Start);
             }
         }
         self.out.note(ProtocolEvent::Repairs);
-        self.stand_down();
+        self.end_incident_response();
     }
 
-    fn stand_down(&mut self) {
+    fn end_incident_response(&mut self) {
         self.s.people.misses = 0;
         if mem::take(&mut self.s.people.at_work) {
             self.out.disarm(Timer::Tools);
@@ -91,10 +91,10 @@ impl Step<'_> {
     }
 
     /// Returns whether the dependency at `index` is the one that the operators monitor.
-    pub fn watches(&self, place: usize) -> bool {
-        let repairs = self.part.spec.repairs.as_ref();
+    pub fn watches(&self, index: usize) -> bool {
+        let repairs = self.service.spec.repairs.as_ref();
         let named = repairs.and_then(|repairs| repairs.watches.as_ref());
-        named.map_or(place == 0, |name| self.part.spec.needs.0[place].0 == *name)
+        named.map_or(index == 0, |name| self.service.spec.needs.0[index].0 == *name)
     }
 }
 

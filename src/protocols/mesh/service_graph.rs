@@ -43,7 +43,7 @@ impl Part {
 
     /// Returns the cache's TTL if the service never serves expired entries. Returns `None` if it
     /// serves them or has no cache.
-    pub(crate) fn refuses_after(&self) -> Option<Span> {
+    pub(crate) fn strict_cache_ttl(&self) -> Option<Span> {
         let cache = self.spec.keeps.as_ref().filter(|cache| cache.stale == super::Stale::Refuse);
         cache.map(|cache| cache.fresh)
     }
@@ -104,9 +104,9 @@ pub struct Layout {
     /// Names of the request types (such as `checkout`) that the service graph declares.
     pub kinds: Vec<String>,
     /// For each node, the index in `parts` of the service that it is an instance of.
-    of_node: Vec<usize>,
+    service_of_node: Vec<usize>,
     /// For each client, the index in `parts` of its traffic source.
-    of_client: Vec<usize>,
+    service_of_client: Vec<usize>,
 }
 
 /// A request type, such as `checkout`. The types named in the scenario file are numbered from 1,
@@ -131,17 +131,18 @@ impl Layout {
     pub fn new(spec: &MeshSpec) -> Layout {
         let (mut nodes, mut clients) = (0, 0);
         let mut parts: Vec<Part> = Vec::new();
-        let (mut of_node, mut of_client) = (Vec::new(), Vec::new());
+        let (mut service_of_node, mut service_of_client) = (Vec::new(), Vec::new());
         let kinds: Vec<String> = spec.kinds().into_iter().map(str::to_owned).collect();
         for (place, (name, part)) in spec.parts.iter().enumerate() {
             let outside = part.calls.is_some();
             let first = if outside { clients + 1 } else { nodes + 1 };
             if outside {
                 clients += 1;
-                of_client.push(place);
+                service_of_client.push(place);
             } else {
                 nodes += part.max_instances();
-                of_node.extend(std::iter::repeat_n(place, usize::from(part.max_instances())));
+                service_of_node
+                    .extend(std::iter::repeat_n(place, usize::from(part.max_instances())));
             }
             let needs = part.needs.iter().filter_map(|(name, _)| spec.parts.place(name)).collect();
             let reaches = reaches(&spec.parts, place);
@@ -173,12 +174,12 @@ impl Layout {
             parts[place].subscribers =
                 parts.iter().filter(subscribes).flat_map(Part::copies).collect();
         }
-        Layout { parts, kinds, of_node, of_client }
+        Layout { parts, kinds, service_of_node, service_of_client }
     }
 
     /// Returns the service that `node` is an instance of.
     pub fn of(&self, node: Address) -> Option<&Part> {
-        self.parts.get(*self.of_node.get(usize::from(node.node()?.checked_sub(1)?))?)
+        self.parts.get(*self.service_of_node.get(usize::from(node.node()?.checked_sub(1)?))?)
     }
 
     /// Iterates over the instances of the service called `name`.
@@ -189,8 +190,8 @@ impl Layout {
     /// Returns the index in `parts` of the service or traffic source that an address belongs to.
     pub(crate) fn index_of(&self, who: Address) -> Option<usize> {
         match who {
-            Address::Node(_) => self.of_node.get(who.index()).copied(),
-            Address::Client(_) => self.of_client.get(who.index()).copied(),
+            Address::Node(_) => self.service_of_node.get(who.index()).copied(),
+            Address::Client(_) => self.service_of_client.get(who.index()).copied(),
             Address::Monitor(_) => None,
         }
     }
@@ -205,7 +206,8 @@ impl Layout {
     /// Returns whether the service of `who` depends, directly or transitively, on the service of
     /// `target`.
     pub fn reaches(&self, who: Address, target: Address) -> bool {
-        let place = |node: Address| Some(*self.of_node.get(node.node()?.checked_sub(1)? as usize)?);
+        let place =
+            |node: Address| Some(*self.service_of_node.get(node.node()?.checked_sub(1)? as usize)?);
         let (Some(who), Some(target)) = (place(who), place(target)) else { return false };
         self.parts[who].reaches[target]
     }

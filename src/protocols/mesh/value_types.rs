@@ -28,12 +28,12 @@ impl<T> Default for Named<T> {
 impl<T> Named<T> {
     /// Returns the index of the first entry with this name.
     pub fn place(&self, name: &str) -> Option<usize> {
-        self.0.iter().position(|(known, _)| known == name)
+        self.0.iter().position(|(candidate, _)| candidate == name)
     }
 
     /// Iterates over the entries in file order.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = (&str, &T)> {
-        self.0.iter().map(|(name, thing)| (name.as_str(), thing))
+        self.0.iter().map(|(name, value)| (name.as_str(), value))
     }
 
     pub fn get(&self, name: &str) -> Option<&T> {
@@ -53,8 +53,8 @@ impl<T> Named<T> {
 impl<T: Serialize> Serialize for Named<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(Some(self.0.len()))?;
-        for (name, thing) in &self.0 {
-            map.serialize_entry(name, thing)?;
+        for (name, value) in &self.0 {
+            map.serialize_entry(name, value)?;
         }
         map.end()
     }
@@ -78,8 +78,8 @@ impl<'de, T: Deserialize<'de>> Visitor<'de> for Entries<T> {
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Named<T>, A::Error> {
         let mut found = Named::default();
-        while let Some((name, thing)) = map.next_entry::<String, T>()? {
-            found.0.push((name, thing));
+        while let Some((name, value)) = map.next_entry::<String, T>()? {
+            found.0.push((name, value));
         }
         Ok(found)
     }
@@ -258,7 +258,8 @@ impl FromStr for PerTime {
         let (number, unit) = text.split_once('/').ok_or_else(wrong)?;
         let number: f64 = number.trim().parse().map_err(|_| wrong())?;
         let unit = unit.trim().to_lowercase();
-        let per = UNITS.iter().find(|(known, _)| !unit.is_empty() && unit.starts_with(known));
+        let per =
+            UNITS.iter().find(|(candidate, _)| !unit.is_empty() && unit.starts_with(candidate));
         let (_, per) = per.ok_or_else(wrong)?;
         if !(0.001..=1e9).contains(&number) {
             return Err(wrong());

@@ -20,23 +20,28 @@ use crate::sim::{ByzantineSigner, Flip, LieKind, Op, Signed};
 impl Pbft {
     /// Returns the message that a Byzantine replica sends instead of `msg`, or `None` if its kind
     /// of forgery does not apply to this message type.
-    pub(super) fn lie(
+    pub(super) fn forge_message(
         &self,
         s: &State,
         msg: &Message,
         signer: &ByzantineSigner,
     ) -> Option<Message> {
         match signer.tells() {
-            LieKind::Contrary => self.contrary(s, msg, signer),
-            LieKind::Value => self.false_value(s, msg, signer),
-            LieKind::Denial => Pbft::denial(msg, signer),
+            LieKind::Contrary => self.forge_conflicting(s, msg, signer),
+            LieKind::Value => self.forge_value(s, msg, signer),
+            LieKind::Denial => Pbft::forge_denial(msg, signer),
         }
     }
 
     /// Forges a message for equivocation, in which each sequence number is assigned the request of
     /// the previous sequence number. This fixed rule lets colluding replicas agree without
     /// coordinating. Also forges checkpoint digests.
-    fn contrary(&self, s: &State, msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
+    fn forge_conflicting(
+        &self,
+        s: &State,
+        msg: &Message,
+        signer: &ByzantineSigner,
+    ) -> Option<Message> {
         match msg {
             Message::PrePrepare(order) => {
                 let said = order.said.value();
@@ -82,11 +87,11 @@ impl Pbft {
     /// Forges a value: a request that no client made, a state that no replica has, or a certificate
     /// for a request that was never prepared. Votes and checkpoints carry only digests and are left
     /// unchanged.
-    fn false_value(&self, s: &State, msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
+    fn forge_value(&self, s: &State, msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
         match msg {
-            Message::Request(request) => false_request(request, signer).map(Message::Request),
+            Message::Request(request) => forge_request(request, signer).map(Message::Request),
             Message::PrePrepare(order) => {
-                let request = false_request(order.request.as_ref()?, signer)?;
+                let request = forge_request(order.request.as_ref()?, signer)?;
                 let digest = Digest::of(Some(&request));
                 let said = Statement { digest, ..*order.said.value() };
                 let said = signer.sign(order.said.by(), said)?;
@@ -94,13 +99,13 @@ impl Pbft {
             }
             Message::ViewChange(change) => {
                 let ViewChange { view, stable, .. } = change.value();
-                let prepared = self.false_certificate(s, change.value(), signer);
+                let prepared = self.forge_certificate(s, change.value(), signer);
                 let prepared = prepared.map(Arc::new).into_iter().collect();
                 let said = ViewChange { view: *view, stable: stable.clone(), prepared };
                 signer.sign(change.by(), said).map(|change| Message::ViewChange(Arc::new(change)))
             }
             Message::Decision(decision) => {
-                let request = Some(false_request(decision.request.as_ref()?, signer)?);
+                let request = Some(forge_request(decision.request.as_ref()?, signer)?);
                 let decision = Decision { request, ..(**decision).clone() };
                 Some(Message::Decision(Arc::new(decision)))
             }
@@ -118,7 +123,7 @@ impl Pbft {
     /// Forges a prepared certificate that assigns the first sequence number after the stable
     /// checkpoint to a request that has another sequence number. Only colluding replicas'
     /// signatures are on it.
-    fn false_certificate(
+    fn forge_certificate(
         &self,
         s: &State,
         change: &ViewChange,
@@ -141,7 +146,7 @@ impl Pbft {
 
     /// Misreports state: claims that this replica (or, in a new view, any colluding replica)
     /// prepared nothing, that it is prepared when it is not, or that it has executed nothing.
-    fn denial(msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
+    fn forge_denial(msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
         match msg {
             Message::ViewChange(change) => {
                 let ViewChange { view, stable, .. } = change.value();
@@ -187,7 +192,7 @@ impl Pbft {
 }
 
 /// Forges a request, which necessarily lacks the client's signature.
-fn false_request(request: &Request, signer: &ByzantineSigner) -> Option<Request> {
+fn forge_request(request: &Request, signer: &ByzantineSigner) -> Option<Request> {
     let (call, op) = *request.value();
     let op = match op {
         Op::Read { key } => Op::Read { key: key ^ 1 },

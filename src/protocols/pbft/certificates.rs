@@ -170,10 +170,10 @@ impl Pbft {
     /// Returns whether a pre-prepare is signed by its view's primary and matches the attached
     /// request.
     pub fn is_order(&self, order: &Order) -> bool {
-        let said = order.said.value();
-        said.phase == Phase::PrePrepare
-            && self.signer(&order.said) == Some(self.primary(said.view))
-            && said.digest == Digest::of(order.request.as_ref())
+        let statement = order.said.value();
+        statement.phase == Phase::PrePrepare
+            && self.signer(&order.said) == Some(self.primary(statement.view))
+            && statement.digest == Digest::of(order.request.as_ref())
             && order.request.as_ref().is_none_or(Pbft::is_signed_by_client)
     }
 
@@ -192,21 +192,21 @@ impl Pbft {
     /// Returns whether a prepared certificate is valid.
     pub fn is_prepared(&self, certificate: &Prepared) -> bool {
         let Prepared { order, prepares } = certificate;
-        let said = Statement { phase: Phase::Prepare, ..*order.said.value() };
+        let statement = Statement { phase: Phase::Prepare, ..*order.said.value() };
         self.is_order(order)
             && prepares.len() + 1 >= self.quorum()
             && self.are_distinct(prepares.iter())
-            && prepares.iter().all(|one| *one.value() == said && one.by() != order.said.by())
+            && prepares.iter().all(|one| *one.value() == statement && one.by() != order.said.by())
     }
 
     /// Returns whether a commit certificate is valid.
     pub fn is_decision(&self, decision: &Decision) -> bool {
         let Decision { view, seq, request, commits } = decision;
         let digest = decision.digest();
-        let said = Statement { phase: Phase::Commit, view: *view, seq: *seq, digest };
+        let statement = Statement { phase: Phase::Commit, view: *view, seq: *seq, digest };
         commits.len() >= self.quorum()
             && self.are_distinct(commits.iter())
-            && commits.iter().all(|one| *one.value() == said)
+            && commits.iter().all(|one| *one.value() == statement)
             && request.as_ref().is_none_or(Pbft::is_signed_by_client)
     }
 
@@ -218,9 +218,10 @@ impl Pbft {
         self.signer(change).is_some()
             && self.is_proof(stable)
             && prepared.iter().all(|certificate| {
-                let said = certificate.order.said.value();
-                let in_order = said.seq > last && said.seq <= high && said.view < *view;
-                last = said.seq;
+                let statement = certificate.order.said.value();
+                let in_order =
+                    statement.seq > last && statement.seq <= high && statement.view < *view;
+                last = statement.seq;
                 in_order && self.is_prepared(certificate)
             })
     }

@@ -18,21 +18,23 @@ impl Step<'_> {
         }
         self.s.checkpoints.insert(mark.seq, Checkpoint { mark, store: self.s.store.clone() });
         if mark.seq == self.s.low() {
-            return self.compare();
+            return self.verify_local_checkpoint();
         }
         let signed = self.out.sign(mark);
-        self.tell(&Message::Checkpoint(signed));
+        self.broadcast(&Message::Checkpoint(signed));
         self.count_checkpoint(self.s.me, signed);
     }
 
     /// Handles a checkpoint message from another replica.
     pub(super) fn on_checkpoint(&mut self, from: Address, signed: Signed<Mark>) {
-        let Some(by) = self.pbft.signer(&signed) else { return self.contained("signature", from) };
+        let Some(by) = self.pbft.signer(&signed) else {
+            return self.report_containment("signature", from);
+        };
         let seq = signed.value().seq;
         if seq <= self.s.low() || !seq.is_multiple_of(self.pbft.spec.checkpoint_every) {
             return;
         }
-        if seq > self.high() {
+        if seq > self.high_watermark() {
             self.s.ahead.insert(by);
         }
         self.count_checkpoint(by, signed);
@@ -74,12 +76,12 @@ impl Step<'_> {
             own.retain(|mark| mark.value().seq > seq);
         }
         self.out.note(ProtocolEvent::Other("stable checkpoint", [seq, 0]));
-        self.compare();
+        self.verify_local_checkpoint();
     }
 
     /// Compares the local checkpoint with the stable one. If they differ, the local state is
     /// corrupt: the replica stops serving it to others and requests the correct state.
-    fn compare(&mut self) {
+    fn verify_local_checkpoint(&mut self) {
         let (seq, mark) = (self.s.low(), self.s.stable.mark);
         let Some(checkpoint) = self.s.checkpoints.get(&seq).cloned() else { return };
         if checkpoint.mark == mark {
@@ -97,7 +99,7 @@ impl Step<'_> {
         let right =
             |store: &crate::protocols::common::kv_store::Store| store.digest() == proof.mark.digest;
         if !self.pbft.is_proof(proof) || !store.as_ref().is_none_or(right) {
-            return self.contained("checkpoint quorum", from);
+            return self.report_containment("checkpoint quorum", from);
         }
         self.stabilise(proof.clone());
         let mark = self.s.stable.mark;

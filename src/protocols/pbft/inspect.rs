@@ -6,7 +6,7 @@ use super::state::{Slot, State, Watch};
 use crate::sim::{Address, LogRow, NodeStatus, Op, Report, Role};
 
 impl Pbft {
-    pub(super) fn in_brief(&self, s: &State) -> NodeStatus {
+    pub(super) fn node_status(&self, s: &State) -> NodeStatus {
         let primary = self.primary(s.view);
         let leads = s.active && primary == s.me;
         NodeStatus {
@@ -18,7 +18,7 @@ impl Pbft {
         }
     }
 
-    pub(super) fn in_full(&self, s: &State, rows: usize) -> Report {
+    pub(super) fn node_report(&self, s: &State, rows: usize) -> Report {
         let primary = Address::Node(self.primary(s.view));
         let view = if s.active {
             format!("{}, primary {primary}", s.view)
@@ -46,7 +46,7 @@ impl Pbft {
         let skipped = s.slots.len().saturating_sub(rows);
         let log = s.slots.iter().skip(skipped);
         let log = log.map(|(seq, slot)| Pbft::row(s, *seq, slot)).collect();
-        Report { glance: self.in_brief(s), rows: lines, log, store: s.store.values().collect() }
+        Report { glance: self.node_status(s), rows: lines, log, store: s.store.values().collect() }
     }
 
     fn waits_for(&self, s: &State) -> String {
@@ -64,8 +64,9 @@ impl Pbft {
     /// Describes how far a sequence number has progressed through the pre-prepare, prepare and
     /// commit phases.
     fn phases(&self, s: &State, seq: u64, slot: &Slot) -> String {
-        let count =
-            |phase| slot.phase(phase).filter(|(_, said)| said.value().view == s.view).count();
+        let count = |phase| {
+            slot.phase(phase).filter(|(_, statement)| statement.value().view == s.view).count()
+        };
         let ordered = slot.order(self.primary(s.view), s.view).is_some();
         let (prepares, commits) = (count(Phase::Prepare), count(Phase::Commit));
         let ordered = if ordered { "pre-prepared" } else { "not pre-prepared" };
@@ -74,10 +75,11 @@ impl Pbft {
 
     fn row(s: &State, seq: u64, slot: &Slot) -> LogRow {
         let order = slot.said.iter().filter(|((phase, _), _)| *phase == Phase::PrePrepare);
-        let newest = order.map(|(_, said)| said.value()).max_by_key(|said| said.view);
+        let newest =
+            order.map(|(_, statement)| statement.value()).max_by_key(|statement| statement.view);
         let (epoch, request) = match (&slot.decided, newest) {
             (Some(decision), _) => (decision.view, Some(decision.request)),
-            (None, Some(said)) => (said.view, slot.request(said.digest)),
+            (None, Some(statement)) => (statement.view, slot.request(statement.digest)),
             (None, None) => (s.view, None),
         };
         LogRow { slot: seq, epoch, text: describe_request(request), decided: seq <= s.executed }

@@ -134,9 +134,9 @@ impl Message {
                 MessageSummary::new(&REQUEST, [client, u64::from(call.serial), op.key(), 0])
             }
             Message::PrePrepare(order) => of_statement(&PRE_PREPARE, order.said.value()),
-            Message::Vote(said) => {
-                let commits = said.value().phase == Phase::Commit;
-                of_statement(if commits { &COMMIT } else { &PREPARE }, said.value())
+            Message::Vote(statement) => {
+                let commits = statement.value().phase == Phase::Commit;
+                of_statement(if commits { &COMMIT } else { &PREPARE }, statement.value())
             }
             Message::Checkpoint(mark) => {
                 let Mark { seq, digest } = *mark.value();
@@ -172,8 +172,8 @@ impl Message {
     }
 }
 
-fn of_statement(kind: &'static MessageKind, said: &Statement) -> MessageSummary {
-    MessageSummary::new(kind, [said.view, said.seq, brief(said.digest.0), 0])
+fn of_statement(kind: &'static MessageKind, statement: &Statement) -> MessageSummary {
+    MessageSummary::new(kind, [statement.view, statement.seq, brief(statement.digest.0), 0])
 }
 
 /// Shortens a digest to three digits for display.

@@ -305,16 +305,16 @@ impl Protocol for Pbft {
         let me = me.node().expect("only members of the cluster run the protocol");
         let mut state = self.state_from(me, disk);
         let mut step = Step { pbft: self, s: &mut state, out };
-        step.take_role();
+        step.report_role();
         if let Some(disk) = disk {
             step.restore(disk);
         }
-        step.settle();
+        step.update_timers();
         state
     }
 
     fn step(&self, state: &mut State, event: Event<Pbft>, out: &mut Outbox<Pbft>) {
-        Step { pbft: self, s: state, out }.take(event);
+        Step { pbft: self, s: state, out }.handle(event);
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {
@@ -322,11 +322,11 @@ impl Protocol for Pbft {
     }
 
     fn glance(&self, state: &State) -> NodeStatus {
-        self.in_brief(state)
+        self.node_status(state)
     }
 
     fn report(&self, state: &State, rows: usize) -> Report {
-        self.in_full(state, rows)
+        self.node_report(state, rows)
     }
 
     fn describe(msg: &Message) -> MessageSummary {
@@ -351,7 +351,7 @@ impl Protocol for Pbft {
         _: Address,
         signer: &ByzantineSigner,
     ) -> Option<Message> {
-        self.lie(state, msg, signer)
+        self.forge_message(state, msg, signer)
     }
 
     fn flip(what: Flip<'_, Pbft>, bit: u64) -> bool {

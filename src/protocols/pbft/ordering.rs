@@ -15,7 +15,7 @@ impl Step<'_> {
     /// primary, whereas the paper's clients infer the primary from the view number in replies.
     /// Clients send retries to all replicas, because the primary may be faulty. A backup forwards a
     /// retry to the primary and waits for it to execute.
-    pub(super) fn called(&mut self, call: CallId) {
+    pub(super) fn on_client_request(&mut self, call: CallId) {
         let Some(request) = self.out.signed_request() else { return };
         if let Some(before) = self.s.store.known(call) {
             self.answer_duplicate(call, before);
@@ -26,8 +26,8 @@ impl Step<'_> {
             self.out.answer(call, Outcome::Redirect(Some(Address::Node(primary))));
             return;
         }
-        self.wait_for(request);
-        if self.leads() {
+        self.add_pending(request);
+        if self.is_primary() {
             self.propose();
         } else if self.s.active && self.s.waiting.get(&call.key()).is_some_and(|w| !w.ordered) {
             self.send(primary, Message::Request(request));
@@ -37,27 +37,27 @@ impl Step<'_> {
     /// Handles a request forwarded by a backup.
     pub(super) fn on_forwarded_request(&mut self, from: Address, request: Request) {
         if !super::Pbft::is_signed_by_client(&request) {
-            return self.contained("client signature", from);
+            return self.report_containment("client signature", from);
         }
         let call = request.value().0;
         if let Some(before) = self.s.store.known(call) {
             self.answer_duplicate(call, before);
         } else {
-            self.wait_for(request);
+            self.add_pending(request);
             self.propose();
         }
     }
 
     /// Responds to a duplicate request without executing it again (§4.1).
     fn answer_duplicate(&mut self, call: CallId, before: Applied) {
-        self.contained("request id", call.client);
+        self.report_containment("request id", call.client);
         if let Applied::Fresh(outcome) | Applied::Duplicate(outcome) = before {
             self.out.answer(call, outcome);
         }
     }
 
     /// Adds a request to the pending set, where it stays until it is executed.
-    fn wait_for(&mut self, request: Request) {
+    fn add_pending(&mut self, request: Request) {
         let key = request.value().0.key();
         let full = self.s.waiting.len() >= WAITING_MAX; // If dropped, the client retries.
         if full || self.s.waiting.contains_key(&key) {
@@ -72,7 +72,7 @@ impl Step<'_> {
     /// Marks a request as having a sequence number in this view.
     pub(super) fn mark_ordered(&mut self, request: &Request) {
         if self.s.store.known(request.value().0).is_none() {
-            self.wait_for(*request);
+            self.add_pending(*request);
         }
         if let Some(waiting) = self.s.waiting.get_mut(&request.value().0.key()) {
             waiting.ordered = true;
@@ -82,7 +82,7 @@ impl Step<'_> {
     /// Assigns sequence numbers to pending requests, oldest first, up to the high watermark (§4.2).
     /// Does nothing unless this replica is the primary of an active view.
     pub(super) fn propose(&mut self) {
-        if !self.s.active || !self.leads() {
+        if !self.s.active || !self.is_primary() {
             return;
         }
         let mut unordered: Vec<(u64, Request)> = self
@@ -95,29 +95,30 @@ impl Step<'_> {
         unordered.sort_unstable_by_key(|(arrival, _)| *arrival);
         for (_, request) in unordered {
             let seq = self.s.given.max(self.s.low()) + 1;
-            if seq > self.high() {
+            if seq > self.high_watermark() {
                 return;
             }
             self.s.given = seq;
             let (view, digest) = (self.s.view, Digest::of(Some(&request)));
-            let said = self.out.sign(Statement { phase: Phase::PrePrepare, view, seq, digest });
-            let order = Order { said, request: Some(request) };
+            let statement =
+                self.out.sign(Statement { phase: Phase::PrePrepare, view, seq, digest });
+            let order = Order { said: statement, request: Some(request) };
             self.mark_ordered(&request);
             self.save(Delta::Accepted(order));
             let me = self.s.me;
-            self.put_order(me, &order);
-            self.tell(&Message::PrePrepare(order));
+            self.store_pre_prepare(me, &order);
+            self.broadcast(&Message::PrePrepare(order));
             self.advance(seq);
         }
     }
 
     /// Stores a pre-prepare and its request. Returns whether the pre-prepare is new.
-    pub(super) fn put_order(&mut self, primary: u16, order: &Order) -> bool {
-        let said = order.said.value();
-        let slot = self.slot(said.seq);
+    pub(super) fn store_pre_prepare(&mut self, primary: u16, order: &Order) -> bool {
+        let statement = order.said.value();
+        let slot = self.slot(statement.seq);
         let new = slot.put(primary, order.said);
         if new && let Some(request) = order.request {
-            slot.requests.insert(said.digest, request);
+            slot.requests.insert(statement.digest, request);
             slot.drop_unreferenced_requests();
         }
         new
@@ -126,33 +127,33 @@ impl Step<'_> {
     /// Handles a pre-prepare (§4.2). It must be signed by the primary, carry a client-signed
     /// request, lie between the watermarks, and be the first for its sequence number in its view.
     pub(super) fn on_pre_prepare(&mut self, from: u16, order: &Order) {
-        let said = *order.said.value();
+        let statement = *order.said.value();
         let sender = Address::Node(from);
         if order.request.as_ref().is_some_and(|request| !super::Pbft::is_signed_by_client(request))
         {
-            return self.contained("client signature", sender);
+            return self.report_containment("client signature", sender);
         }
         // Null requests are valid only in a new-view message, which justifies them (§4.4).
         let Some(request) = order.request.filter(|_| self.pbft.is_order(order)) else {
-            return self.contained("signature", sender);
+            return self.report_containment("signature", sender);
         };
-        if said.view < self.s.view {
+        if statement.view < self.s.view {
             return;
         }
-        if !self.in_window(said.seq) {
-            return self.out_of_window(from, said.seq);
+        if !self.in_window(statement.seq) {
+            return self.out_of_window(from, statement.seq);
         }
-        let primary = self.pbft.primary(said.view);
-        if !self.put_order(primary, order) {
-            let known = self.slot(said.seq).order(primary, said.view);
-            if known.is_some_and(|known| known != said.digest) {
-                self.contained("one order a number", sender);
+        let primary = self.pbft.primary(statement.view);
+        if !self.store_pre_prepare(primary, order) {
+            let known = self.slot(statement.seq).order(primary, statement.view);
+            if known.is_some_and(|known| known != statement.digest) {
+                self.report_containment("one order a number", sender);
             }
             return;
         }
-        if said.view == self.s.view {
+        if statement.view == self.s.view {
             self.mark_ordered(&request);
-            self.accept(said.seq);
+            self.accept(statement.seq);
         }
     }
 
@@ -164,20 +165,22 @@ impl Step<'_> {
         let Some(slot) = self.s.slots.get(&seq).filter(|_| self.s.active) else { return };
         let Some((order, digest)) = slot.accepted(primary, view) else { return };
         let agreed = slot.said.get(&(Phase::Prepare, me));
-        if primary != me && agreed.is_none_or(|said| said.value().view < view) {
+        if primary != me && agreed.is_none_or(|statement| statement.value().view < view) {
             self.save(Delta::Accepted(order));
-            self.say(Statement { phase: Phase::Prepare, view, seq, digest });
+            self.cast_vote(Statement { phase: Phase::Prepare, view, seq, digest });
         }
         self.advance(seq);
     }
 
     /// Handles a prepare or commit. It counts for its signer, whichever replica delivered it
     /// (§4.2).
-    pub(super) fn voted(&mut self, from: Address, said: Signed<Statement>) {
-        let Some(by) = self.pbft.signer(&said) else { return self.contained("signature", from) };
-        let Statement { phase, view, seq, digest } = *said.value();
+    pub(super) fn on_vote(&mut self, from: Address, statement: Signed<Statement>) {
+        let Some(by) = self.pbft.signer(&statement) else {
+            return self.report_containment("signature", from);
+        };
+        let Statement { phase, view, seq, digest } = *statement.value();
         if phase == Phase::PrePrepare {
-            return self.contained("signature", from);
+            return self.report_containment("signature", from);
         }
         if !self.in_window(seq) {
             return self.out_of_window(by, seq);
@@ -185,14 +188,14 @@ impl Step<'_> {
         let ours = view == self.s.view && phase == Phase::Prepare;
         let primary = self.pbft.primary(view);
         let slot = self.slot(seq);
-        if !slot.put(by, said) {
+        if !slot.put(by, statement) {
             return;
         }
         let differs = ours && slot.order(primary, view).is_some_and(|order| order != digest);
         if differs && !std::mem::replace(&mut slot.warned, true) {
             // This prepare names a different request than the pre-prepare, so either the primary
             // equivocated or the sender is Byzantine. Report that once per sequence number.
-            self.contained("prepare quorum", from);
+            self.report_containment("prepare quorum", from);
         }
         self.advance(seq);
     }
@@ -203,7 +206,7 @@ impl Step<'_> {
         if self.s.slots.get(&seq).is_none_or(|slot| slot.said.len() < quorum) {
             return; // Every phase needs at least this many votes.
         }
-        self.prepare(seq);
+        self.commit_if_prepared(seq);
         if let Some(slot) = self.s.slots.get(&seq)
             && slot.decided.is_none()
             && let Some(decision) = slot.decision(seq, quorum)
@@ -216,7 +219,7 @@ impl Step<'_> {
     /// Broadcasts a commit once the request at `seq` is prepared: a quorum, including the primary,
     /// has assigned it this sequence number in this view, so no other request can get the number
     /// (§4.2).
-    fn prepare(&mut self, seq: u64) {
+    fn commit_if_prepared(&mut self, seq: u64) {
         let (view, quorum) = (self.s.view, self.pbft.quorum());
         let primary = self.pbft.primary(view);
         let Some(slot) = self.s.slots.get(&seq).filter(|_| self.s.active) else { return };
@@ -227,7 +230,9 @@ impl Step<'_> {
         let Some((order, digest)) = slot.accepted(primary, view) else { return };
         let agreed = Statement { phase: Phase::Prepare, view, seq, digest };
         let all = || slot.phase(Phase::Prepare).filter(|(by, _)| *by != primary);
-        let prepares = || all().map(|(_, said)| *said).filter(|said| *said.value() == agreed);
+        let prepares = || {
+            all().map(|(_, statement)| *statement).filter(|statement| *statement.value() == agreed)
+        };
         if prepares().count() + 1 < quorum {
             return;
         }
@@ -236,7 +241,7 @@ impl Step<'_> {
         let entry = entry(view, order.request.as_ref());
         self.out.note(ProtocolEvent::Prepared { slot: seq, entry });
         self.save(Delta::Prepared(certificate));
-        self.say(Statement { phase: Phase::Commit, view, seq, digest });
+        self.cast_vote(Statement { phase: Phase::Commit, view, seq, digest });
     }
 
     /// Executes committed requests in sequence order and responds to their clients (§4.2).
@@ -282,8 +287,8 @@ impl Slot {
     fn accepted(&self, primary: u16, view: u64) -> Option<(Order, Digest)> {
         let digest = self.order(primary, view)?;
         let request = self.request(digest)?;
-        let said = *self.said.get(&(Phase::PrePrepare, primary))?;
-        Some((Order { said, request }, digest))
+        let statement = *self.said.get(&(Phase::PrePrepare, primary))?;
+        Some((Order { said: statement, request }, digest))
     }
 
     /// Returns a commit certificate if a quorum committed the same request in the same view. The
@@ -293,26 +298,27 @@ impl Slot {
         // Use the Boyer-Moore majority vote to find the most common commit. A quorum is a majority,
         // so no other commit can have one.
         let (mut most, mut lead) = (None, 0_usize);
-        for (_, said) in self.phase(Phase::Commit) {
+        for (_, statement) in self.phase(Phase::Commit) {
             if lead == 0 {
-                most = Some(*said.value());
+                most = Some(*statement.value());
             }
-            lead = if most == Some(*said.value()) { lead + 1 } else { lead - 1 };
+            lead = if most == Some(*statement.value()) { lead + 1 } else { lead - 1 };
         }
         let Statement { view, digest, .. } = most?;
-        let same = || self.phase(Phase::Commit).filter(|(_, said)| Some(*said.value()) == most);
+        let same =
+            || self.phase(Phase::Commit).filter(|(_, statement)| Some(*statement.value()) == most);
         if same().count() < quorum {
             return None;
         }
-        let commits = same().map(|(_, said)| *said).collect();
+        let commits = same().map(|(_, statement)| *statement).collect();
         Some(Decision { view, seq, request: self.request(digest)?, commits })
     }
 
     /// Drops requests that no pre-prepare refers to.
     fn drop_unreferenced_requests(&mut self) {
         let named = |digest: &Digest| {
-            self.said.iter().any(|((phase, _), said)| {
-                *phase == Phase::PrePrepare && said.value().digest == *digest
+            self.said.iter().any(|((phase, _), statement)| {
+                *phase == Phase::PrePrepare && statement.value().digest == *digest
             })
         };
         let unnamed: Vec<Digest> =

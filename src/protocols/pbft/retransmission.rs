@@ -17,7 +17,7 @@ use crate::sim::Address;
 impl Step<'_> {
     /// Returns whether the replica may be missing messages, because it is waiting for a request to
     /// commit or execute, a view to start, or a state transfer.
-    pub(super) fn lacks(&self) -> bool {
+    pub(super) fn needs_retransmission(&self) -> bool {
         let s = &*self.s;
         !s.active
             || !s.waiting.is_empty()
@@ -36,7 +36,7 @@ impl Step<'_> {
         if slot.decided.is_some() || slot.order(self.pbft.primary(view), view).is_some() {
             return true;
         }
-        let newer = slot.said.iter().filter(|(_, said)| said.value().view >= view);
+        let newer = slot.said.iter().filter(|(_, statement)| statement.value().view >= view);
         let mut authors: smallvec::SmallVec<[u16; 16]> = newer.map(|((_, by), _)| *by).collect();
         authors.sort_unstable();
         authors.dedup();
@@ -46,28 +46,28 @@ impl Step<'_> {
     /// If `seq` is above the high watermark, records that replica `by` is ahead of this one. Once f
     /// + 1 replicas are ahead, this replica knows that it is lagging.
     pub(super) fn out_of_window(&mut self, by: u16, seq: u64) {
-        if seq > self.high() {
+        if seq > self.high_watermark() {
             self.s.ahead.insert(by);
         }
     }
 
     /// Handles the retransmission timer. If nothing was executed during the interval, broadcasts
     /// this replica's status and resends its messages.
-    pub(super) fn complete(&mut self) {
+    pub(super) fn on_retransmission_timeout(&mut self) {
         let stuck = self.s.executed == self.s.executed_then;
         self.s.completing = false;
         if stuck || self.s.behind || !self.s.active {
             let status = self.status();
-            self.tell(&Message::Status(status));
+            self.broadcast(&Message::Status(status));
         }
         self.s.behind = false;
         if !self.s.active {
             let change = self.s.changes.get(&self.s.me).cloned();
             if let Some(change) = change {
-                self.tell(&Message::ViewChange(change));
+                self.broadcast(&Message::ViewChange(change));
             }
         } else if stuck {
-            self.push();
+            self.resend_own_messages();
         }
         self.forward_late_requests();
     }
@@ -80,33 +80,36 @@ impl Step<'_> {
 
     /// Resends this replica's pre-prepares and votes for the next undecided sequence numbers, and
     /// its checkpoint messages.
-    fn push(&mut self) {
+    fn resend_own_messages(&mut self) {
         let (me, view) = (self.s.me, self.s.view);
         let mut again = Vec::new();
         let next = self.s.slots.range(self.s.executed + 1..).map(|(_, slot)| slot);
         for slot in next.filter(|slot| slot.decided.is_none()).take(PUSHED_MAX) {
             for (phase, by) in [Phase::PrePrepare, Phase::Prepare, Phase::Commit].map(|p| (p, me)) {
-                let said = slot.said.get(&(phase, by)).filter(|said| said.value().view == view);
-                let Some(said) = said.copied() else { continue };
-                let request = slot.request(said.value().digest).flatten();
+                let statement =
+                    slot.said.get(&(phase, by)).filter(|statement| statement.value().view == view);
+                let Some(statement) = statement.copied() else { continue };
+                let request = slot.request(statement.value().digest).flatten();
                 again.push(match (phase, request) {
                     // Do not resend the pre-prepare of a null request (a no-op). Peers get those
                     // from the new-view message.
                     (Phase::PrePrepare, None) => continue,
-                    (Phase::PrePrepare, request) => Message::PrePrepare(Order { said, request }),
-                    _ => Message::Vote(said),
+                    (Phase::PrePrepare, request) => {
+                        Message::PrePrepare(Order { said: statement, request })
+                    }
+                    _ => Message::Vote(statement),
                 });
             }
         }
         let marks = self.s.marks.get(&me).into_iter().flatten();
         again.extend(marks.map(|mark| Message::Checkpoint(*mark)));
-        again.iter().for_each(|msg| self.tell(msg));
+        again.iter().for_each(|msg| self.broadcast(msg));
     }
 
     /// Resends to the primary the client requests that have had no sequence number for a full
     /// retransmission interval.
     fn forward_late_requests(&mut self) {
-        let passes = self.s.active && !self.leads();
+        let passes = self.s.active && !self.is_primary();
         let primary = self.pbft.primary(self.s.view);
         let late = self.s.waiting.values().filter(|w| passes && w.late && !w.ordered);
         let late: Vec<_> = late.map(|waiting| waiting.request).take(RELAYED_MAX).collect();
@@ -118,7 +121,7 @@ impl Step<'_> {
 
     /// Handles a status message by sending what the peer is missing: the new view, the stable
     /// checkpoint and decisions.
-    pub(super) fn asked(&mut self, from: u16, status: Status) {
+    pub(super) fn on_status(&mut self, from: u16, status: Status) {
         let theirs = (status.view, status.active);
         if let Some(new) = self.s.new_view.clone().filter(|new| (new.value().view, true) > theirs) {
             self.send(from, Message::NewView(new));
@@ -146,7 +149,7 @@ impl Step<'_> {
             return;
         }
         if !self.pbft.is_decision(&decision) {
-            return self.contained("commit quorum", from);
+            return self.report_containment("commit quorum", from);
         }
         let slot = self.slot(decision.seq);
         if slot.decided.is_none() {

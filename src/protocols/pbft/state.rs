@@ -132,8 +132,8 @@ pub struct Known {
 impl Slot {
     /// Returns the digest that `primary` pre-prepared in `view`.
     pub fn order(&self, primary: u16, view: u64) -> Option<Digest> {
-        let said = self.said.get(&(Phase::PrePrepare, primary))?.value();
-        (said.view == view).then_some(said.digest)
+        let statement = self.said.get(&(Phase::PrePrepare, primary))?.value();
+        (statement.view == view).then_some(statement.digest)
     }
 
     /// Looks up a request by digest. `Some(None)` is the null request, and `None` means unknown.
@@ -146,11 +146,11 @@ impl Slot {
 
     /// Stores a signed pre-prepare, prepare or commit, unless one from its signer is already stored
     /// for that phase in the same or a later view. Returns whether it was stored.
-    pub fn put(&mut self, by: u16, said: Signed<Statement>) -> bool {
-        match self.said.entry((said.value().phase, by)) {
-            Entry::Occupied(old) if old.get().value().view >= said.value().view => false,
+    pub fn put(&mut self, by: u16, statement: Signed<Statement>) -> bool {
+        match self.said.entry((statement.value().phase, by)) {
+            Entry::Occupied(old) if old.get().value().view >= statement.value().view => false,
             place => {
-                place.insert_entry(said);
+                place.insert_entry(statement);
                 true
             }
         }
@@ -159,7 +159,7 @@ impl Slot {
     /// Iterates over the signed messages for `phase` and their signers, sorted by signer.
     pub fn phase(&self, phase: Phase) -> impl Iterator<Item = (u16, &Signed<Statement>)> {
         let range = (phase, 0)..=(phase, u16::MAX);
-        self.said.range(range).map(|((_, by), said)| (*by, said))
+        self.said.range(range).map(|((_, by), statement)| (*by, statement))
     }
 }
 

@@ -15,15 +15,15 @@ pub struct Step<'a> {
 
 impl Step<'_> {
     /// Handles the event, then updates the timers.
-    pub fn take(mut self, event: Event<Pbft>) {
+    pub fn handle(mut self, event: Event<Pbft>) {
         match event {
             Event::Deliver { from, msg } => self.deliver(from, msg),
             Event::Timeout(Timer::View) => self.on_view_timeout(),
-            Event::Timeout(Timer::Complete) => self.complete(),
-            Event::Request { call, op: _ } => self.called(call),
+            Event::Timeout(Timer::Complete) => self.on_retransmission_timeout(),
+            Event::Request { call, op: _ } => self.on_client_request(call),
             Event::Saved(_) => {}
         }
-        self.settle();
+        self.update_timers();
     }
 
     fn deliver(&mut self, from: Address, msg: Message) {
@@ -33,11 +33,11 @@ impl Step<'_> {
         match msg {
             Message::Request(request) => self.on_forwarded_request(from, request),
             Message::PrePrepare(order) => self.on_pre_prepare(node, &order),
-            Message::Vote(said) => self.voted(from, said),
+            Message::Vote(said) => self.on_vote(from, said),
             Message::Checkpoint(mark) => self.on_checkpoint(from, mark),
             Message::ViewChange(change) => self.on_view_change(from, change),
             Message::NewView(new) => self.on_new_view(from, new),
-            Message::Status(status) => self.asked(node, status),
+            Message::Status(status) => self.on_status(node, status),
             Message::Decision(decision) => self.on_decision(from, decision),
             Message::State(snapshot) => self.on_state(from, &snapshot),
             Message::Garbled(kind) => self.garbled(from, kind),
@@ -45,7 +45,7 @@ impl Step<'_> {
     }
 
     fn garbled(&mut self, from: Address, _: &'static MessageKind) {
-        self.contained("signature", from);
+        self.report_containment("signature", from);
     }
 
     /// Restores the log from disk, so that the replica honors the votes it sent before the crash.
@@ -54,7 +54,7 @@ impl Step<'_> {
         if let Some(new) = self.s.new_view.clone() {
             let opening = Opening::of(&new.value().changes);
             self.s.given = opening.stable.mark.seq + opening.requests.len() as u64;
-            self.put_opening(&new, &opening);
+            self.store_initial_pre_prepares(&new, &opening);
         }
         for (seq, kept) in &disk.kept {
             if !self.in_window(*seq) {
@@ -66,7 +66,7 @@ impl Step<'_> {
             for (phase, order) in order.chain(prepared) {
                 let said = order.said.value();
                 let primary = self.pbft.primary(said.view);
-                self.put_order(primary, &order);
+                self.store_pre_prepare(primary, &order);
                 if phase == Phase::Commit || primary != me {
                     let again = self.out.sign(Statement { phase, ..*said });
                     self.slot(*seq).put(me, again);
@@ -83,24 +83,24 @@ impl Step<'_> {
             let numbers: Vec<u64> = self.s.slots.keys().copied().collect();
             numbers.into_iter().for_each(|seq| self.accept(seq));
         } else {
-            self.own_change();
+            self.sign_view_change();
         }
     }
 
     /// Returns whether this replica is its view's primary.
-    pub fn leads(&self) -> bool {
+    pub fn is_primary(&self) -> bool {
         self.pbft.primary(self.s.view) == self.s.me
     }
 
     /// Returns the high watermark, which is the highest sequence number that this replica accepts
     /// (§4.2).
-    pub fn high(&self) -> u64 {
+    pub fn high_watermark(&self) -> u64 {
         self.s.low() + self.pbft.window()
     }
 
     /// Returns whether a sequence number is between the watermarks (§4.2).
     pub fn in_window(&self, seq: u64) -> bool {
-        self.s.low() < seq && seq <= self.high()
+        self.s.low() < seq && seq <= self.high_watermark()
     }
 
     /// Returns the messages and certificates stored for sequence number `seq`, creating an empty
@@ -115,7 +115,7 @@ impl Step<'_> {
     }
 
     /// Broadcasts to all other replicas.
-    pub fn tell(&mut self, msg: &Message) {
+    pub fn broadcast(&mut self, msg: &Message) {
         for to in (1..=self.pbft.nodes).filter(|to| *to != self.s.me) {
             self.out.send(Address::Node(to), msg.clone());
         }
@@ -127,39 +127,39 @@ impl Step<'_> {
     }
 
     /// Signs a prepare or commit, stores it locally and broadcasts it.
-    pub fn say(&mut self, statement: Statement) {
+    pub fn cast_vote(&mut self, statement: Statement) {
         let said: Signed<Statement> = self.out.sign(statement);
         let me = self.s.me;
         self.slot(statement.seq).put(me, said);
-        self.tell(&Message::Vote(said));
+        self.broadcast(&Message::Vote(said));
     }
 
     /// Records in the trace that the safeguard named `by`, such as "signature", rejected a message
     /// from `from`.
-    pub fn contained(&mut self, by: &'static str, from: Address) {
+    pub fn report_containment(&mut self, by: &'static str, from: Address) {
         self.out.note(ProtocolEvent::Contained { by, from });
     }
 
     /// Emits the replica's role in the current view to the trace.
-    pub fn take_role(&mut self) {
-        let leads = self.s.active && self.leads();
+    pub fn report_role(&mut self) {
+        let leads = self.s.active && self.is_primary();
         let role = if leads { Role::Primary } else { Role::Backup };
         self.out.note(ProtocolEvent::Role { role, epoch: self.s.view });
     }
 
     /// Arms or disarms the view and retransmission timers to match the current state.
-    pub fn settle(&mut self) {
+    pub fn update_timers(&mut self) {
         let watch = self.watch();
         if watch != self.s.watch {
             self.s.watch = watch;
             if watch == Watch::Nothing {
                 self.out.disarm(Timer::View);
             } else {
-                let timeout = self.patience();
+                let timeout = self.view_timeout();
                 self.out.arm(Timer::View, timeout..=timeout);
             }
         }
-        let lacks = self.lacks();
+        let lacks = self.needs_retransmission();
         if lacks && !self.s.completing {
             self.s.executed_then = self.s.executed;
             let every = self.pbft.spec.complete_every;
@@ -180,7 +180,7 @@ impl Step<'_> {
             return if all { Watch::View(self.s.view) } else { Watch::Nothing };
         }
         match self.s.watch {
-            _ if self.leads() => Watch::Nothing,
+            _ if self.is_primary() => Watch::Nothing,
             // Keep timing the same request while it is pending, because it remains the oldest until
             // it is executed.
             Watch::Request(key) if self.s.waiting.contains_key(&key) => self.s.watch,
@@ -190,7 +190,7 @@ impl Step<'_> {
 
     /// Returns the view timeout. It doubles with each consecutive view change after the first, and
     /// resets when a request is executed (§4.5.2).
-    pub fn patience(&self) -> Span {
+    pub fn view_timeout(&self) -> Span {
         let doublings = self.s.doubled.saturating_sub(1).min(DOUBLINGS_MAX);
         Span(self.pbft.spec.view_timeout.0 << doublings)
     }

@@ -88,19 +88,19 @@ impl Node {
         self.effects = out.drain().collect();
     }
 
-    fn hear(&mut self, from: u16, msg: Message) {
+    fn deliver(&mut self, from: u16, msg: Message) {
         self.step(Event::Deliver { from: Address::Node(from), msg });
     }
 
     /// Delivers the messages that make the replica commit `seq` in view 0.
     fn decide(&mut self, seq: u64, serial: u32) {
-        self.hear(1, Message::PrePrepare(order(0, seq, serial)));
+        self.deliver(1, Message::PrePrepare(order(0, seq, serial)));
         for phase in [Phase::Prepare, Phase::Commit] {
-            (1..=4).for_each(|by| self.hear(by, vote(by, phase, 0, seq, serial)));
+            (1..=4).for_each(|by| self.deliver(by, vote(by, phase, 0, seq, serial)));
         }
     }
 
-    fn said(&self, phase: Phase) -> Vec<Statement> {
+    fn votes_sent(&self, phase: Phase) -> Vec<Statement> {
         let said = self.effects.iter().filter_map(|effect| match effect {
             Effect::Send { to: Address::Node(to), msg: Message::Vote(said) }
                 if *to == self.me % 4 + 1 =>
@@ -144,10 +144,13 @@ fn any_two_quorums_share_an_honest_replica_and_f_may_be_silent() {
 #[test]
 fn backup_accepts_only_the_first_pre_prepare_per_slot_and_view() {
     let mut node = Node::start(2);
-    node.hear(1, Message::PrePrepare(order(0, 1, 7)));
-    assert_eq!(node.said(Phase::Prepare), [statement(Phase::Prepare, 0, 1, 7)]);
-    node.hear(1, Message::PrePrepare(order(0, 1, 8)));
-    assert_eq!((node.said(Phase::Prepare), node.contained()), (vec![], vec!["one order a number"]));
+    node.deliver(1, Message::PrePrepare(order(0, 1, 7)));
+    assert_eq!(node.votes_sent(Phase::Prepare), [statement(Phase::Prepare, 0, 1, 7)]);
+    node.deliver(1, Message::PrePrepare(order(0, 1, 8)));
+    assert_eq!(
+        (node.votes_sent(Phase::Prepare), node.contained()),
+        (vec![], vec!["one order a number"])
+    );
 }
 
 #[test]
@@ -155,35 +158,38 @@ fn pre_prepares_without_primary_and_client_signatures_are_rejected() {
     let mut node = Node::start(2);
     let mut order = order(0, 1, 7);
     order.said = sign(3, *order.said.value());
-    node.hear(3, Message::PrePrepare(order));
-    assert_eq!((node.said(Phase::Prepare).len(), node.contained()), (0, vec!["signature"]));
+    node.deliver(3, Message::PrePrepare(order));
+    assert_eq!((node.votes_sent(Phase::Prepare).len(), node.contained()), (0, vec!["signature"]));
     let fabricate = sign(1, *request(7).value());
     let said = sign(1, statement(Phase::PrePrepare, 0, 1, 7));
-    node.hear(1, Message::PrePrepare(Order { said, request: Some(fabricate) }));
-    assert_eq!((node.said(Phase::Prepare).len(), node.contained()), (0, vec!["client signature"]));
-    node.hear(3, Message::Request(fabricate));
+    node.deliver(1, Message::PrePrepare(Order { said, request: Some(fabricate) }));
+    assert_eq!(
+        (node.votes_sent(Phase::Prepare).len(), node.contained()),
+        (0, vec!["client signature"])
+    );
+    node.deliver(3, Message::Request(fabricate));
     assert_eq!(node.contained(), ["client signature"]);
     let null = Statement { digest: Digest::NULL, ..statement(Phase::PrePrepare, 0, 1, 7) };
-    node.hear(1, Message::PrePrepare(Order { said: sign(1, null), request: None }));
-    assert_eq!((node.said(Phase::Prepare).len(), node.contained()), (0, vec!["signature"]));
+    node.deliver(1, Message::PrePrepare(Order { said: sign(1, null), request: None }));
+    assert_eq!((node.votes_sent(Phase::Prepare).len(), node.contained()), (0, vec!["signature"]));
 }
 
 #[test]
 fn votes_of_one_replica_count_once_and_other_digests_not_at_all() {
     let mut node = Node::start(2);
-    node.hear(1, Message::PrePrepare(order(0, 1, 7)));
+    node.deliver(1, Message::PrePrepare(order(0, 1, 7)));
     for _ in 0..3 {
-        node.hear(1, vote(1, Phase::Prepare, 0, 1, 7)); // the primary's does not count
-        node.hear(4, vote(4, Phase::Prepare, 0, 1, 8));
+        node.deliver(1, vote(1, Phase::Prepare, 0, 1, 7)); // the primary's does not count
+        node.deliver(4, vote(4, Phase::Prepare, 0, 1, 8));
     }
-    assert_eq!(node.said(Phase::Commit), []);
-    node.hear(3, vote(3, Phase::Prepare, 0, 1, 7));
-    assert_eq!(node.said(Phase::Commit), [statement(Phase::Commit, 0, 1, 7)]);
+    assert_eq!(node.votes_sent(Phase::Commit), []);
+    node.deliver(3, vote(3, Phase::Prepare, 0, 1, 7));
+    assert_eq!(node.votes_sent(Phase::Commit), [statement(Phase::Commit, 0, 1, 7)]);
     for _ in 0..3 {
-        node.hear(3, vote(3, Phase::Commit, 0, 1, 7));
+        node.deliver(3, vote(3, Phase::Commit, 0, 1, 7));
     }
     assert_eq!((node.state.executed, node.answers()), (0, 0));
-    node.hear(1, vote(1, Phase::Commit, 0, 1, 7));
+    node.deliver(1, vote(1, Phase::Commit, 0, 1, 7));
     assert_eq!((node.state.executed, node.answers()), (1, 1));
 }
 
@@ -191,18 +197,18 @@ fn votes_of_one_replica_count_once_and_other_digests_not_at_all() {
 fn sequence_numbers_outside_the_watermarks_are_ignored() {
     let mut node = Node::start(2);
     for seq in [0, 9, 1_000_000, u64::MAX] {
-        node.hear(1, Message::PrePrepare(order(0, seq, 7)));
-        node.hear(3, vote(3, Phase::Prepare, 0, seq, 7));
-        node.hear(3, vote(3, Phase::Commit, 0, seq, 7));
-        assert_eq!(node.said(Phase::Prepare), [], "{seq}");
+        node.deliver(1, Message::PrePrepare(order(0, seq, 7)));
+        node.deliver(3, vote(3, Phase::Prepare, 0, seq, 7));
+        node.deliver(3, vote(3, Phase::Commit, 0, seq, 7));
+        assert_eq!(node.votes_sent(Phase::Prepare), [], "{seq}");
     }
     assert!(node.state.slots.is_empty());
     (1..=4).for_each(|seq| node.decide(seq, seq as u32));
     let mark = Mark { seq: 4, digest: node.state.store.digest() };
-    (3..=4).for_each(|by| node.hear(by, Message::Checkpoint(sign(by, mark))));
+    (3..=4).for_each(|by| node.deliver(by, Message::Checkpoint(sign(by, mark))));
     assert_eq!((node.state.low(), node.state.slots.len()), (4, 0), "stable, and forgotten");
-    node.hear(1, Message::PrePrepare(order(0, 9, 9)));
-    assert_eq!(node.said(Phase::Prepare).len(), 1);
+    node.deliver(1, Message::PrePrepare(order(0, 9, 9)));
+    assert_eq!(node.votes_sent(Phase::Prepare).len(), 1);
 }
 
 #[test]
@@ -219,16 +225,16 @@ fn diverged_state_is_replaced_by_a_verified_snapshot() {
     assert!(Pbft::flip(Flip::State(&mut node.state), 3));
     (5..=8).for_each(|seq| node.decide(seq, 4));
     let mark = Mark { seq: 8, digest: right.digest() };
-    [1, 3, 4].into_iter().for_each(|by| node.hear(by, Message::Checkpoint(sign(by, mark))));
+    [1, 3, 4].into_iter().for_each(|by| node.deliver(by, Message::Checkpoint(sign(by, mark))));
     assert!(node.state.diverged && node.state.checkpoints.is_empty());
     let signed = [1, 3, 4].map(|by| sign(by, mark)).to_vec();
     let proof = Arc::new(Proof { mark, signed });
     let state = |store| Message::State(Arc::new(Snapshot { proof: proof.clone(), store }));
     let mut wrong = right.clone();
     assert!(wrong.flip(1));
-    node.hear(3, state(Some(wrong)));
+    node.deliver(3, state(Some(wrong)));
     assert!(node.state.diverged && node.contained() == ["checkpoint quorum"]);
-    node.hear(3, state(Some(right.clone())));
+    node.deliver(3, state(Some(right.clone())));
     assert!(!node.state.diverged && node.state.store == right && node.state.executed == 8);
 }
 
@@ -237,14 +243,14 @@ fn memory_use_is_bounded_under_message_floods() {
     let mut node = Node::start(2);
     for view in 0..50 {
         for seq in 0..50 {
-            node.hear(3, vote(3, Phase::Prepare, view, seq, 7));
-            node.hear(3, vote(3, Phase::Commit, view, seq, 7));
+            node.deliver(3, vote(3, Phase::Prepare, view, seq, 7));
+            node.deliver(3, vote(3, Phase::Commit, view, seq, 7));
             let primary = (view % 4) as u16 + 1;
-            node.hear(primary, Message::PrePrepare(order(view, seq, (view * 50 + seq) as u32)));
+            node.deliver(primary, Message::PrePrepare(order(view, seq, (view * 50 + seq) as u32)));
         }
         let mark = Mark { seq: view * 4, digest: view };
-        node.hear(3, Message::Checkpoint(sign(3, mark)));
-        node.hear(3, Message::ViewChange(change(3, view, Vec::new())));
+        node.deliver(3, Message::Checkpoint(sign(3, mark)));
+        node.deliver(3, Message::ViewChange(change(3, view, Vec::new())));
     }
     let s = &node.state;
     assert!(s.slots.len() as u64 <= node.pbft.window());
@@ -297,7 +303,7 @@ fn new_primary_cannot_omit_or_invent_requests() {
     let refuses = |msg: &Message| {
         let mut node = Node::start(3);
         node.step(Event::Timeout(Timer::View));
-        node.hear(2, msg.clone());
+        node.deliver(2, msg.clone());
         !node.state.active && node.contained() == ["prepared certificate"]
     };
     assert!(!refuses(&new_view(1, changes.clone())));
@@ -333,28 +339,28 @@ fn forgeries_that_need_another_signature_are_rejected() {
         Message::ViewChange(change(1, 1, held.clone())),
         new_view(4, vec![change(1, 4, held.clone()), change(2, 4, held), change(3, 4, vec![])]),
     ];
-    let mut told = 0;
-    for untruth in [LieKind::Contrary, LieKind::Value, LieKind::Denial] {
-        let byzantine = ByzantineSigner::new(Address::Node(1), untruth, vec![]);
+    let mut forgeries = 0;
+    for lie_kind in [LieKind::Contrary, LieKind::Value, LieKind::Denial] {
+        let byzantine = ByzantineSigner::new(Address::Node(1), lie_kind, vec![]);
         for msg in &honest {
             let Some(lie) = pbft.forge(&node.state, msg, Address::Node(2), &byzantine) else {
                 continue;
             };
-            assert_ne!(lie, *msg, "{untruth:?}");
-            told += 1;
+            assert_ne!(lie, *msg, "{lie_kind:?}");
+            forgeries += 1;
             let mut victim = Node::start(2);
-            victim.hear(1, lie.clone());
+            victim.deliver(1, lie.clone());
             let believed = victim.state.active && victim.contained().is_empty();
             let harmless = match &lie {
-                Message::PrePrepare(_) => untruth == LieKind::Contrary, // a client's own request
-                Message::ViewChange(_) => untruth == LieKind::Denial,   // others will not deny it
-                Message::Vote(_) | Message::Checkpoint(_) => true,      // one of a quorum
+                Message::PrePrepare(_) => lie_kind == LieKind::Contrary, // a client's own request
+                Message::ViewChange(_) => lie_kind == LieKind::Denial,   // others will not deny it
+                Message::Vote(_) | Message::Checkpoint(_) => true,       // one of a quorum
                 _ => false,
             };
-            assert_eq!(believed, harmless, "{untruth:?} {lie:?}");
+            assert_eq!(believed, harmless, "{lie_kind:?} {lie:?}");
         }
     }
-    assert!(told >= 11, "{told}");
+    assert!(forgeries >= 11, "{forgeries}");
 }
 
 #[test]
@@ -366,29 +372,29 @@ fn the_view_timer_doubles_until_something_is_executed() {
             _ => None,
         })
     };
-    node.hear(1, Message::PrePrepare(order(0, 1, 7)));
+    node.deliver(1, Message::PrePrepare(order(0, 1, 7)));
     assert_eq!(timeout(&node), Some(500));
     let mut waits = Vec::new();
     for view in 1..=5 {
         node.step(Event::Timeout(Timer::View));
         assert_eq!((node.state.view, timeout(&node)), (view, None), "it does not run on alone");
-        (2..=3).for_each(|by| node.hear(by, Message::ViewChange(change(by, view, vec![]))));
+        (2..=3).for_each(|by| node.deliver(by, Message::ViewChange(change(by, view, vec![]))));
         waits.extend(timeout(&node));
     }
     assert_eq!(waits, [500, 1_000, 4_000, 8_000], "view 3 is its own, and begins at once");
     let changes = (1..=3).map(|by| change(by, 6, vec![certificate(0, 1, 7, &[2, 3])]));
-    node.hear(3, new_view(6, changes.collect()));
+    node.deliver(3, new_view(6, changes.collect()));
     assert_eq!((node.state.view, node.state.active), (6, true));
-    [1, 2, 3].into_iter().for_each(|by| node.hear(by, vote(by, Phase::Commit, 6, 1, 7)));
+    [1, 2, 3].into_iter().for_each(|by| node.deliver(by, vote(by, Phase::Commit, 6, 1, 7)));
     assert_eq!((node.state.executed, node.state.doubled), (1, 0));
 }
 
 #[test]
 fn replica_joins_f_plus_one_view_changes_at_the_lowest_view() {
     let mut node = Node::start(2);
-    node.hear(3, Message::ViewChange(change(3, 5, vec![])));
+    node.deliver(3, Message::ViewChange(change(3, 5, vec![])));
     assert_eq!((node.state.view, node.state.active), (0, true));
-    node.hear(4, Message::ViewChange(change(4, 2, vec![])));
+    node.deliver(4, Message::ViewChange(change(4, 2, vec![])));
     assert_eq!((node.state.view, node.state.active), (2, false));
 }
 
@@ -397,7 +403,7 @@ fn bit_flip_invalidates_the_signature() {
     let mut msg = vote(3, Phase::Prepare, 0, 1, 7);
     assert!(Pbft::flip(Flip::Msg(&mut msg), 5));
     let mut node = Node::start(2);
-    node.hear(3, msg.clone());
+    node.deliver(3, msg.clone());
     assert_eq!(node.contained(), ["signature"]);
     assert!(!Pbft::flip(Flip::Msg(&mut msg), 5), "nothing is left to flip");
 }
@@ -414,9 +420,9 @@ fn votes_survive_a_crash() {
         }
         disk.clone()
     };
-    node.hear(1, Message::PrePrepare(order(0, 1, 7)));
+    node.deliver(1, Message::PrePrepare(order(0, 1, 7)));
     keep(&node);
-    node.hear(3, vote(3, Phase::Prepare, 0, 1, 7));
+    node.deliver(3, vote(3, Phase::Prepare, 0, 1, 7));
     keep(&node);
     node.step(Event::Timeout(Timer::View));
     let disk = keep(&node);
@@ -425,6 +431,6 @@ fn votes_survive_a_crash() {
     let change = state.changes.get(&2).expect("it asks for the view again").value();
     assert_eq!(change.prepared.len(), 1);
     let mut again = Node { state, ..Node::start(2) };
-    again.hear(1, Message::PrePrepare(order(0, 1, 8)));
-    assert_eq!(again.said(Phase::Prepare), [], "it agreed to another before");
+    again.deliver(1, Message::PrePrepare(order(0, 1, 8)));
+    assert_eq!(again.votes_sent(Phase::Prepare), [], "it agreed to another before");
 }

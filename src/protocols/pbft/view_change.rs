@@ -17,24 +17,24 @@ impl Step<'_> {
         if self.s.suspected.insert(primary) {
             self.out.note(ProtocolEvent::Suspects(primary));
         }
-        self.leave_for(self.s.view + 1);
-        self.gather();
+        self.start_view_change(self.s.view + 1);
+        self.advance_view_change();
     }
 
     /// Moves to `view` and broadcasts a view-change message with the last stable checkpoint and a
     /// certificate for each request prepared after it (§4.4).
-    fn leave_for(&mut self, view: u64) {
+    fn start_view_change(&mut self, view: u64) {
         (self.s.view, self.s.active) = (view, false);
         self.s.doubled = self.s.doubled.saturating_add(1);
         self.save(Delta::Leave(view));
-        self.take_role();
-        let change = self.own_change();
-        self.tell(&Message::ViewChange(change));
+        self.report_role();
+        let change = self.sign_view_change();
+        self.broadcast(&Message::ViewChange(change));
     }
 
     /// Signs, stores and returns this replica's view-change message for the view that it is moving
     /// to.
-    pub(super) fn own_change(&mut self) -> Arc<Signed<ViewChange>> {
+    pub(super) fn sign_view_change(&mut self) -> Arc<Signed<ViewChange>> {
         let prepared = self.s.slots.values().filter_map(|slot| slot.prepared.clone()).collect();
         let change = ViewChange { view: self.s.view, stable: self.s.stable.clone(), prepared };
         let change = Arc::new(self.out.sign(change));
@@ -46,7 +46,7 @@ impl Step<'_> {
     /// ignored; their senders catch up through `Status`.
     pub(super) fn on_view_change(&mut self, from: Address, change: Arc<Signed<ViewChange>>) {
         let by = self.pbft.signer(&change).filter(|_| self.pbft.is_view_change(&change));
-        let Some(by) = by else { return self.contained("prepared certificate", from) };
+        let Some(by) = by else { return self.report_containment("prepared certificate", from) };
         let view = change.value().view;
         let begun = self.s.active && view <= self.s.view;
         if by != self.s.me
@@ -54,14 +54,14 @@ impl Step<'_> {
             && self.s.changes.get(&by).is_none_or(|known| known.value().view < view)
         {
             self.s.changes.insert(by, change);
-            self.gather();
+            self.advance_view_change();
         }
     }
 
     /// Joins a view change without waiting for the local timer once f + 1 other replicas request
     /// later views, since at least one of them is correct (§4.5.2). Then tries to start the view if
     /// this replica is its primary.
-    pub(super) fn gather(&mut self) {
+    pub(super) fn advance_view_change(&mut self) {
         loop {
             let (me, view) = (self.s.me, self.s.view);
             let others = self.s.changes.iter().filter(|(by, _)| **by != me);
@@ -71,15 +71,15 @@ impl Step<'_> {
                 break;
             }
             self.out.note(ProtocolEvent::Other("joins a view change", [least, count as u64]));
-            self.leave_for(least);
+            self.start_view_change(least);
         }
-        if !self.s.active && self.leads() {
-            self.begin();
+        if !self.s.active && self.is_primary() {
+            self.start_view_as_primary();
         }
     }
 
     /// Starts the view as its primary once a quorum has requested it (§4.4).
-    fn begin(&mut self) {
+    fn start_view_as_primary(&mut self) {
         let view = self.s.view;
         let asked = self.s.changes.values().filter(|change| change.value().view == view);
         let changes: Vec<_> = asked.cloned().collect();
@@ -87,7 +87,7 @@ impl Step<'_> {
             return;
         }
         let opening = Opening::of(&changes);
-        let orders = opening.statements(view).map(|said| self.out.sign(said)).collect();
+        let orders = opening.statements(view).map(|statement| self.out.sign(statement)).collect();
         let new = self.out.sign(NewView { view, changes, orders });
         self.enter(Arc::new(new), &opening);
     }
@@ -100,7 +100,7 @@ impl Step<'_> {
         }
         match self.pbft.opening(&new) {
             Some(opening) => self.enter(new, &opening),
-            None => self.contained("prepared certificate", from),
+            None => self.report_containment("prepared certificate", from),
         }
     }
 
@@ -112,16 +112,16 @@ impl Step<'_> {
         (self.s.view, self.s.active) = (view, true);
         self.s.new_view = Some(new.clone());
         self.save(Delta::Enter(new.clone()));
-        self.take_role();
-        if self.leads() {
-            self.tell(&Message::NewView(new.clone()));
+        self.report_role();
+        if self.is_primary() {
+            self.broadcast(&Message::NewView(new.clone()));
         }
         self.s.given = opening.stable.mark.seq + opening.requests.len() as u64;
         for waiting in self.s.waiting.values_mut() {
             (waiting.ordered, waiting.late) = (false, false);
         }
         self.stabilise(opening.stable.clone());
-        self.put_opening(&new, opening);
+        self.store_initial_pre_prepares(&new, opening);
         for primary in std::mem::take(&mut self.s.suspected) {
             self.out.note(ProtocolEvent::Trusts(primary));
         }
@@ -134,17 +134,17 @@ impl Step<'_> {
 
     /// Stores the pre-prepares carried by the new-view message, replacing any that the view's
     /// primary sent earlier for the same sequence numbers.
-    pub(super) fn put_opening(&mut self, new: &Signed<NewView>, opening: &Opening) {
+    pub(super) fn store_initial_pre_prepares(&mut self, new: &Signed<NewView>, opening: &Opening) {
         let primary = self.pbft.primary(new.value().view);
         for (order, request) in new.value().orders.iter().zip(&opening.requests) {
-            let said = order.value();
-            if !self.in_window(said.seq) {
+            let statement = order.value();
+            if !self.in_window(statement.seq) {
                 continue;
             }
-            let slot = self.slot(said.seq);
+            let slot = self.slot(statement.seq);
             slot.said.insert((Phase::PrePrepare, primary), *order);
             if let Some(request) = request {
-                slot.requests.insert(said.digest, *request);
+                slot.requests.insert(statement.digest, *request);
                 self.mark_ordered(request);
             }
         }

@@ -8,7 +8,7 @@ use crate::sim::{Address, Protocol, Report};
 const PEERS_LISTED: usize = 9;
 
 impl PhiAccrual {
-    pub(super) fn in_full(&self, state: &State) -> Report {
+    pub(super) fn full_report(&self, state: &State) -> Report {
         let spec = &self.spec;
         let mut rows = vec![
             ("detector", spec.detector.word().to_owned()),
@@ -16,8 +16,8 @@ impl PhiAccrual {
             ("clock", if spec.monotonic_clock { "monotonic" } else { "wall clock" }.to_owned()),
         ];
         let suspects: Vec<String> = state.suspects().map(|who| who.to_string()).collect();
-        let nobody = suspects.is_empty();
-        rows.push(("suspects", if nobody { "none".to_owned() } else { suspects.join(" ") }));
+        let no_suspects = suspects.is_empty();
+        rows.push(("suspects", if no_suspects { "none".to_owned() } else { suspects.join(" ") }));
         let peers = (1..).zip(&state.peers).filter_map(|(node, peer)| Some((node, peer.as_ref()?)));
         for (node, peer) in peers.take(PEERS_LISTED) {
             let ms = |us: f64| libm::round(us / 1e3) as u64;

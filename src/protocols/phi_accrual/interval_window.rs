@@ -1,7 +1,7 @@
 //! A sliding window of heartbeat inter-arrival times, in microseconds, with running sums.
 
 use crate::sim::Span;
-use crate::sim::collections::Chunks;
+use crate::sim::collections::ChunkedList;
 
 /// Intervals are capped at this value, so that the sums cannot overflow.
 pub const INTERVAL_MAX: Span = Span::secs(3_600);
@@ -9,7 +9,7 @@ pub const INTERVAL_MAX: Span = Span::secs(3_600);
 /// The most recent heartbeat intervals of one peer. Clones share unchanged data.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Window {
-    intervals: Chunks<u64>,
+    intervals: ChunkedList<u64>,
     sum: u64,
     squares: u128,
 }

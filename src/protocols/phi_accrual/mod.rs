@@ -212,7 +212,7 @@ impl PhiSpec {
     }
 
     /// Returns the initial estimate of the heartbeat interval: the midpoint of the range.
-    fn expected(&self) -> Span {
+    fn expected_interval(&self) -> Span {
         let (low, high) = (*self.heartbeat.0.start(), *self.heartbeat.0.end());
         Span(low.0 + (high - low).0 / 2)
     }
@@ -249,14 +249,14 @@ pub enum Timer {
 /// A timestamp taken from both the wall clock and the monotonic clock, so that it stays usable if
 /// the `monotonic_clock` setting is toggled during a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-struct Reading {
+struct ClockReading {
     wall: Instant,
     monotonic: Instant,
 }
 
-impl Reading {
-    fn now(out: &Outbox<PhiAccrual>) -> Reading {
-        Reading { wall: out.now(), monotonic: out.monotonic() }
+impl ClockReading {
+    fn now(out: &Outbox<PhiAccrual>) -> ClockReading {
+        ClockReading { wall: out.now(), monotonic: out.monotonic() }
     }
 
     /// Returns the time elapsed since this reading, or zero if the clock was set back before it.
@@ -269,7 +269,7 @@ impl Reading {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Peer {
     window: Window,
-    heard: Reading,
+    last_heartbeat_at: ClockReading,
     /// The last heartbeat received, if any.
     last: Option<Heartbeat>,
     /// φ at the last evaluation.
@@ -312,7 +312,7 @@ impl PhiAccrual {
     }
 
     /// Sends a heartbeat to every monitor.
-    fn beat(&self, state: &mut State, out: &mut Outbox<PhiAccrual>) {
+    fn send_heartbeat(&self, state: &mut State, out: &mut Outbox<PhiAccrual>) {
         state.last.number += 1;
         for node in (1..=self.nodes).filter(|node| *node != state.me) {
             if self.spec.watches(Address::Node(node)) {
@@ -327,7 +327,7 @@ impl PhiAccrual {
     fn poll_peers(&self, state: &mut State, out: &mut Outbox<PhiAccrual>) {
         out.arm(Timer::Look, self.spec.look..=self.spec.look);
         for node in 1..=self.nodes {
-            self.look(state, node, out);
+            self.evaluate_peer(state, node, out);
         }
     }
 
@@ -340,17 +340,18 @@ impl PhiAccrual {
         out: &mut Outbox<PhiAccrual>,
     ) {
         let Some(Some(peer)) = state.peers.get_mut(usize::from(from) - 1) else { return };
-        let known = peer.last.filter(|last| last.life == beat.life);
-        if known.is_some_and(|last| beat.number <= last.number) {
+        let previous = peer.last.filter(|last| last.life == beat.life);
+        if previous.is_some_and(|last| beat.number <= last.number) {
             return; // A duplicate or reordered heartbeat.
         }
         // Record an interval only between two heartbeats of the same incarnation. The gap before a
         // peer's first heartbeat after a boot includes its downtime and would skew the statistics.
-        if known.is_some() {
-            let interval = peer.heard.elapsed(out, self.spec.monotonic_clock);
+        if previous.is_some() {
+            let interval = peer.last_heartbeat_at.elapsed(out, self.spec.monotonic_clock);
             peer.window.push(interval, self.spec.window);
         }
-        (peer.last, peer.heard, peer.level) = (Some(beat), Reading::now(out), Level::default());
+        (peer.last, peer.last_heartbeat_at, peer.level) =
+            (Some(beat), ClockReading::now(out), Level::default());
         if std::mem::take(&mut peer.suspected) {
             out.note(ProtocolEvent::Trusts(Address::Node(from)));
         }
@@ -359,10 +360,10 @@ impl PhiAccrual {
     }
 
     /// Recomputes φ for a peer and emits an event if its suspected status changes.
-    fn look(&self, state: &mut State, node: u16, out: &mut Outbox<PhiAccrual>) {
+    fn evaluate_peer(&self, state: &mut State, node: u16, out: &mut Outbox<PhiAccrual>) {
         let Some(Some(peer)) = state.peers.get_mut(usize::from(node) - 1) else { return };
         let judge = self.spec.judge();
-        let silence = peer.heard.elapsed(out, self.spec.monotonic_clock);
+        let silence = peer.last_heartbeat_at.elapsed(out, self.spec.monotonic_clock);
         peer.level = judge.level(silence, &peer.window);
         let suspected = judge.suspects(silence, &peer.window);
         let was = std::mem::replace(&mut peer.suspected, suspected);
@@ -380,10 +381,10 @@ impl PhiAccrual {
     /// Handles the timer that fires when a silent peer is due to be suspected. If the peer's φ is
     /// still below the threshold (for example, because the clock was set back), rearms the timer
     /// for the remaining time.
-    fn silent(&self, state: &mut State, node: u16, out: &mut Outbox<PhiAccrual>) {
-        self.look(state, node, out);
+    fn on_silence_timeout(&self, state: &mut State, node: u16, out: &mut Outbox<PhiAccrual>) {
+        self.evaluate_peer(state, node, out);
         let Some(peer) = state.peer(node).filter(|peer| !peer.suspected) else { return };
-        let silence = peer.heard.elapsed(out, self.spec.monotonic_clock);
+        let silence = peer.last_heartbeat_at.elapsed(out, self.spec.monotonic_clock);
         let rest = (self.spec.judge().patience(&peer.window) - silence).max(Span(1));
         out.arm(Timer::Silence(node), rest..=rest);
     }
@@ -408,19 +409,19 @@ impl Protocol for PhiAccrual {
             out.arm(Timer::Look, self.spec.look..=self.spec.look);
         }
         let peer = Peer {
-            window: Window::expecting(self.spec.expected()),
-            heard: Reading::now(out),
+            window: Window::expecting(self.spec.expected_interval()),
+            last_heartbeat_at: ClockReading::now(out),
             last: None,
             level: Level::default(),
             suspected: false,
         };
         let timeout = self.spec.judge().patience(&peer.window).max(Span(1));
         let watch = |node: u16| {
-            let its = watches && node != number;
-            if its {
+            let is_monitored = watches && node != number;
+            if is_monitored {
                 out.arm(Timer::Silence(node), timeout..=timeout);
             }
-            its.then(|| peer.clone())
+            is_monitored.then(|| peer.clone())
         };
         let peers = (1..=self.nodes).map(watch).collect();
         let last = Heartbeat { number: 0, life: out.now().0 };
@@ -432,9 +433,9 @@ impl Protocol for PhiAccrual {
             Event::Deliver { from: Address::Node(from), msg } if from > 0 => {
                 self.on_heartbeat(state, from, msg, out);
             }
-            Event::Timeout(Timer::Beat) => self.beat(state, out),
+            Event::Timeout(Timer::Beat) => self.send_heartbeat(state, out),
             Event::Timeout(Timer::Look) => self.poll_peers(state, out),
-            Event::Timeout(Timer::Silence(node)) => self.silent(state, node, out),
+            Event::Timeout(Timer::Silence(node)) => self.on_silence_timeout(state, node, out),
             Event::Request { call, op } => {
                 let outcome = PhiAccrual::serve(state, op);
                 out.answer(call, outcome);
@@ -452,7 +453,7 @@ impl Protocol for PhiAccrual {
     }
 
     fn report(&self, state: &State, _: usize) -> Report {
-        self.in_full(state)
+        self.full_report(state)
     }
 
     fn describe(msg: &Heartbeat) -> MessageSummary {

@@ -32,7 +32,7 @@ impl Level {
 
     /// Converts a floating-point φ to a `Level`, rounding down to thousandths. NaN maps to the
     /// maximum level.
-    fn of(level: f64) -> Level {
+    fn from_phi(level: f64) -> Level {
         if level.is_nan() || level >= f64::from(Level::HIGHEST.0) / 1e3 {
             return Level::HIGHEST;
         }
@@ -113,15 +113,15 @@ pub struct Judge {
 const SILENCE_MAX: Span = Span::secs(24 * 3_600);
 
 /// Maximum number of secant iterations for the initial timeout estimate.
-const SECANTS: usize = 8;
+const SECANT_ITERATIONS_MAX: usize = 8;
 
 impl Judge {
     /// Returns the unrounded φ after `silence` without a heartbeat.
     pub fn exact(&self, silence: Span, window: &Window) -> f64 {
         let silence_us = silence.0 as f64;
         match self.detector {
-            Detector::Normal => normal(self.score(silence_us, window)),
-            Detector::Akka => logistic(self.score(silence_us, window)),
+            Detector::Normal => normal(self.z_score(silence_us, window)),
+            Detector::Akka => logistic(self.z_score(silence_us, window)),
             Detector::Cassandra if window.is_empty() => 0.0,
             Detector::Cassandra => silence_us / window.mean_us().max(1.0) / std::f64::consts::LN_10,
             // A fixed timeout has no real φ. Report a level that grows linearly and reaches the
@@ -134,7 +134,7 @@ impl Judge {
 
     /// Returns φ after `silence` without a heartbeat.
     pub fn level(&self, silence: Span, window: &Window) -> Level {
-        Level::of(self.exact(silence, window))
+        Level::from_phi(self.exact(silence, window))
     }
 
     /// Returns whether a peer is suspected after `silence` without a heartbeat.
@@ -151,7 +151,7 @@ impl Judge {
         // Search for the shortest silence that causes suspicion: start from an estimate, widen the
         // bounds until they enclose the answer, then bisect. A poor estimate only makes the search
         // slower.
-        let guess = self.guess(window).min(SILENCE_MAX.0);
+        let guess = self.estimate_timeout(window).min(SILENCE_MAX.0);
         let (mut low, mut high, mut reach) = (guess, guess, 1);
         while low > 0 && self.suspects(Span(low - 1), window) {
             (low, high, reach) = (low.saturating_sub(reach), low - 1, reach * 4);
@@ -172,14 +172,14 @@ impl Judge {
 
     /// Estimates when φ reaches the threshold, in microseconds. Uses the secant method on √φ, which
     /// is almost linear in the silence.
-    fn guess(&self, window: &Window) -> u64 {
+    fn estimate_timeout(&self, window: &Window) -> u64 {
         let root = libm::sqrt(f64::from(self.threshold.0) / 1e3);
         let off = |silence: f64| libm::sqrt(self.exact(Span(silence as u64), window)) - root;
         let expected = window.mean_us() + self.pause.0 as f64;
         let deviation = window.deviation_us().max(self.deviation_min.0 as f64);
         let mut before = expected + deviation * root;
         let (mut was_off, mut guess) = (off(before), before + deviation * root + 1.0);
-        for _ in 0..SECANTS {
+        for _ in 0..SECANT_ITERATIONS_MAX {
             let is_off = off(guess);
             let step = is_off * (guess - before) / (is_off - was_off);
             if !step.is_finite() {
@@ -195,7 +195,7 @@ impl Judge {
 
     /// Returns the z-score of a silence: how many standard deviations it exceeds the expected
     /// interval by.
-    fn score(&self, silence_us: f64, window: &Window) -> f64 {
+    fn z_score(&self, silence_us: f64, window: &Window) -> f64 {
         let beyond = silence_us - (window.mean_us() + self.pause.0 as f64);
         let deviation = window.deviation_us().max(self.deviation_min.0 as f64);
         match (deviation > 0.0, beyond > 0.0) {

@@ -25,7 +25,7 @@ impl Watcher {
         out.drain().collect()
     }
 
-    fn hear(&mut self, number: u64) -> Vec<Effect<PhiAccrual>> {
+    fn receive_heartbeat(&mut self, number: u64) -> Vec<Effect<PhiAccrual>> {
         let msg = Heartbeat { number, life: 0 };
         self.step(Event::Deliver { from: Address::Node(2), msg })
     }
@@ -34,7 +34,7 @@ impl Watcher {
     fn settle(&mut self, seconds: u64) {
         for number in 1..=seconds {
             self.at += Span::secs(1);
-            self.hear(number);
+            self.receive_heartbeat(number);
         }
     }
 }
@@ -65,7 +65,7 @@ fn peer_is_suspected_exactly_at_the_computed_timeout() {
     let mut watcher = Watcher::new(PhiSpec { window: 50, ..PhiSpec::default() });
     watcher.settle(60);
     watcher.at += Span::secs(1);
-    let timeout = suspicion_delay(&watcher.hear(61)).expect("it waits for the next");
+    let timeout = suspicion_delay(&watcher.receive_heartbeat(61)).expect("it waits for the next");
     assert_eq!(timeout.0 / 1_000, 4_522);
     watcher.at += Span(timeout.0 - 1);
     let early = watcher.step(Event::Timeout(Timer::Silence(2)));
@@ -73,7 +73,7 @@ fn peer_is_suspected_exactly_at_the_computed_timeout() {
     watcher.at += Span(1);
     let suspects = watcher.step(Event::Timeout(Timer::Silence(2)));
     assert_eq!(notes(&suspects), [&ProtocolEvent::Suspects(Address::Node(2))]);
-    let trusts = watcher.hear(62);
+    let trusts = watcher.receive_heartbeat(62);
     assert_eq!(notes(&trusts), [&ProtocolEvent::Trusts(Address::Node(2))]);
 }
 
@@ -83,7 +83,7 @@ fn duplicate_and_reordered_heartbeats_are_ignored() {
     watcher.settle(5);
     let before = watcher.state.clone();
     watcher.at += Span::millis(500);
-    assert!(watcher.hear(5).is_empty() && watcher.hear(3).is_empty());
+    assert!(watcher.receive_heartbeat(5).is_empty() && watcher.receive_heartbeat(3).is_empty());
     assert_eq!(watcher.state, before);
 }
 

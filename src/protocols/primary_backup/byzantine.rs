@@ -6,7 +6,7 @@ use crate::protocols::common::kv_store::Store;
 use crate::sim::{ByzantineSigner, Flip, LieKind};
 
 /// The bit that a Byzantine replica flips in its key-value data to produce a forged copy.
-const FALSE_BIT: u64 = 7;
+const FORGED_BIT: u64 = 7;
 
 /// Returns the message that a Byzantine replica sends instead of `msg`, or `None` if its `LieKind`
 /// does not affect this message.
@@ -29,7 +29,7 @@ pub(super) fn forge(msg: &Message, signer: &ByzantineSigner) -> Option<Message> 
 
 fn falsified(store: &Store) -> Store {
     let mut other = store.clone();
-    other.flip(FALSE_BIT);
+    other.flip(FORGED_BIT);
     other
 }
 

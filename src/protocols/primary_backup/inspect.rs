@@ -5,8 +5,8 @@ use super::{PrimaryBackup, State};
 use crate::sim::{Address, NodeStatus, Report, Role};
 
 impl PrimaryBackup {
-    pub(super) fn in_brief(&self, s: &State) -> NodeStatus {
-        if self.locks(s.me) {
+    pub(super) fn status_summary(&self, s: &State) -> NodeStatus {
+        if self.is_lock_server(s.me) {
             let (role, epoch, leader) = (Role::Member, s.granted, s.holder);
             return NodeStatus { role, epoch, leader, ..NodeStatus::default() };
         }
@@ -21,10 +21,10 @@ impl PrimaryBackup {
         NodeStatus { role, epoch, leader: s.primary, length, decided }
     }
 
-    pub(super) fn in_full(&self, s: &State) -> Report {
-        let status = self.in_brief(s);
-        let name = |who: Option<Address>| who.map_or("none".to_owned(), |who| who.to_string());
-        if self.locks(s.me) {
+    pub(super) fn full_report(&self, s: &State) -> Report {
+        let status = self.status_summary(s);
+        let name = |node: Option<Address>| node.map_or("none".to_owned(), |node| node.to_string());
+        if self.is_lock_server(s.me) {
             let waits = match (s.waits, s.holder) {
                 (true, _) => "any lease granted before its restart to expire".to_owned(),
                 (false, Some(holder)) => format!("{holder} to renew its lease"),
@@ -43,12 +43,12 @@ impl PrimaryBackup {
             ("state", format!("version {}, epoch {}", s.version.number, s.version.epoch)),
         ];
         if let Some(lead) = &s.lead {
-            rows.extend(self.lead_rows(lead));
+            rows.extend(self.primary_rows(lead));
         }
         Report { glance: status, rows, store: s.store.values().collect(), ..Report::default() }
     }
 
-    fn lead_rows(&self, lead: &Lead) -> Vec<(&'static str, String)> {
+    fn primary_rows(&self, lead: &Lead) -> Vec<(&'static str, String)> {
         let does = match &lead.copies {
             Some(copies) => format!("catching up: {} of {}", copies.len() + 1, self.majority()),
             None if lead.serves => "serving".to_owned(),

@@ -7,13 +7,13 @@ use crate::sim::{Address, Instant};
 impl Step<'_> {
     /// Boots the lock server. After a restart, an earlier lease may still be valid, so it waits for
     /// a full lease period.
-    pub(super) fn lock_boots(&mut self) {
+    pub(super) fn boot_lock_server(&mut self) {
         if self.s.waits {
-            self.await_end();
+            self.arm_expiry_timer();
         }
     }
 
-    fn await_end(&mut self) {
+    fn arm_expiry_timer(&mut self) {
         let whole = self.p.spec.lease + self.p.spec.margin;
         self.out.arm(Timer::LeaseOver, whole..=whole);
     }
@@ -32,7 +32,7 @@ impl Step<'_> {
         self.s.holder = Some(from);
         self.out.save(Delta::Grant(self.s.granted));
         self.out.send(from, Message::Granted { epoch: self.s.granted, at });
-        self.await_end();
+        self.arm_expiry_timer();
     }
 
     /// Renews the holder's lease. After expiry, the holder must acquire a new lease with a new
@@ -42,7 +42,7 @@ impl Step<'_> {
             return self.deny(from);
         }
         self.out.send(from, Message::Granted { epoch, at });
-        self.await_end();
+        self.arm_expiry_timer();
     }
 
     fn deny(&mut self, to: Address) {
@@ -51,7 +51,7 @@ impl Step<'_> {
     }
 
     /// Frees a lease that expired without renewal.
-    pub(super) fn lease_over(&mut self) {
+    pub(super) fn release_expired_lease(&mut self) {
         (self.s.holder, self.s.waits) = (None, false);
     }
 }

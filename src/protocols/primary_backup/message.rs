@@ -104,8 +104,8 @@ impl Message {
             Message::Copy { epoch, version, .. } => {
                 MessageSummary::new(&COPY, [*epoch, version.epoch, version.number, 0])
             }
-            Message::Update { version, .. } => of(&UPDATE, *version),
-            Message::Ack { version } => of(&ACK, *version),
+            Message::Update { version, .. } => version_summary(&UPDATE, *version),
+            Message::Ack { version } => version_summary(&ACK, *version),
             Message::Confirm { epoch, round } => {
                 MessageSummary::new(&CONFIRM, [*epoch, *round, 0, 0])
             }
@@ -117,7 +117,7 @@ impl Message {
     }
 }
 
-const fn of(kind: &'static MessageKind, version: Version) -> MessageSummary {
+const fn version_summary(kind: &'static MessageKind, version: Version) -> MessageSummary {
     MessageSummary::new(kind, [version.epoch, version.number, 0, 0])
 }
 

@@ -74,7 +74,7 @@ pub use primary::{Lead, Pending, WaitingRead};
 use serde::{Deserialize, Serialize};
 
 use super::common::kv_store::Store;
-use super::two_phase_commit::one_of;
+use super::two_phase_commit::require_cluster_node;
 use super::{Entry, ProtocolSpec, Wrong};
 use crate::sim::{
     Address, ByzantineSigner, CallId, Event, Flip, MessageSummary, NodeStatus, Op, Outbox, Outcome,
@@ -129,7 +129,7 @@ pub struct PrimaryBackupSpec {
 
 /// The optional primary-backup settings, as pairs of the default in scenario file syntax and a
 /// description. They are not serialized while they have their defaults.
-pub(super) const FURTHER: &[(&str, &str)] = &[
+pub(super) const OPTIONAL_SETTINGS: &[(&str, &str)] = &[
     ("copy_first: true", "replicate each write before acknowledging it (synchronous replication)"),
     ("semi_sync: false", "with asynchronous replication, still wait for one backup"),
 ];
@@ -216,7 +216,7 @@ impl PrimaryBackupSpec {
     /// # Errors
     /// Fails if a setting is out of range, or `renew` is not less than `lease`.
     pub fn check(&self, nodes: u16) -> Result<(), Wrong> {
-        one_of("lock", self.lock, nodes)?;
+        require_cluster_node("lock", self.lock, nodes)?;
         super::timer("lease", self.lease)?;
         super::timer("renew", self.renew)?;
         super::timers("poll", &self.poll)?;
@@ -322,11 +322,11 @@ impl PrimaryBackup {
         PrimaryBackup { nodes, spec }
     }
 
-    fn locks(&self, node: u16) -> bool {
+    fn is_lock_server(&self, node: u16) -> bool {
         self.spec.lock == Address::Node(node)
     }
 
-    fn copies(&self) -> impl Iterator<Item = u16> + use<> {
+    fn replicas(&self) -> impl Iterator<Item = u16> + use<> {
         let lock = self.spec.lock;
         (1..=self.nodes).filter(move |node| lock != Address::Node(*node))
     }
@@ -340,8 +340,8 @@ impl PrimaryBackup {
 impl Step<'_> {
     fn deliver(&mut self, from: Address, msg: Message) {
         let Some(node) = from.node().filter(|node| *node <= self.p.nodes) else { return };
-        let from_lock = self.p.locks(node);
-        if self.p.locks(self.s.me) {
+        let from_lock = self.p.is_lock_server(node);
+        if self.p.is_lock_server(self.s.me) {
             match msg {
                 Message::Acquire { at } => self.on_acquire(from, at),
                 Message::Renew { epoch, at } => self.on_renew(from, epoch, at),
@@ -350,33 +350,33 @@ impl Step<'_> {
             return;
         }
         match msg {
-            Message::Granted { epoch, at } if from_lock => self.granted(epoch, at),
-            Message::Denied { epoch, holder } if from_lock => self.denied(epoch, holder),
+            Message::Granted { epoch, at } if from_lock => self.on_granted(epoch, at),
+            Message::Denied { epoch, holder } if from_lock => self.on_denied(epoch, holder),
             Message::Fence { epoch } => self.on_fence(from, epoch),
             Message::Copy { epoch, version, store } => self.on_copy(node, epoch, version, store),
             Message::Update { version, store } => self.on_update(from, version, store),
-            Message::Ack { version } => self.acknowledged(node, version),
+            Message::Ack { version } => self.on_ack(node, version),
             Message::Confirm { epoch, round } => self.on_confirm(from, epoch, round),
-            Message::Confirmed { epoch, round } => self.confirmed(node, epoch, round),
-            Message::Closed { epoch } => self.closed(epoch),
+            Message::Confirmed { epoch, round } => self.on_confirmed(node, epoch, round),
+            Message::Closed { epoch } => self.on_epoch_rejected(epoch),
             _ => {}
         }
     }
 
     fn request(&mut self, call: CallId, op: Op) {
-        if self.p.locks(self.s.me) {
+        if self.p.is_lock_server(self.s.me) {
             self.out.answer(call, Outcome::Redirect(self.s.holder));
         } else if self.s.lead.is_some() {
             self.serve(call, op);
         } else {
-            let other = self.s.primary.filter(|who| *who != Address::Node(self.s.me));
+            let other = self.s.primary.filter(|node| *node != Address::Node(self.s.me));
             self.out.answer(call, Outcome::Redirect(other));
         }
     }
 
     fn send_to_others(&mut self, msg: &Message) {
         let me = self.s.me;
-        for node in self.p.copies().filter(|node| *node != me) {
+        for node in self.p.replicas().filter(|node| *node != me) {
             self.out.send(Address::Node(node), msg.clone());
         }
     }
@@ -391,22 +391,22 @@ impl Protocol for PrimaryBackup {
 
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<Self>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
-        let known = disk.is_some();
+        let is_restart = disk.is_some();
         let Stable { granted, fence, version, store } = disk.cloned().unwrap_or_default();
         let mut state = State {
             me,
             granted,
             holder: None,
-            waits: known && self.locks(me),
+            waits: is_restart && self.is_lock_server(me),
             fence,
             version,
             store,
             primary: None,
             lead: None,
         };
-        if self.locks(me) {
+        if self.is_lock_server(me) {
             out.note(ProtocolEvent::Role { role: Role::Member, epoch: granted });
-            Step { p: self, s: &mut state, out }.lock_boots();
+            Step { p: self, s: &mut state, out }.boot_lock_server();
         } else {
             out.note(ProtocolEvent::Role { role: Role::Backup, epoch: fence });
             out.arm(Timer::Ask, self.spec.poll.0.clone());
@@ -418,12 +418,12 @@ impl Protocol for PrimaryBackup {
         let mut step = Step { p: self, s: state, out };
         match event {
             Event::Deliver { from, msg } => step.deliver(from, msg),
-            Event::Timeout(Timer::Ask) => step.ask(),
-            Event::Timeout(Timer::LeaseEnds) => step.lease_ends(),
-            Event::Timeout(Timer::LeaseOver) => step.lease_over(),
+            Event::Timeout(Timer::Ask) => step.request_lease(),
+            Event::Timeout(Timer::LeaseEnds) => step.on_lease_timer(),
+            Event::Timeout(Timer::LeaseOver) => step.release_expired_lease(),
             Event::Timeout(Timer::Resend) => step.resend(),
             Event::Request { call, op } => step.request(call, op),
-            Event::Saved(write_id) => step.saved(write_id),
+            Event::Saved(write_id) => step.on_saved(write_id),
         }
     }
 
@@ -438,11 +438,11 @@ impl Protocol for PrimaryBackup {
     }
 
     fn glance(&self, state: &State) -> NodeStatus {
-        self.in_brief(state)
+        self.status_summary(state)
     }
 
     fn report(&self, state: &State, _: usize) -> Report {
-        self.in_full(state)
+        self.full_report(state)
     }
 
     fn describe(msg: &Message) -> MessageSummary {

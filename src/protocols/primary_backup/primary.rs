@@ -64,7 +64,7 @@ pub struct Lead {
 
 impl Step<'_> {
     /// Handles a lease grant or renewal. The lease runs from the time of the request.
-    pub(super) fn granted(&mut self, epoch: u64, at: Instant) {
+    pub(super) fn on_granted(&mut self, epoch: u64, at: Instant) {
         let until = at + self.p.spec.lease;
         if let Some(lead) = self.s.lead.as_mut().filter(|lead| lead.epoch == epoch) {
             lead.until = lead.until.max(until);
@@ -101,7 +101,7 @@ impl Step<'_> {
             self.try_finish_catch_up();
         } else {
             // Without catch-up, serve the local state even if it is stale.
-            self.begin(self.s.store.clone(), true);
+            self.begin_epoch(self.s.store.clone(), true);
         }
     }
 
@@ -113,7 +113,7 @@ impl Step<'_> {
 
     /// Handles the expiry of the lease timer by stepping down. With `check_lease`, rearms the timer
     /// instead if the local clock shows that the lease is still valid.
-    pub(super) fn lease_ends(&mut self) {
+    pub(super) fn on_lease_timer(&mut self) {
         let Some(lead) = &self.s.lead else { return };
         if self.p.spec.check_lease && self.out.now() < lead.until {
             return self.arm_lease_timer();
@@ -153,17 +153,17 @@ impl Step<'_> {
         let theirs = copies.iter().max_by_key(|(_, (version, _))| *version);
         let newest = theirs.filter(|(_, (version, _))| *version > self.s.version);
         let Some((node, (_, store))) = newest else {
-            return self.begin(self.s.store.clone(), false);
+            return self.begin_epoch(self.s.store.clone(), false);
         };
         let (from, store) = (Address::Node(*node), store.clone());
         self.out.note(ProtocolEvent::Contained { by: "catch-up", from });
-        self.begin(store, false);
+        self.begin_epoch(store, false);
     }
 
     /// Makes `store` the data with which this primary begins its epoch, and replicates it. If
     /// `serves` is set, the primary accepts requests at once instead of waiting for that data to
     /// commit.
-    fn begin(&mut self, store: Store, serves: bool) {
+    fn begin_epoch(&mut self, store: Store, serves: bool) {
         let Some(lead) = &mut self.s.lead else { return };
         (lead.copies, lead.serves) = (None, serves);
         if serves {
@@ -183,7 +183,7 @@ impl Step<'_> {
         let number = lead.last;
         let version = Version { epoch: lead.epoch, number };
         lead.pending.push_back(Pending { number, call, store: store.clone() });
-        let write_id = self.take(version, store.clone());
+        let write_id = self.install_snapshot(version, store.clone());
         if let Some(lead) = &mut self.s.lead {
             lead.saves.push_back((write_id, number));
         }
@@ -210,13 +210,13 @@ impl Step<'_> {
 
     fn write(&mut self, call: CallId, op: Op) {
         let Some(lead) = &self.s.lead else { return };
-        let once = self.p.spec.idempotency;
+        let deduplicate = self.p.spec.idempotency;
         let same = |pending: &Pending| pending.call.is_some_and(|one| one.key() == call.key());
-        if lead.pending.len() >= PENDING_MAX || (once && lead.pending.iter().any(same)) {
+        if lead.pending.len() >= PENDING_MAX || (deduplicate && lead.pending.iter().any(same)) {
             return; // A retry; the first attempt is still in progress.
         }
         let mut store = self.s.store.clone();
-        match store.apply(&Command { call, op, once }) {
+        match store.apply(&Command { call, op, once: deduplicate }) {
             Applied::Fresh(_) => self.replicate(Some(call), store),
             Applied::Duplicate(outcome) => {
                 self.out.note(ProtocolEvent::Contained { by: "request id", from: call.client });
@@ -242,7 +242,7 @@ impl Step<'_> {
         self.answer_reads();
     }
 
-    pub(super) fn confirmed(&mut self, node: u16, epoch: u64, round: u64) {
+    pub(super) fn on_confirmed(&mut self, node: u16, epoch: u64, round: u64) {
         let Some(lead) = self.s.lead.as_mut().filter(|lead| lead.epoch == epoch) else { return };
         let newest = lead.confirmed.entry(node).or_insert(0);
         *newest = round.max(*newest).min(lead.round);
@@ -258,18 +258,18 @@ impl Step<'_> {
         }
     }
 
-    pub(super) fn acknowledged(&mut self, node: u16, version: Version) {
+    pub(super) fn on_ack(&mut self, node: u16, version: Version) {
         let Some(lead) = self.s.lead.as_mut().filter(|lead| lead.epoch == version.epoch) else {
             return;
         };
         let acked = lead.acked.entry(node).or_insert(0);
         *acked = version.number.max(*acked);
-        self.advance();
+        self.advance_commit();
     }
 
     /// Handles the completion of a local disk write, which counts as the primary's own ack of the
     /// data written.
-    pub(super) fn saved(&mut self, write_id: WriteId) {
+    pub(super) fn on_saved(&mut self, write_id: WriteId) {
         let me = self.s.me;
         let Some(lead) = &mut self.s.lead else { return };
         let mut own = None;
@@ -278,13 +278,13 @@ impl Step<'_> {
         }
         if let Some(number) = own {
             lead.acked.insert(me, number);
-            self.advance();
+            self.advance_commit();
         }
     }
 
     /// Commits the pending snapshots of the data that have enough acks, and responds to the clients
     /// whose writes produced them.
-    fn advance(&mut self) {
+    fn advance_commit(&mut self) {
         let (me, spec, majority) = (self.s.me, &self.p.spec, self.p.majority());
         let Some(lead) = &mut self.s.lead else { return };
         let safe = if spec.copy_first {
@@ -310,7 +310,7 @@ impl Step<'_> {
         let me = self.s.me;
         let Some(lead) = &self.s.lead else { return };
         let (epoch, round) = (lead.epoch, lead.round);
-        let others = self.p.copies().filter(|node| *node != me);
+        let others = self.p.replicas().filter(|node| *node != me);
         if let Some(copies) = &lead.copies {
             let silent: Vec<u16> = others.filter(|node| !copies.contains_key(node)).collect();
             for node in silent {
@@ -335,11 +335,11 @@ impl Step<'_> {
 
 /// Returns the `needed`-th highest of `numbers`, or 0 if there are too few. If `needed` is 0,
 /// returns `default`.
-fn nth_highest(numbers: impl Iterator<Item = u64>, needed: usize, none: u64) -> u64 {
+fn nth_highest(numbers: impl Iterator<Item = u64>, needed: usize, default: u64) -> u64 {
     let mut numbers: smallvec::SmallVec<[u64; 16]> = numbers.collect();
     numbers.sort_unstable_by(|a, b| b.cmp(a));
     match needed.checked_sub(1) {
-        None => none,
-        Some(place) => numbers.get(place).copied().unwrap_or(0),
+        None => default,
+        Some(index) => numbers.get(index).copied().unwrap_or(0),
     }
 }

@@ -7,7 +7,7 @@ use crate::sim::{Address, ProtocolEvent};
 
 impl Step<'_> {
     /// Sends a request to acquire or renew the lease.
-    pub(super) fn ask(&mut self) {
+    pub(super) fn request_lease(&mut self) {
         let (lock, at) = (self.p.spec.lock, self.out.now());
         if let Some(lead) = &self.s.lead {
             self.out.send(lock, Message::Renew { epoch: lead.epoch, at });
@@ -21,7 +21,7 @@ impl Step<'_> {
     /// Handles the lock server's rejection of a lease request or renewal: records the lease holder,
     /// and steps down if this node's lease has ended. A delayed rejection from an earlier epoch
     /// does not end a newer lease.
-    pub(super) fn denied(&mut self, epoch: u64, holder: Option<Address>) {
+    pub(super) fn on_denied(&mut self, epoch: u64, holder: Option<Address>) {
         self.s.primary = holder;
         let mine = holder == Some(Address::Node(self.s.me));
         let is_over = |lead: u64| lead < epoch || (lead == epoch && !mine);
@@ -32,7 +32,7 @@ impl Step<'_> {
 
     /// Durably fences all epochs below `epoch` and sends the local state to the new primary.
     pub(super) fn on_fence(&mut self, from: Address, epoch: u64) {
-        if self.p.spec.fencing && self.refuses(from, epoch) {
+        if self.p.spec.fencing && self.reject_if_fenced(from, epoch) {
             return;
         }
         self.advance_fence(epoch);
@@ -43,7 +43,7 @@ impl Step<'_> {
 
     /// Rejects a primary's message if this replica has seen a higher epoch than `epoch`. Returns
     /// whether the message was rejected.
-    fn refuses(&mut self, from: Address, epoch: u64) -> bool {
+    fn reject_if_fenced(&mut self, from: Address, epoch: u64) -> bool {
         let closed = epoch < self.s.fence;
         if closed {
             self.out.note(ProtocolEvent::Contained { by: "fencing token", from });
@@ -66,7 +66,7 @@ impl Step<'_> {
     /// it, updates are ordered only within an epoch, so one from any other epoch is applied.
     pub(super) fn on_update(&mut self, from: Address, version: Version, store: Store) {
         let newer = if self.p.spec.fencing {
-            if self.refuses(from, version.epoch) {
+            if self.reject_if_fenced(from, version.epoch) {
                 return;
             }
             self.advance_fence(version.epoch);
@@ -76,7 +76,7 @@ impl Step<'_> {
         };
         self.s.primary = Some(from);
         if newer {
-            self.take(version, store);
+            self.install_snapshot(version, store);
         }
         // Ack the version that this replica now holds. It may be newer than the update, but within
         // one epoch a newer version includes all older ones.
@@ -85,7 +85,11 @@ impl Step<'_> {
         }
     }
 
-    pub(super) fn take(&mut self, version: Version, store: Store) -> crate::sim::WriteId {
+    pub(super) fn install_snapshot(
+        &mut self,
+        version: Version,
+        store: Store,
+    ) -> crate::sim::WriteId {
         self.out.note(ProtocolEvent::Stored { epoch: version.epoch });
         self.s.version = version;
         self.s.store = store;
@@ -95,14 +99,14 @@ impl Step<'_> {
     /// Answers a primary's check that it is still current: confirms unless this replica has seen a
     /// higher epoch. With fencing off, always confirms.
     pub(super) fn on_confirm(&mut self, from: Address, epoch: u64, round: u64) {
-        if self.p.spec.fencing && self.refuses(from, epoch) {
+        if self.p.spec.fencing && self.reject_if_fenced(from, epoch) {
             return;
         }
         self.out.send(from, Message::Confirmed { epoch, round });
     }
 
     /// Steps down if another replica reports a higher epoch.
-    pub(super) fn closed(&mut self, epoch: u64) {
+    pub(super) fn on_epoch_rejected(&mut self, epoch: u64) {
         if self.s.lead.as_ref().is_some_and(|lead| lead.epoch < epoch) {
             self.step_down();
         }

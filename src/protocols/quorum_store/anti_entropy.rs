@@ -50,7 +50,7 @@ impl Step<'_> {
     }
 
     /// Compares a peer's digest with the local store and replies with any differences.
-    pub(super) fn compare(
+    pub(super) fn on_digest(
         &mut self,
         from: u16,
         (first, last): (u64, u64),
@@ -72,12 +72,12 @@ impl Step<'_> {
     }
 
     /// Stores the entries received from a peer and sends the ones that it requested.
-    pub(super) fn differ(&mut self, from: u16, copies: Vec<(u64, Copy)>, wanted: &[u64]) {
-        let mut mended = false;
+    pub(super) fn on_differences(&mut self, from: u16, copies: Vec<(u64, Copy)>, wanted: &[u64]) {
+        let mut repaired = false;
         for (key, copy) in copies.into_iter().take(DIGEST_MAX) {
-            mended |= self.keep(key, copy);
+            repaired |= self.store_if_newer(key, copy);
         }
-        if mended {
+        if repaired {
             let from = Address::Node(from);
             self.out.note(ProtocolEvent::Contained { by: "reconciliation", from });
         }

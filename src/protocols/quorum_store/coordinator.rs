@@ -15,14 +15,14 @@ pub(super) struct Step<'a> {
     /// Faults that a mechanism (such as the sloppy quorum) masked while handling this event, as
     /// (mechanism name, node at fault). They are written to the trace only at the end, because an
     /// earlier trace event would change the random latency of the messages sent after it.
-    pub stopped: Vec<(&'static str, Address)>,
+    pub contained: Vec<(&'static str, Address)>,
 }
 
 impl Step<'_> {
     /// Writes a `Contained` trace event for each fault that was contained while handling this
     /// event.
     pub(super) fn emit_contained(self) {
-        for (by, from) in self.stopped {
+        for (by, from) in self.contained {
             self.out.note(ProtocolEvent::Contained { by, from });
         }
     }
@@ -39,10 +39,10 @@ impl Step<'_> {
         let known = if is_write { self.earlier_version(call) } else { None };
         let pending = Pending {
             op,
-            phase: Phase::Asks,
-            told: BTreeMap::from([(self.s.me, own)]),
-            made: known,
-            kept: BTreeSet::new(),
+            phase: Phase::Querying,
+            replies: BTreeMap::from([(self.s.me, own)]),
+            earlier_version: known,
+            acked: BTreeSet::new(),
         };
         self.s.pending.insert(call, pending);
         self.out.arm(Timer::Patience(call), self.store.spec.patience.0.clone());
@@ -50,7 +50,7 @@ impl Step<'_> {
             return self.put(call);
         }
         self.send_to_others(&Message::Ask { call, key: op.key() });
-        self.choose(call);
+        self.continue_if_read_quorum(call);
     }
 
     /// Returns the version assigned to an earlier attempt of this write, if this replica knows it.
@@ -78,10 +78,12 @@ impl Step<'_> {
                 let (copy, made) = (self.s.shelf.get(key), self.earlier_version(call));
                 self.out.send(sender, Message::Tell { call, key, copy, made });
             }
-            Message::Tell { call, key, copy, made } => self.on_tell(from, call, (key, copy), made),
+            Message::Tell { call, key, copy, made } => {
+                self.on_query_reply(from, call, (key, copy), made)
+            }
             Message::Put { call, key, copy, repairs } => {
-                let is_news = self.keep(key, copy);
-                if repairs && is_news {
+                let is_newer = self.store_if_newer(key, copy);
+                if repairs && is_newer {
                     let waits = self.store.spec.wait_for_repair;
                     let by = if waits { "write-back" } else { "read repair" };
                     self.out.note(ProtocolEvent::Contained { by, from: sender });
@@ -90,32 +92,32 @@ impl Step<'_> {
                 // or a newer one.
                 self.out.send(sender, Message::Kept { call, version: copy.version });
             }
-            Message::Kept { call, version } => self.kept(from, call, version),
+            Message::Kept { call, version } => self.on_put_ack(from, call, version),
             Message::Digest { from: first, to, versions } => {
-                self.compare(from, (first, to), &versions);
+                self.on_digest(from, (first, to), &versions);
             }
-            Message::Differences { copies, wanted } => self.differ(from, copies, &wanted),
+            Message::Differences { copies, wanted } => self.on_differences(from, copies, &wanted),
         }
     }
 
     /// Stores a versioned value in memory and on disk. Returns whether it was newer than the stored
     /// one.
-    pub(super) fn keep(&mut self, key: u64, copy: Copy) -> bool {
+    pub(super) fn store_if_newer(&mut self, key: u64, copy: Copy) -> bool {
         self.s.highest_stamp = self.s.highest_stamp.max(copy.version.stamp);
-        let is_news = self.s.shelf.is_news(key, &copy);
-        if is_news {
-            self.s.kept += 1;
+        let is_newer = self.s.shelf.is_news(key, &copy);
+        if is_newer {
+            self.s.writes_stored += 1;
             self.out.note(ProtocolEvent::Holds(copy.held(key)));
         }
-        if is_news || self.s.shelf.version_of(copy.call).is_none() {
+        if is_newer || self.s.shelf.version_of(copy.call).is_none() {
             self.s.shelf.keep(key, copy);
             self.out.save(Delta { key, copy });
         }
-        is_news
+        is_newer
     }
 
     /// Handles a replica's report of its value and version for a key (`Message::Tell`).
-    fn on_tell(
+    fn on_query_reply(
         &mut self,
         from: u16,
         call: CallId,
@@ -123,15 +125,16 @@ impl Step<'_> {
         made: Option<Version>,
     ) {
         let Some(pending) = self.s.pending.get_mut(&call) else { return };
-        if key != pending.op.key() || pending.told.contains_key(&from) {
+        if key != pending.op.key() || pending.replies.contains_key(&from) {
             return;
         }
-        pending.told.insert(from, copy);
-        pending.made = pending.made.max(made.filter(|_| self.store.spec.idempotency));
+        pending.replies.insert(from, copy);
+        pending.earlier_version =
+            pending.earlier_version.max(made.filter(|_| self.store.spec.idempotency));
         match pending.phase {
-            Phase::Asks => self.choose(call),
-            Phase::Puts(_) => {}
-            Phase::Repairs => {
+            Phase::Querying => self.continue_if_read_quorum(call),
+            Phase::Storing(_) => {}
+            Phase::Repairing => {
                 self.repair(call);
                 self.remove_if_all_responded(call);
             }
@@ -140,9 +143,9 @@ impl Step<'_> {
 
     /// Once R replicas have reported their version of the key, continues the request: a write is
     /// sent to the replicas, and a read is answered or first written back.
-    fn choose(&mut self, call: CallId) {
+    fn continue_if_read_quorum(&mut self, call: CallId) {
         let Some(pending) = self.s.pending.get(&call) else { return };
-        if pending.told.len() < self.store.read_quorum() {
+        if pending.replies.len() < self.store.read_quorum() {
             return;
         }
         match pending.op {
@@ -156,8 +159,8 @@ impl Step<'_> {
     fn put(&mut self, call: CallId) {
         let Some(pending) = self.s.pending.get(&call) else { return };
         let Op::Write { key, value } = pending.op else { return };
-        let (made, told) = (pending.made, self.newest(call));
-        let version = made.unwrap_or_else(|| self.next_version(key, told));
+        let (made, reported) = (pending.earlier_version, self.newest(call));
+        let version = made.unwrap_or_else(|| self.next_version(key, reported));
         let copy = Copy { version, value, call: call.key() };
         self.send_puts(call, key, copy);
     }
@@ -166,7 +169,7 @@ impl Step<'_> {
     /// that the replicas reported and than the locally stored one, which a concurrent write on this
     /// coordinator may have raised in the meantime. Two writes to a key from one node get different
     /// versions, even within one clock tick.
-    fn next_version(&mut self, key: u64, told: Option<Copy>) -> Version {
+    fn next_version(&mut self, key: u64, reported: Option<Copy>) -> Version {
         let held = self.s.shelf.get(key);
         let above = |stamp: u64| stamp.saturating_add(1);
         let own = match self.store.spec.stamps {
@@ -174,11 +177,11 @@ impl Step<'_> {
             Stamps::Counter => above(self.s.highest_stamp),
         };
         let mut version = Version { stamp: own, by: self.s.me };
-        if let Some(known) = told.max(held).filter(|_| self.store.spec.ask_first)
+        if let Some(known) = reported.max(held).filter(|_| self.store.spec.ask_first)
             && known.version.stamp >= own
         {
             version.stamp = above(known.version.stamp);
-            self.stopped.push(("version query", Address::Node(known.version.by)));
+            self.contained.push(("version query", Address::Node(known.version.by)));
         }
         let is_taken = held.is_some_and(|copy| copy.version == version);
         if is_taken { Version { stamp: above(version.stamp), ..version } } else { version }
@@ -188,16 +191,17 @@ impl Step<'_> {
     fn send_puts(&mut self, call: CallId, key: u64, copy: Copy) {
         let me = self.s.me;
         let Some(pending) = self.s.pending.get_mut(&call) else { return };
-        pending.phase = Phase::Puts(copy);
-        pending.kept.insert(me);
+        pending.phase = Phase::Storing(copy);
+        pending.acked.insert(me);
         let is_read = matches!(pending.op, Op::Read { .. });
         // When a read writes its result back, replicas that already reported this version or a
         // newer one count as having acked, and are sent no `Put`.
-        let has = |told: &Option<Copy>| told.is_some_and(|held| held.version >= copy.version);
-        let having = pending.told.iter().filter(|(_, told)| is_read && has(told));
-        pending.kept.extend(having.map(|(node, _)| *node));
-        let kept = pending.kept.clone();
-        self.keep(key, copy);
+        let has =
+            |reported: &Option<Copy>| reported.is_some_and(|held| held.version >= copy.version);
+        let having = pending.replies.iter().filter(|(_, reported)| is_read && has(reported));
+        pending.acked.extend(having.map(|(node, _)| *node));
+        let kept = pending.acked.clone();
+        self.store_if_newer(key, copy);
         let msg = Message::Put { call, key, copy, repairs: is_read };
         for node in self.others().filter(|node| !kept.contains(node)) {
             self.out.send(Address::Node(node), msg.clone());
@@ -206,19 +210,19 @@ impl Step<'_> {
     }
 
     /// Handles a replica's ack of a `Put`.
-    fn kept(&mut self, from: u16, call: CallId, version: Version) {
+    fn on_put_ack(&mut self, from: u16, call: CallId, version: Version) {
         let Some(pending) = self.s.pending.get_mut(&call) else { return };
-        if !matches!(pending.phase, Phase::Puts(copy) if copy.version == version) {
+        if !matches!(pending.phase, Phase::Storing(copy) if copy.version == version) {
             return;
         }
-        pending.kept.insert(from);
+        pending.acked.insert(from);
         self.respond_if_acked(call);
     }
 
     fn respond_if_acked(&mut self, call: CallId) {
         let Some(pending) = self.s.pending.get(&call) else { return };
-        let Phase::Puts(copy) = pending.phase else { return };
-        if pending.kept.len() < self.store.write_quorum() {
+        let Phase::Storing(copy) = pending.phase else { return };
+        if pending.acked.len() < self.store.write_quorum() {
             return;
         }
         let outcome = match pending.op {
@@ -237,7 +241,7 @@ impl Step<'_> {
     /// Returns the newest of the values that replicas have reported for the request `call`.
     fn newest(&self, call: CallId) -> Option<Copy> {
         let pending = self.s.pending.get(&call)?;
-        pending.told.values().flatten().copied().max()
+        pending.replies.values().flatten().copied().max()
     }
 
     /// Responds to a read with the newest value, then starts read repair.
@@ -245,7 +249,7 @@ impl Step<'_> {
         let newest = self.newest(call);
         self.out.answer(call, Outcome::Read(newest.map(|copy| copy.value)));
         let Some(pending) = self.s.pending.get_mut(&call) else { return };
-        pending.phase = Phase::Repairs;
+        pending.phase = Phase::Repairing;
         self.repair(call);
         self.remove_if_all_responded(call);
     }
@@ -261,15 +265,15 @@ impl Step<'_> {
         let Some(pending) = self.s.pending.get_mut(&call) else { return };
         let key = pending.op.key();
         let mut old = Vec::new();
-        for (node, told) in &mut pending.told {
-            if told.is_none_or(|copy| copy.version < newest.version) {
-                *told = Some(newest);
+        for (node, reported) in &mut pending.replies {
+            if reported.is_none_or(|copy| copy.version < newest.version) {
+                *reported = Some(newest);
                 old.push(*node);
             }
         }
         for node in old {
             if node == me {
-                if self.keep(key, newest) {
+                if self.store_if_newer(key, newest) {
                     let from = Address::Node(newest.version.by);
                     self.out.note(ProtocolEvent::Contained { by: "read repair", from });
                 }
@@ -282,7 +286,7 @@ impl Step<'_> {
 
     fn remove_if_all_responded(&mut self, call: CallId) {
         let all = usize::from(self.store.nodes);
-        if self.s.pending.get(&call).is_some_and(|pending| pending.told.len() == all) {
+        if self.s.pending.get(&call).is_some_and(|pending| pending.replies.len() == all) {
             self.s.pending.remove(&call);
             self.out.disarm(Timer::Patience(call));
         }
@@ -304,19 +308,19 @@ impl Step<'_> {
     pub(super) fn on_quorum_timeout(&mut self, call: CallId) {
         let Some(pending) = self.s.pending.get(&call) else { return };
         let (op, phase) = (pending.op, pending.phase);
-        if !self.store.spec.sloppy || phase == Phase::Repairs {
+        if !self.store.spec.sloppy || phase == Phase::Repairing {
             self.s.pending.remove(&call);
             return;
         }
         let answered = |node: &u16| match phase {
-            Phase::Asks => pending.told.contains_key(node),
-            _ => pending.kept.contains(node),
+            Phase::Querying => pending.replies.contains_key(node),
+            _ => pending.acked.contains(node),
         };
         let silent = self.others().find(|node| !answered(node));
-        self.stopped.extend(silent.map(|node| ("sloppy quorum", Address::Node(node))));
-        self.s.sloppy_answers += 1;
+        self.contained.extend(silent.map(|node| ("sloppy quorum", Address::Node(node))));
+        self.s.sloppy_responses += 1;
         match (op, phase) {
-            (Op::Write { .. }, Phase::Asks) => {
+            (Op::Write { .. }, Phase::Querying) => {
                 self.put(call);
                 if self.s.pending.contains_key(&call) {
                     self.finish(call, Outcome::Written);

@@ -230,11 +230,11 @@ pub struct Delta {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Phase {
     /// Waiting for a read quorum of replicas to report their value and version.
-    Asks,
+    Querying,
     /// Waiting for a write quorum of replicas to acknowledge this value.
-    Puts(Copy),
+    Storing(Copy),
     /// The read is complete; late responses with stale values still trigger read repair.
-    Repairs,
+    Repairing,
 }
 
 /// A request that this node is coordinating.
@@ -243,11 +243,11 @@ pub struct Pending {
     op: Op,
     phase: Phase,
     /// The value and version that each replica has reported for the key, or `None` if it has none.
-    told: BTreeMap<u16, Option<Copy>>,
+    replies: BTreeMap<u16, Option<Copy>>,
     /// The version assigned to an earlier attempt of this write.
-    made: Option<Version>,
+    earlier_version: Option<Version>,
     /// Replicas known to have stored the value that this request writes or writes back.
-    kept: BTreeSet<u16>,
+    acked: BTreeSet<u16>,
 }
 
 /// Volatile state of a replica.
@@ -256,11 +256,11 @@ pub struct State {
     me: u16,
     // The replica's stored values, and a count of the writes that it has stored.
     shelf: Shelf,
-    kept: u64,
+    writes_stored: u64,
     // State for coordinating client requests.
     highest_stamp: u64,
     pending: BTreeMap<CallId, Pending>,
-    sloppy_answers: u64,
+    sloppy_responses: u64,
     // Progress of anti-entropy: the position in the round robin of peers, and the first key of the
     // next range to compare.
     next_peer: u16,
@@ -310,18 +310,18 @@ impl Protocol for QuorumStore {
         let held = disk.cloned().unwrap_or_default();
         State {
             me,
-            kept: held.len() as u64,
+            writes_stored: held.len() as u64,
             highest_stamp: held.highest_stamp(),
             shelf: held,
             pending: BTreeMap::new(),
-            sloppy_answers: 0,
+            sloppy_responses: 0,
             next_peer: me,
             next_key: 0,
         }
     }
 
     fn step(&self, state: &mut State, event: Event<QuorumStore>, out: &mut Outbox<QuorumStore>) {
-        let mut step = Step { store: self, s: state, out, stopped: Vec::new() };
+        let mut step = Step { store: self, s: state, out, contained: Vec::new() };
         match event {
             Event::Request { call, op } => step.request(call, op),
             Event::Deliver { from: Address::Node(from), msg } => step.deliver(from, msg),
@@ -337,7 +337,7 @@ impl Protocol for QuorumStore {
     }
 
     fn glance(&self, state: &State) -> NodeStatus {
-        let kept = state.kept;
+        let kept = state.writes_stored;
         NodeStatus { role: Role::Member, length: kept, decided: kept, ..NodeStatus::default() }
     }
 
@@ -356,8 +356,8 @@ impl Protocol for QuorumStore {
             ("keys", state.shelf.len().to_string()),
             ("open requests", state.pending.len().to_string()),
         ];
-        if state.sloppy_answers > 0 {
-            rows.push(("sloppy replies", state.sloppy_answers.to_string()));
+        if state.sloppy_responses > 0 {
+            rows.push(("sloppy replies", state.sloppy_responses.to_string()));
         }
         let store = state.shelf.from(0).map(|(key, copy)| (key, copy.value)).collect();
         Report { glance: self.glance(state), rows, log: Vec::new(), store }

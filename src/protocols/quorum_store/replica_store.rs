@@ -32,59 +32,59 @@ pub struct Copy {
 
 /// One client's recent writes as (packed request ID, assigned version), oldest first. Used to
 /// deduplicate retries.
-type Calls = VecDeque<(u64, Version)>;
+type RecentWrites = VecDeque<(u64, Version)>;
 
 /// A replica's local storage. Clones share unchanged data.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Shelf {
-    copies: OrdMap<u64, Copy>,
-    calls: OrdMap<u64, Calls>,
+    values: OrdMap<u64, Copy>,
+    recent_writes: OrdMap<u64, RecentWrites>,
 }
 
 impl Shelf {
     /// Returns the versioned value for a key.
     pub fn get(&self, key: u64) -> Option<Copy> {
-        self.copies.get(&key).copied()
+        self.values.get(&key).copied()
     }
 
     /// Iterates over the entries from `key` onward, in ascending order.
     pub fn from(&self, key: u64) -> impl Iterator<Item = (u64, Copy)> + '_ {
-        self.copies.range(key..).map(|(key, copy)| (*key, *copy))
+        self.values.range(key..).map(|(key, copy)| (*key, *copy))
     }
 
     /// Returns the number of keys.
     pub fn len(&self) -> usize {
-        self.copies.len()
+        self.values.len()
     }
 
     pub fn is_empty(&self) -> bool {
-        self.copies.is_empty()
+        self.values.is_empty()
     }
 
     /// Returns the version assigned to a request's write, if known.
     pub fn version_of(&self, call: u64) -> Option<Version> {
-        let calls = self.calls.get(&(call >> 32))?;
+        let calls = self.recent_writes.get(&(call >> 32))?;
         calls.iter().rev().find(|(known, _)| *known == call).map(|(_, version)| *version)
     }
 
     /// Returns whether `copy` would be stored: it is newer than the current value, or the key is
     /// new and the store is not full.
     pub fn is_news(&self, key: u64, copy: &Copy) -> bool {
-        match self.copies.get(&key) {
+        match self.values.get(&key) {
             Some(held) => copy.version > held.version,
-            None => self.copies.len() < KEYS_MAX,
+            None => self.values.len() < KEYS_MAX,
         }
     }
 
     /// Stores `copy` if it is newer than the current value, and records its request ID either way.
     pub fn keep(&mut self, key: u64, copy: Copy) {
         if self.is_news(key, &copy) {
-            self.copies.insert(key, copy);
+            self.values.insert(key, copy);
         }
         if self.version_of(copy.call).is_some() {
             return;
         }
-        let calls = self.calls.entry(copy.call >> 32).or_default();
+        let calls = self.recent_writes.entry(copy.call >> 32).or_default();
         calls.push_back((copy.call, copy.version));
         if calls.len() > CALLS_KEPT {
             calls.pop_front();
@@ -93,7 +93,7 @@ impl Shelf {
 
     /// Returns the highest timestamp among the stored values.
     pub fn highest_stamp(&self) -> u64 {
-        self.copies.values().map(|copy| copy.version.stamp).max().unwrap_or(0)
+        self.values.values().map(|copy| copy.version.stamp).max().unwrap_or(0)
     }
 
     /// Simulates corruption by flipping one bit of one stored value. Returns `false` if the store
@@ -101,8 +101,8 @@ impl Shelf {
     pub(super) fn flip(&mut self, bit: u64) -> bool {
         let count = self.len() as u64;
         let Some(key) = (bit / 32).checked_rem(count) else { return false };
-        let Some(key) = self.copies.keys().nth(key as usize).copied() else { return false };
-        let copy = self.copies.get_mut(&key);
+        let Some(key) = self.values.keys().nth(key as usize).copied() else { return false };
+        let copy = self.values.get_mut(&key);
         copy.is_some_and(|copy| {
             copy.value ^= 1 << (bit % 32);
             true

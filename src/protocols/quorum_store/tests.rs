@@ -13,10 +13,10 @@ struct TestCluster {
     states: Vec<State>,
     /// Clock reading of each node.
     clocks: Vec<u64>,
-    flights: VecDeque<(u16, u16, Message)>,
-    answers: Vec<(CallId, Outcome)>,
+    in_flight: VecDeque<(u16, u16, Message)>,
+    responses: Vec<(CallId, Outcome)>,
     /// Isolated nodes, whose messages are dropped in both directions.
-    cut: Vec<u16>,
+    isolated: Vec<u16>,
 }
 
 impl TestCluster {
@@ -28,30 +28,30 @@ impl TestCluster {
             states,
             clocks: vec![1_000; usize::from(nodes)],
             store,
-            flights: VecDeque::new(),
-            answers: Vec::new(),
-            cut: Vec::new(),
+            in_flight: VecDeque::new(),
+            responses: Vec::new(),
+            isolated: Vec::new(),
         }
     }
 
     fn step(&mut self, me: u16, event: Event<QuorumStore>) {
-        let place = usize::from(me) - 1;
-        let mut out = outbox(me, self.clocks[place]);
-        self.store.step(&mut self.states[place], event, &mut out);
+        let index = usize::from(me) - 1;
+        let mut out = outbox(me, self.clocks[index]);
+        self.store.step(&mut self.states[index], event, &mut out);
         for effect in out.drain() {
             match effect {
                 Effect::Send { to: Address::Node(to), msg } => {
-                    self.flights.push_back((me, to, msg));
+                    self.in_flight.push_back((me, to, msg));
                 }
-                Effect::Answer { call, outcome } => self.answers.push((call, outcome)),
+                Effect::Answer { call, outcome } => self.responses.push((call, outcome)),
                 _ => {}
             }
         }
     }
 
     fn settle(&mut self) {
-        while let Some((from, to, msg)) = self.flights.pop_front() {
-            if !self.cut.contains(&from) && !self.cut.contains(&to) {
+        while let Some((from, to, msg)) = self.in_flight.pop_front() {
+            if !self.isolated.contains(&from) && !self.isolated.contains(&to) {
                 self.step(to, Event::Deliver { from: Address::Node(from), msg });
             }
         }
@@ -59,10 +59,10 @@ impl TestCluster {
 
     /// Sends a client request, delivers all messages and returns the response, if any.
     fn call(&mut self, node: u16, call: CallId, op: Op) -> Option<Outcome> {
-        self.answers.clear();
+        self.responses.clear();
         self.step(node, Event::Request { call, op });
         self.settle();
-        self.answers.first().map(|(_, outcome)| *outcome)
+        self.responses.first().map(|(_, outcome)| *outcome)
     }
 
     fn value(&self, node: u16, key: u64) -> Option<u64> {
@@ -87,10 +87,10 @@ const fn write(value: u64) -> Op {
 #[test]
 fn overlapping_quorums_see_writes_and_repair_stale_replicas() {
     let mut cluster = TestCluster::new(3, QuorumSpec::default());
-    cluster.cut = vec![3];
+    cluster.isolated = vec![3];
     assert_eq!(cluster.call(1, call(1, 1), write(10)), Some(Outcome::Written));
     assert_eq!((cluster.value(2, 1), cluster.value(3, 1)), (Some(10), None));
-    cluster.cut = vec![1];
+    cluster.isolated = vec![1];
     assert_eq!(cluster.call(3, call(2, 1), READ), Some(Outcome::Read(Some(10))));
     assert_eq!(cluster.value(3, 1), Some(10), "read repair");
 }
@@ -99,15 +99,15 @@ fn overlapping_quorums_see_writes_and_repair_stale_replicas() {
 fn requests_without_a_quorum_time_out_unless_sloppy() {
     for sloppy in [false, true] {
         let mut cluster = TestCluster::new(3, QuorumSpec { sloppy, ..QuorumSpec::default() });
-        cluster.cut = vec![2, 3];
+        cluster.isolated = vec![2, 3];
         assert_eq!(cluster.call(1, call(1, 1), write(10)), None);
         cluster.step(1, Event::Timeout(Timer::Patience(call(1, 1))));
-        let told = cluster.answers.first().map(|(_, outcome)| *outcome);
-        assert_eq!(told, sloppy.then_some(Outcome::Written));
+        let response = cluster.responses.first().map(|(_, outcome)| *outcome);
+        assert_eq!(response, sloppy.then_some(Outcome::Written));
         assert_eq!(cluster.call(1, call(2, 1), READ), None);
         cluster.step(1, Event::Timeout(Timer::Patience(call(2, 1))));
-        let told = cluster.answers.first().map(|(_, outcome)| *outcome);
-        assert_eq!(told, sloppy.then_some(Outcome::Read(Some(10))));
+        let response = cluster.responses.first().map(|(_, outcome)| *outcome);
+        assert_eq!(response, sloppy.then_some(Outcome::Read(Some(10))));
     }
 }
 
@@ -165,10 +165,10 @@ fn concurrent_writes_on_one_node_get_distinct_versions() {
 fn counter_exceeds_only_the_versions_its_node_has_seen() {
     let mut cluster =
         TestCluster::new(3, QuorumSpec { stamps: Stamps::Counter, ..QuorumSpec::default() });
-    cluster.cut = vec![3];
+    cluster.isolated = vec![3];
     cluster.call(1, call(1, 1), write(10));
     cluster.call(1, call(2, 1), write(11));
-    cluster.cut = vec![];
+    cluster.isolated = vec![];
     // n3 missed both writes, so its counter gives this write a lower version than the second one.
     // The write is acknowledged, but the read does not see it.
     assert_eq!(cluster.call(3, call(3, 1), write(20)), Some(Outcome::Written));
@@ -192,13 +192,13 @@ fn write_retried_on_another_node_keeps_its_version() {
 fn partitioned_replicas_converge_and_lose_one_write() {
     let spec = QuorumSpec { sloppy: true, read: Some(1), write: Some(1), ..QuorumSpec::default() };
     let mut cluster = TestCluster::new(2, spec);
-    cluster.cut = vec![2];
+    cluster.isolated = vec![2];
     cluster.call(1, call(1, 1), write(10));
     cluster.call(1, call(2, 1), Op::Write { key: 2, value: 11 });
     cluster.clocks[1] = 2_000;
     cluster.call(2, call(3, 1), write(20));
     cluster.call(2, call(4, 1), Op::Write { key: 3, value: 21 });
-    cluster.cut = vec![];
+    cluster.isolated = vec![];
     cluster.step(1, Event::Timeout(Timer::Reconcile));
     cluster.settle();
     for node in [1, 2] {
@@ -210,12 +210,12 @@ fn partitioned_replicas_converge_and_lose_one_write() {
 #[test]
 fn anti_entropy_covers_many_keys_over_several_rounds() {
     let mut cluster = TestCluster::new(3, QuorumSpec { write: Some(1), ..QuorumSpec::default() });
-    cluster.cut = vec![2, 3];
+    cluster.isolated = vec![2, 3];
     let count = DIGEST_MAX as u64 * 2 + 10;
     for key in 1..=count {
         cluster.call(1, call(key as u32, 1), Op::Write { key, value: key });
     }
-    cluster.cut = vec![];
+    cluster.isolated = vec![];
     for _ in 0..6 {
         cluster.step(1, Event::Timeout(Timer::Reconcile));
         cluster.settle();
@@ -230,11 +230,11 @@ fn read_waits_for_write_back() {
     let mut cluster =
         TestCluster::new(3, QuorumSpec { wait_for_repair: true, ..QuorumSpec::default() });
     // Isolate n2 and n3, so that the write is stored only on its coordinator, n1.
-    cluster.cut = vec![2, 3];
+    cluster.isolated = vec![2, 3];
     cluster.call(1, call(1, 1), write(10));
-    cluster.cut = vec![];
+    cluster.isolated = vec![];
     assert_eq!(cluster.call(1, call(2, 1), READ), Some(Outcome::Read(Some(10))));
     assert_eq!((cluster.value(2, 1), cluster.value(3, 1)), (Some(10), Some(10)));
-    cluster.cut = vec![1];
+    cluster.isolated = vec![1];
     assert_eq!(cluster.call(2, call(3, 1), READ), Some(Outcome::Read(Some(10))));
 }

@@ -13,16 +13,16 @@ use crate::sim::{Flip, LieKind};
 
 /// Returns the message that a Byzantine node sends instead of `msg`, or `None` if forgeries of kind
 /// `lie_kind` do not apply to this message type.
-pub(super) fn forge(state: &State, msg: &Message, tells: LieKind) -> Option<Message> {
-    match tells {
-        LieKind::Contrary => contrary(msg),
-        LieKind::Value => value(msg),
-        LieKind::Denial => denial(state, msg),
+pub(super) fn forge(state: &State, msg: &Message, lie_kind: LieKind) -> Option<Message> {
+    match lie_kind {
+        LieKind::Contrary => forge_inverted(msg),
+        LieKind::Value => forge_value(msg),
+        LieKind::Denial => forge_denial(state, msg),
     }
 }
 
 /// Inverts a vote or an `AppendEntries` result.
-fn contrary(msg: &Message) -> Option<Message> {
+fn forge_inverted(msg: &Message) -> Option<Message> {
     Some(match msg {
         Message::Vote { term, granted } => Message::Vote { term: *term, granted: !granted },
         Message::PreVoteReply { term, asked, granted } => {
@@ -40,22 +40,22 @@ fn contrary(msg: &Message) -> Option<Message> {
 }
 
 /// Replaces the values in log entries with ones that the client did not write.
-fn value(msg: &Message) -> Option<Message> {
+fn forge_value(msg: &Message) -> Option<Message> {
     let Message::AppendEntries { entries, .. } = msg else { return None };
-    let (mut lied, mut told) = (msg.clone(), false);
-    let Message::AppendEntries { entries: place, .. } = &mut lied else { return None };
+    let (mut forged, mut is_changed) = (msg.clone(), false);
+    let Message::AppendEntries { entries: place, .. } = &mut forged else { return None };
     let change = |entry: &Entry| {
         let command = entry.command.map(Command::with_false_value);
-        told |= command != entry.command;
+        is_changed |= command != entry.command;
         Entry { command, ..*entry }
     };
     *place = entries.with(entries.as_slice().iter().map(change));
-    told.then_some(lied)
+    is_changed.then_some(forged)
 }
 
 /// Forges a message that misreports this node's state: turns a refused vote into a granted one,
 /// overstates the log's last term in a vote request, or acks entries that were rejected.
-fn denial(state: &State, msg: &Message) -> Option<Message> {
+fn forge_denial(state: &State, msg: &Message) -> Option<Message> {
     Some(match msg {
         Message::Vote { term, granted: false } => Message::Vote { term: *term, granted: true },
         Message::PreVoteReply { term, asked, granted: false } => {

@@ -28,7 +28,7 @@ impl Step<'_> {
     fn on_write(&mut self, call: CallId, op: Op) {
         let once = self.raft.spec.idempotency;
         if once && let Some(before) = self.s.store.known(call) {
-            self.contained("request id", call.client);
+            self.report_containment("request id", call.client);
             if let Applied::Fresh(outcome) | Applied::Duplicate(outcome) = before {
                 self.out.answer(call, outcome);
             }

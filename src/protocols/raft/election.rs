@@ -30,7 +30,7 @@ impl Step<'_> {
         let is_held_back = self.s.role == Role::PreCandidate;
         self.start_pre_vote();
         if is_held_back {
-            self.contained("pre-vote", Address::Node(self.s.me));
+            self.report_containment("pre-vote", Address::Node(self.s.me));
         }
     }
 
@@ -45,7 +45,7 @@ impl Step<'_> {
         self.s.voters.clear();
         self.set_role(Role::PreCandidate);
         let (term, log) = (self.s.term + 1, self.s.log_end());
-        self.send_to_others(&Message::PreVote { term, log });
+        self.send_to_voters(&Message::PreVote { term, log });
         let me = self.s.me;
         self.on_pre_vote_reply(me, term, true);
     }
@@ -54,14 +54,14 @@ impl Step<'_> {
     fn campaign(&mut self) {
         let me = self.s.me;
         self.s.voters.clear();
-        self.set_ballot(self.s.term + 1, Some(me));
+        self.set_term_and_vote(self.s.term + 1, Some(me));
         self.set_role(Role::Candidate);
         let request = Message::RequestVote { term: self.s.term, log: self.s.log_end() };
         // Send the vote request in parallel with the disk write, since figure 2 of the paper
         // requires persistence only before a response. (The log that it describes is durable,
         // because a send waits for earlier writes.) The candidate cannot become leader until its
         // own vote is durable; see `on_saved`.
-        self.send_to_others(&request);
+        self.send_to_voters(&request);
         self.record_vote(me);
         if !self.raft.spec.sync_first {
             self.on_vote_reply(me, self.s.term, true);
@@ -86,9 +86,9 @@ impl Step<'_> {
     pub(super) fn on_pre_vote(&mut self, from: u16, asked: u64, log: LogEnd) {
         let granted = asked >= self.s.term && log >= self.s.log_end() && !self.has_recent_leader();
         if asked < self.s.term {
-            self.contained("term check", Address::Node(from));
+            self.report_containment("term check", Address::Node(from));
         } else if !granted {
-            self.contained("pre-vote", Address::Node(from));
+            self.report_containment("pre-vote", Address::Node(from));
         }
         self.reply(from, Message::PreVoteReply { term: self.s.term, asked, granted });
     }
@@ -108,21 +108,21 @@ impl Step<'_> {
     pub(super) fn on_request_vote(&mut self, from: u16, term: u64, log: LogEnd) {
         let candidate = Address::Node(from);
         let granted = if term < self.s.term {
-            self.contained("term check", candidate);
+            self.report_containment("term check", candidate);
             false
         } else if self.s.vote.is_some_and(|vote| vote != from) {
             // Refuse a second candidate in the same term. Any two majorities share a voter, so one
             // vote per term allows at most one leader (§5.2).
-            self.contained("one vote a term", candidate);
+            self.report_containment("one vote a term", candidate);
             false
         } else if log < self.s.log_end() {
             // Refuse a candidate whose log is less up to date than this node's, so that one that
             // lacks a committed entry cannot win a majority (§5.4.1).
-            self.contained("election restriction", candidate);
+            self.report_containment("election restriction", candidate);
             false
         } else {
             if self.s.vote.is_none() {
-                self.set_ballot(term, Some(from));
+                self.set_term_and_vote(term, Some(from));
                 self.record_vote(from);
             }
             self.arm_election();
@@ -140,12 +140,12 @@ impl Step<'_> {
         // Also require the node's own vote, which counts only once its term is on disk. Otherwise a
         // leader could crash, forget the term and win it again with a different log.
         if self.is_elected() && self.s.voters.contains(self.s.me) {
-            self.lead();
+            self.become_leader();
         }
     }
 
     /// Becomes leader of the current term (§5.2).
-    fn lead(&mut self) {
+    fn become_leader(&mut self) {
         self.set_role(Role::Leader);
         self.s.leader = Some(self.s.me);
         let next = self.s.log.last_index() + 1;
@@ -156,21 +156,21 @@ impl Step<'_> {
         self.s.settled = self.configuration_index() <= self.s.commit;
         self.out.disarm(Timer::Election);
         self.arm_heartbeat();
-        self.arm_check();
+        self.arm_check_quorum();
         // A leader learns the commit index by committing an entry of its own term, so it starts
         // with a no-op (§5.4.2, §8).
         self.append_and_replicate(Entries::one(Entry::no_op(self.s.term)));
     }
 
     /// Becomes or remains a follower, in the current term or a newer one (§5.1).
-    pub(super) fn follow(&mut self, term: u64, leader: Option<u16>) {
+    pub(super) fn become_follower(&mut self, term: u64, leader: Option<u16>) {
         let was = self.s.role;
         self.s.leader = leader;
         if term == self.s.term && was == Role::Follower {
             return;
         }
         if term > self.s.term {
-            self.set_ballot(term, None);
+            self.set_term_and_vote(term, None);
         }
         if was == Role::Leader {
             self.out.disarm(Timer::Heartbeat);
@@ -180,7 +180,7 @@ impl Step<'_> {
             self.s.peers = Vec::new();
         }
         self.set_role(Role::Follower);
-        self.drop_reads();
+        self.redirect_reads();
     }
 
     /// Steps down unless a majority has responded since the last check (Raft dissertation §6.2). A
@@ -192,19 +192,19 @@ impl Step<'_> {
         }
         if !self.has_majority(true, |peer| peer.heard) {
             let me = Address::Node(self.s.me);
-            self.contained("check quorum", me);
-            self.follow(self.s.term, None);
+            self.report_containment("check quorum", me);
+            self.become_follower(self.s.term, None);
             return;
         }
         self.s.peers.iter_mut().for_each(|peer| peer.heard = false);
-        self.arm_check();
+        self.arm_check_quorum();
     }
 
     /// Arms the `CheckQuorum` timer if it is enabled and not yet armed. Its period is the minimum
     /// election timeout, after which a follower may start an election.
-    pub(super) fn arm_check(&mut self) {
+    pub(super) fn arm_check_quorum(&mut self) {
         if self.raft.spec.check_quorum && !self.s.checking {
-            let wait = self.patience();
+            let wait = self.min_election_timeout();
             self.out.arm(Timer::CheckQuorum, wait..=wait);
             self.s.checking = true;
         }
@@ -216,7 +216,7 @@ impl Step<'_> {
         let silence: Span = self.out.now().since(self.s.heard_at);
         match self.s.role {
             Role::Leader => true,
-            _ => self.s.leader.is_some() && silence < self.patience(),
+            _ => self.s.leader.is_some() && silence < self.min_election_timeout(),
         }
     }
 
@@ -229,17 +229,17 @@ impl Step<'_> {
     /// Redirects the pending reads of a leader that stepped down, since reads are safe to retry
     /// elsewhere. Pending writes get no response: they are in the log and may still commit, so the
     /// client must retry with the same request ID.
-    fn drop_reads(&mut self) {
+    fn redirect_reads(&mut self) {
         let leader = self.s.leader_address();
         while let Some(read) = self.s.reads.pop_front() {
-            self.contained("read index", read.call.client);
+            self.report_containment("read index", read.call.client);
             self.out.answer(read.call, Outcome::Redirect(leader));
         }
     }
 
-    pub(super) fn send_to_others(&mut self, msg: &Message) {
+    pub(super) fn send_to_voters(&mut self, msg: &Message) {
         for node in 1..=self.raft.nodes {
-            if self.asks(node) {
+            if self.should_request_vote(node) {
                 self.out.send(Address::Node(node), msg.clone());
             }
         }

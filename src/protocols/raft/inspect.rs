@@ -11,7 +11,7 @@ use crate::sim::{Address, LogRow, NodeStatus, Op, Report, Role};
 const PEERS_LISTED: usize = 9;
 
 impl Raft {
-    pub(super) fn in_brief(&self, s: &State) -> NodeStatus {
+    pub(super) fn node_status(&self, s: &State) -> NodeStatus {
         NodeStatus {
             role: self.role(s),
             epoch: s.term,
@@ -21,9 +21,9 @@ impl Raft {
         }
     }
 
-    pub(super) fn in_full(&self, s: &State, rows: usize) -> Report {
-        let nobody = || "none".to_owned();
-        let name = |node: Option<u16>| node.map_or_else(nobody, |k| Address::Node(k).to_string());
+    pub(super) fn node_report(&self, s: &State, rows: usize) -> Report {
+        let none = || "none".to_owned();
+        let name = |node: Option<u16>| node.map_or_else(none, |k| Address::Node(k).to_string());
         let last = s.log_end();
         let mut lines = vec![
             ("term", s.term.to_string()),
@@ -50,7 +50,7 @@ impl Raft {
         let skipped = s.log.iter().len().saturating_sub(rows);
         let log = s.log.iter().enumerate().skip(skipped);
         let log = log.map(|(k, entry)| log_row(k as u64 + 1, entry, s)).collect();
-        Report { glance: self.in_brief(s), rows: lines, log, store: s.store.values().collect() }
+        Report { glance: self.node_status(s), rows: lines, log, store: s.store.values().collect() }
     }
 
     fn waits_for(&self, s: &State) -> String {
@@ -84,7 +84,7 @@ impl Raft {
 }
 
 fn log_row(slot: u64, entry: &Entry, s: &State) -> LogRow {
-    let list = s.log.list_at(slot);
+    let list = s.log.configuration_at(slot);
     let text = match entry.command.map(|command| command.op) {
         None => list.map_or("no-op".to_owned(), |list| format!("members: {}", list.in_words())),
         Some(Op::Read { key }) => format!("read k{key}"),

@@ -6,7 +6,7 @@ use super::membership::Members;
 use crate::protocols::common::kv_store;
 use crate::protocols::common::kv_store::Command;
 use crate::sim::Slot;
-use crate::sim::collections::Chunks;
+use crate::sim::collections::ChunkedList;
 
 /// A Raft log entry: a command and the term in which it was created.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -36,23 +36,23 @@ impl Entry {
 pub struct Entries {
     entries: Option<Arc<[Entry]>>,
     /// The cluster membership configurations that these entries carry, each with its log index.
-    lists: Option<Arc<[(u64, Members)]>>,
+    configurations: Option<Arc<[(u64, Members)]>>,
 }
 
 impl Entries {
     /// The empty batch, which makes an `AppendEntries` a heartbeat (§5.2).
-    pub const NONE: Entries = Entries { entries: None, lists: None };
+    pub const NONE: Entries = Entries { entries: None, configurations: None };
 
     /// Creates a batch of one entry.
     pub fn one(entry: Entry) -> Entries {
-        Entries { entries: Some(Arc::new([entry])), lists: None }
+        Entries { entries: Some(Arc::new([entry])), configurations: None }
     }
 
     /// Creates a batch that holds one membership configuration entry with the given log index and
     /// term.
     pub fn list(index: u64, term: u64, members: Members) -> Entries {
         let lists: Arc<[_]> = Arc::new([(index, members)]);
-        Entries { lists: Some(lists), ..Entries::one(Entry::no_op(term)) }
+        Entries { configurations: Some(lists), ..Entries::one(Entry::no_op(term)) }
     }
 
     pub fn as_slice(&self) -> &[Entry] {
@@ -77,23 +77,23 @@ impl Entries {
     /// Returns a batch that holds `entries` but keeps this batch's membership configurations.
     #[must_use]
     pub(super) fn with(&self, entries: impl IntoIterator<Item = Entry>) -> Entries {
-        Entries { lists: self.lists.clone(), ..entries.into_iter().collect() }
+        Entries { configurations: self.configurations.clone(), ..entries.into_iter().collect() }
     }
 }
 
 impl FromIterator<Entry> for Entries {
     fn from_iter<I: IntoIterator<Item = Entry>>(iter: I) -> Entries {
         let entries: Arc<[Entry]> = iter.into_iter().collect();
-        Entries { entries: (!entries.is_empty()).then_some(entries), lists: None }
+        Entries { entries: (!entries.is_empty()).then_some(entries), configurations: None }
     }
 }
 
 /// The Raft log. Clones share their entries, so snapshots of a long log are cheap.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Log {
-    entries: Chunks<Entry>,
+    entries: ChunkedList<Entry>,
     /// The cluster membership configurations in the log, each with its log index, oldest first.
-    lists: Vec<(u64, Members)>,
+    configurations: Vec<(u64, Members)>,
 }
 
 impl Log {
@@ -126,30 +126,30 @@ impl Log {
     pub fn extend(&mut self, entries: &Entries) {
         let last = self.last_index();
         entries.as_slice().iter().for_each(|entry| self.push(*entry));
-        let lists = entries.lists.iter().flat_map(|lists| lists.iter());
-        self.lists.extend(lists.filter(|(index, _)| *index > last));
+        let lists = entries.configurations.iter().flat_map(|lists| lists.iter());
+        self.configurations.extend(lists.filter(|(index, _)| *index > last));
     }
 
     /// Returns the latest membership configuration in the log, and its log index.
     pub fn newest_list(&self) -> Option<(u64, Members)> {
-        self.lists.last().copied()
+        self.configurations.last().copied()
     }
 
     /// Iterates over the membership configurations in the log, oldest first.
-    pub(super) fn lists(&self) -> impl DoubleEndedIterator<Item = Members> + '_ {
-        self.lists.iter().map(|(_, members)| *members)
+    pub(super) fn configurations(&self) -> impl DoubleEndedIterator<Item = Members> + '_ {
+        self.configurations.iter().map(|(_, members)| *members)
     }
 
     /// Returns the membership configuration that the entry at `index` carries, if any.
-    pub(super) fn list_at(&self, index: u64) -> Option<Members> {
-        self.lists.iter().rfind(|(at, _)| *at == index).map(|(_, members)| *members)
+    pub(super) fn configuration_at(&self, index: u64) -> Option<Members> {
+        self.configurations.iter().rfind(|(at, _)| *at == index).map(|(_, members)| *members)
     }
 
     /// Converts the entry at `index` to the protocol-independent `Slot` that the trace records. A
     /// membership configuration entry is identified by a hash of its members.
     pub(super) fn slot(&self, index: u64, entry: &Entry) -> Slot {
         let slot = entry.slot();
-        self.list_at(index).map_or(slot, |list| Slot { content: list.content(), ..slot })
+        self.configuration_at(index).map_or(slot, |list| Slot { content: list.content(), ..slot })
     }
 
     /// Flips a bit in one entry's value. Returns `false` if no entry has a value.
@@ -160,24 +160,24 @@ impl Log {
     /// Removes all entries after index `last`.
     pub fn truncate(&mut self, last: u64) {
         self.entries.truncate(last as usize);
-        self.lists.retain(|(index, _)| *index <= last);
+        self.configurations.retain(|(index, _)| *index <= last);
     }
 
     /// Returns up to `limit` entries, starting at index `first`.
-    pub fn slice(&self, first: u64, most: u64) -> Entries {
+    pub fn slice(&self, first: u64, limit: u64) -> Entries {
         let mut slice = if first == self.last_index() {
             self.get(first).map_or(Entries::NONE, Entries::one)
         } else {
-            let most = most.min((self.last_index() + 1).saturating_sub(first));
+            let limit = limit.min((self.last_index() + 1).saturating_sub(first));
             // Clamp the start, because `first` may be past the end of the log if a peer acks
             // entries that this node has since lost.
             let skipped = first.saturating_sub(1).min(self.last_index()) as usize;
-            (skipped..skipped + most as usize).map(|place| self.entries[place]).collect()
+            (skipped..skipped + limit as usize).map(|place| self.entries[place]).collect()
         };
         let sent = first..first + slice.len();
-        if self.lists.iter().any(|(index, _)| sent.contains(index)) {
-            let lists = self.lists.iter().filter(|(index, _)| sent.contains(index));
-            slice.lists = Some(lists.copied().collect());
+        if self.configurations.iter().any(|(index, _)| sent.contains(index)) {
+            let lists = self.configurations.iter().filter(|(index, _)| sent.contains(index));
+            slice.configurations = Some(lists.copied().collect());
         }
         slice
     }

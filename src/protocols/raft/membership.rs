@@ -97,9 +97,9 @@ impl Members {
 
     /// Returns whether the members that satisfy `predicate` form a majority (of both the old and
     /// new members, during joint consensus). An empty configuration never has a majority.
-    pub fn agree(self, said: impl Fn(u16) -> bool) -> bool {
+    pub fn agree(self, predicate: impl Fn(u16) -> bool) -> bool {
         let agrees = |group: Group| {
-            let yes = group.iter().filter(|node| said(*node)).count();
+            let yes = group.iter().filter(|node| predicate(*node)).count();
             yes >= usize::from(group.majority())
         };
         agrees(self.now) && (!self.is_joint() || agrees(self.next))
@@ -158,8 +158,8 @@ impl Lists {
         self.lists.is_empty()
     }
 
-    fn at(&self, place: usize) -> Group {
-        let list = self.lists.get(place).map_or(&[][..], |(_, nodes)| nodes);
+    fn at(&self, index: usize) -> Group {
+        let list = self.lists.get(index).map_or(&[][..], |(_, nodes)| nodes);
         list.iter().filter_map(|node| node.node()).collect()
     }
 
@@ -176,10 +176,10 @@ impl Lists {
     /// Requests the next configuration in the schedule if `on` is true, or the previous one
     /// otherwise. Returns `false`, and changes nothing, if there is no such configuration.
     pub fn ask(&mut self, on: bool) -> bool {
-        let place = if on { self.asked.checked_add(1) } else { self.asked.checked_sub(1) };
-        let place = place.filter(|place| *place < self.lists.len());
-        self.asked = place.unwrap_or(self.asked);
-        place.is_some()
+        let index = if on { self.asked.checked_add(1) } else { self.asked.checked_sub(1) };
+        let index = index.filter(|index| *index < self.lists.len());
+        self.asked = index.unwrap_or(self.asked);
+        index.is_some()
     }
 
     /// Iterates over the times of the scheduled changes.
@@ -189,7 +189,7 @@ impl Lists {
 
     /// Returns the size of the smallest configuration, or `None` if the schedule is empty.
     pub fn fewest(&self) -> Option<u16> {
-        (0..self.lists.len()).map(|place| self.at(place).len()).min()
+        (0..self.lists.len()).map(|index| self.at(index).len()).min()
     }
 
     /// Validates the schedule for a cluster of `nodes` nodes.

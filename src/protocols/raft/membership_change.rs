@@ -74,7 +74,7 @@ impl Step<'_> {
     }
 
     /// Returns whether a candidate should request a vote from `node`.
-    pub(super) fn asks(&self, node: u16) -> bool {
+    pub(super) fn should_request_vote(&self, node: u16) -> bool {
         node != self.s.me && self.members().is_none_or(|members| members.all().contains(node))
     }
 
@@ -83,14 +83,14 @@ impl Step<'_> {
     /// committed.
     pub(super) fn replicates_to(&self, node: u16) -> bool {
         let Some(members) = self.members() else { return node != self.s.me };
-        let is_leaving = || !self.s.settled && self.former().contains(node);
+        let is_leaving = || !self.s.settled && self.previous_voters().contains(node);
         let counts = members.all().contains(node) || self.raft.spec.members.wanted().contains(node);
         node != self.s.me && (counts || is_leaving())
     }
 
     /// Returns the voters of the previous configuration.
-    fn former(&self) -> Group {
-        let former = self.s.log.lists().rev().nth(1);
+    fn previous_voters(&self) -> Group {
+        let former = self.s.log.configurations().rev().nth(1);
         let former = former.unwrap_or_else(|| self.raft.initial_configuration(self.s.me));
         former.all()
     }
@@ -163,12 +163,12 @@ impl Step<'_> {
     /// Updates this node's role after an event that may have changed the membership. A leader that
     /// removed itself steps down once the removal is committed (Raft dissertation §4.2.2), and a
     /// node that gained or lost its vote reports its new role.
-    pub(super) fn settle_membership(&mut self) {
+    pub(super) fn update_role_for_membership(&mut self) {
         if self.raft.spec.members.is_empty() {
             return;
         }
         if self.s.role == Role::Leader && !self.may_campaign() {
-            self.follow(self.s.term, None);
+            self.become_follower(self.s.term, None);
         }
         if self.raft.role(self.s) != self.s.said {
             self.set_role(self.s.role);
@@ -183,7 +183,8 @@ pub(super) fn non_member_status(raft: &Raft, s: &State) -> Option<&'static str> 
     }
     let is_wanted = raft.spec.members.wanted().contains(s.me);
     let had_vote = |members: Members| members.all().contains(s.me);
-    let was_member = had_vote(raft.initial_configuration(s.me)) || s.log.lists().any(had_vote);
+    let was_member =
+        had_vote(raft.initial_configuration(s.me)) || s.log.configurations().any(had_vote);
     Some(match (is_wanted, was_member) {
         (true, _) => "learner, not voting yet",
         (false, true) => "removed",

@@ -158,7 +158,7 @@ pub const READS_MAX: usize = 10_000;
 pub const NEXT_MEMBERS: &str = "next_members";
 /// Initial election timeout of the node named by `first_leader`. It is very short, so that this
 /// node starts the first election.
-const FIRST: Span = Span::millis(1);
+const FIRST_LEADER_TIMEOUT: Span = Span::millis(1);
 
 /// Settings of a Raft cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -277,7 +277,7 @@ pub static ENTRY: Listed = Listed {
 
 /// Examples and descriptions of the Raft settings that a serialized scenario omits while they have
 /// their default values.
-pub(super) const FURTHER: &[(&str, &str)] = &[
+pub(super) const OMITTED_SETTINGS: &[(&str, &str)] = &[
     ("members: []", "the cluster's configurations over time; by default every node is a member"),
     (
         "joint_consensus: false",
@@ -405,12 +405,15 @@ impl Protocol for Raft {
         out.note(ProtocolEvent::Role { role: state.said, epoch: state.term });
         let is_first = state.term == 0 && self.spec.first_leader == Some(Address::Node(me));
         let timeout = self.spec.election_timeout.0.clone();
-        out.arm(Timer::Election, if is_first { FIRST..=FIRST } else { timeout });
+        out.arm(
+            Timer::Election,
+            if is_first { FIRST_LEADER_TIMEOUT..=FIRST_LEADER_TIMEOUT } else { timeout },
+        );
         state
     }
 
     fn step(&self, state: &mut State, event: Event<Raft>, out: &mut Outbox<Raft>) {
-        Step::new(self, state, out).take(event);
+        Step::new(self, state, out).handle(event);
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {
@@ -422,11 +425,11 @@ impl Protocol for Raft {
     }
 
     fn glance(&self, state: &State) -> NodeStatus {
-        self.in_brief(state)
+        self.node_status(state)
     }
 
     fn report(&self, state: &State, rows: usize) -> Report {
-        self.in_full(state, rows)
+        self.node_report(state, rows)
     }
 
     fn describe(msg: &Message) -> MessageSummary {

@@ -84,7 +84,7 @@ impl Step<'_> {
             return;
         }
         self.arm_heartbeat();
-        self.arm_check();
+        self.arm_check_quorum();
         self.begin_round();
         self.change_members();
     }
@@ -173,7 +173,7 @@ impl Step<'_> {
     /// Rejects an `AppendEntries` from a stale leader. The reply carries the newer term (§5.1).
     pub(super) fn reject_stale_append(&mut self, from: u16, msg: &Message) {
         let Message::AppendEntries { previous_index, round, .. } = *msg else { return };
-        self.contained("term check", Address::Node(from));
+        self.report_containment("term check", Address::Node(from));
         let first = self.s.log.last_index() + 1;
         let check = Check::Conflict { at: previous_index, term: 0, first };
         self.reply(from, Message::AppendReply { term: self.s.term, round, check });
@@ -194,7 +194,7 @@ impl Step<'_> {
             self.out.note(ProtocolEvent::Other("another leader", [self.s.term, u64::from(from)]));
             return;
         }
-        self.follow(self.s.term, Some(from));
+        self.become_follower(self.s.term, Some(from));
         self.s.heard_at = self.out.now();
         self.arm_election();
         let check = self.check_and_append(from, previous_index, previous_term, &entries);
@@ -209,7 +209,7 @@ impl Step<'_> {
     fn check_and_append(&mut self, from: u16, at: u64, term: u64, entries: &Entries) -> Check {
         let found = self.s.log.term_at(at);
         if found != Some(term) {
-            self.contained("log check", Address::Node(from));
+            self.report_containment("log check", Address::Node(from));
             return match found {
                 None => Check::Conflict { at, term: 0, first: self.s.log.last_index() + 1 },
                 Some(term) => Check::Conflict { at, term, first: self.s.log.first_since(term) },
@@ -231,7 +231,7 @@ impl Step<'_> {
         if known < entries.as_slice().len() {
             let keep = at + known as u64;
             if keep < last {
-                self.contained("log repair", Address::Node(from));
+                self.report_containment("log repair", Address::Node(from));
                 self.truncate(keep);
             }
             self.append(entries.skip(known));

@@ -20,30 +20,37 @@ pub(super) struct Step<'a> {
     pub s: &'a mut State,
     pub out: &'a mut Outbox<Raft>,
     /// Whether the term or vote has changed since the last disk write.
-    ballot: bool,
+    term_or_vote_changed: bool,
     /// If the log was truncated since the last disk write, the index of the last entry that was
     /// kept.
-    keep: Option<u64>,
+    truncated_after: Option<u64>,
     /// Entries appended since the last disk write.
-    fresh: Entries,
+    unsaved_entries: Entries,
 }
 
 impl<'a> Step<'a> {
     pub fn new(raft: &'a Raft, s: &'a mut State, out: &'a mut Outbox<Raft>) -> Step<'a> {
-        Step { raft, s, out, ballot: false, keep: None, fresh: Entries::NONE }
+        Step {
+            raft,
+            s,
+            out,
+            term_or_vote_changed: false,
+            truncated_after: None,
+            unsaved_entries: Entries::NONE,
+        }
     }
 
     /// Handles the event, then persists any unsaved state.
-    pub fn take(mut self, event: Event<Raft>) {
+    pub fn handle(mut self, event: Event<Raft>) {
         match event {
             Event::Deliver { from, msg } => self.deliver(from, msg),
             Event::Timeout(Timer::Election) => self.election_timeout(),
             Event::Timeout(Timer::Heartbeat) => self.heartbeat_due(),
             Event::Timeout(Timer::CheckQuorum) => self.check_quorum(),
             Event::Request { call, op } => self.request(call, op),
-            Event::Saved(write_id) => self.saved(write_id),
+            Event::Saved(write_id) => self.on_saved(write_id),
         }
-        self.settle_membership();
+        self.update_role_for_membership();
         self.save();
     }
 
@@ -68,7 +75,7 @@ impl<'a> Step<'a> {
         if raises {
             // On seeing a newer term, a node in any role becomes a follower in it (§5.1).
             let leader = matches!(msg, Message::AppendEntries { .. }).then_some(node);
-            self.follow(msg.term(), leader);
+            self.become_follower(msg.term(), leader);
         }
         match msg {
             Message::PreVote { term, log } => self.on_pre_vote(node, term, log),
@@ -90,7 +97,7 @@ impl<'a> Step<'a> {
     }
 
     /// Handles the completion of a disk write.
-    fn saved(&mut self, write_id: WriteId) {
+    fn on_saved(&mut self, write_id: WriteId) {
         self.s.unsaid.say(write_id, self.out);
         let before = self.s.synced;
         while let Some((_, index)) = self.s.saves.pop_front_if(|(of, _)| *of <= write_id) {
@@ -113,13 +120,14 @@ impl<'a> Step<'a> {
 
     /// Returns whether the followers that satisfy `predicate` form a majority. The leader counts
     /// too if `own` is true.
-    pub fn has_majority(&self, own: bool, said: impl Fn(&Peer) -> bool) -> bool {
+    pub fn has_majority(&self, own: bool, predicate: impl Fn(&Peer) -> bool) -> bool {
         let me = usize::from(self.s.me) - 1;
         if let Some(members) = self.members() {
             let at = |node: u16| usize::from(node) - 1;
-            return members.agree(|n| if at(n) == me { own } else { said(&self.s.peers[at(n)]) });
+            return members
+                .agree(|n| if at(n) == me { own } else { predicate(&self.s.peers[at(n)]) });
         }
-        let count = |peers: &[Peer]| peers.iter().filter(|peer| said(peer)).count();
+        let count = |peers: &[Peer]| peers.iter().filter(|peer| predicate(peer)).count();
         let others = count(&self.s.peers[..me]) + count(&self.s.peers[me + 1..]);
         others + usize::from(own) >= usize::from(self.quorum())
     }
@@ -137,7 +145,7 @@ impl<'a> Step<'a> {
     }
 
     /// Returns the minimum election timeout.
-    pub fn patience(&self) -> Span {
+    pub fn min_election_timeout(&self) -> Span {
         *self.raft.spec.election_timeout.0.start()
     }
 
@@ -158,14 +166,15 @@ impl<'a> Step<'a> {
     /// Writes any unsaved state, and returns the ID of the write.
     #[inline]
     pub fn save(&mut self) -> Option<WriteId> {
-        let log_changed = self.keep.is_some() || !self.fresh.is_empty();
-        (self.ballot || log_changed).then(|| self.write(log_changed))
+        let log_changed = self.truncated_after.is_some() || !self.unsaved_entries.is_empty();
+        (self.term_or_vote_changed || log_changed).then(|| self.write(log_changed))
     }
 
     fn write(&mut self, log_changed: bool) -> WriteId {
-        let (keep, entries) = (self.keep.take(), std::mem::take(&mut self.fresh));
+        let (keep, entries) =
+            (self.truncated_after.take(), std::mem::take(&mut self.unsaved_entries));
         let vote = self.s.vote.map(Address::Node);
-        self.ballot = false;
+        self.term_or_vote_changed = false;
         let write_id = self.out.save(Delta { term: self.s.term, vote, keep, entries });
         if log_changed {
             self.s.saves.push_back((write_id, self.s.log.last_index()));
@@ -174,9 +183,9 @@ impl<'a> Step<'a> {
     }
 
     /// Sets the term and vote in memory, and flags them for the next disk write.
-    pub fn set_ballot(&mut self, term: u64, vote: Option<u16>) {
+    pub fn set_term_and_vote(&mut self, term: u64, vote: Option<u16>) {
         (self.s.term, self.s.vote) = (term, vote);
-        self.ballot = true;
+        self.term_or_vote_changed = true;
     }
 
     /// Sets the role and emits it to the trace.
@@ -188,7 +197,7 @@ impl<'a> Step<'a> {
 
     /// Records in the trace that the safeguard named `by`, such as "term check", rejected or
     /// corrected a message from `from`.
-    pub fn contained(&mut self, by: &'static str, from: Address) {
+    pub fn report_containment(&mut self, by: &'static str, from: Address) {
         self.out.note(ProtocolEvent::Contained { by, from });
     }
 
@@ -197,7 +206,7 @@ impl<'a> Step<'a> {
         self.s.log.truncate(last);
         self.s.synced = self.s.synced.min(last);
         self.s.saves.iter_mut().for_each(|(_, index)| *index = (*index).min(last));
-        self.keep = Some(last);
+        self.truncated_after = Some(last);
         self.out.note(ProtocolEvent::Truncated { from: last + 1 });
         if last < self.s.commit {
             // A committed entry was just removed, which cannot happen in a correct run. Only record
@@ -210,13 +219,13 @@ impl<'a> Step<'a> {
 
     /// Appends entries to the log. May be called at most once per handled event.
     pub fn append(&mut self, entries: Entries) {
-        debug_assert!(self.fresh.is_empty(), "a step appends once");
+        debug_assert!(self.unsaved_entries.is_empty(), "a step appends once");
         let first = self.s.log.last_index() + 1;
         self.s.log.extend(&entries);
         for (slot, entry) in (first..).zip(entries.as_slice()) {
             self.out.note(ProtocolEvent::Appended { slot, entry: self.s.log.slot(slot, entry) });
         }
-        self.fresh = entries;
+        self.unsaved_entries = entries;
     }
 
     /// Advances the commit index to `index` and applies the newly committed entries (§5.3).
@@ -237,7 +246,7 @@ impl<'a> Step<'a> {
             return;
         }
         if !matches!(applied, Applied::Fresh(_)) {
-            self.contained("request id", command.call.client);
+            self.report_containment("request id", command.call.client);
         }
         // Respond only for entries of this term; an earlier leader's clients retry on their own.
         if entry.term == self.s.term

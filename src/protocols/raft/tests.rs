@@ -34,7 +34,7 @@ impl Node {
         node.sync();
         let term = node.state.term;
         for voter in 2..=nodes {
-            node.hear(voter, Message::Vote { term, granted: true });
+            node.deliver(voter, Message::Vote { term, granted: true });
         }
         assert_eq!(node.state.role, Role::Leader);
         node
@@ -49,7 +49,7 @@ impl Node {
         self.written.0 += saves.count() as u64;
     }
 
-    fn hear(&mut self, from: u16, msg: Message) {
+    fn deliver(&mut self, from: u16, msg: Message) {
         self.step(Event::Deliver { from: Address::Node(from), msg });
     }
 
@@ -57,7 +57,7 @@ impl Node {
         self.step(Event::Saved(self.written));
     }
 
-    fn ask(&mut self, serial: u32, op: Op) {
+    fn request(&mut self, serial: u32, op: Op) {
         let call = CallId { client: Address::Client(1), serial, attempt: 1 };
         self.step(Event::Request { call, op });
     }
@@ -105,9 +105,9 @@ fn matched(term: u64, index: u64, round: u64) -> Message {
 #[test]
 fn late_disk_write_does_not_sync_truncated_entries() {
     let mut node = Node::start(3, RaftSpec::default(), &Stable::default());
-    node.hear(2, append(1, (0, 0), &[1, 1, 1, 1, 1], 0));
+    node.deliver(2, append(1, (0, 0), &[1, 1, 1, 1, 1], 0));
     let first = node.written;
-    node.hear(3, append(2, (2, 1), &[2], 0));
+    node.deliver(3, append(2, (2, 1), &[2], 0));
     assert_eq!((node.state.log.last_index(), node.state.synced), (3, 0));
     node.step(Event::Saved(first));
     assert_eq!(node.state.synced, 2, "only what both logs share");
@@ -119,7 +119,7 @@ fn late_disk_write_does_not_sync_truncated_entries() {
 fn batch_size_and_in_flight_messages_are_bounded() {
     let mut node = Node::leading(3, RaftSpec::default(), &Raft::disk_with(1, 1_000));
     let conflict = Check::Conflict { at: 1_000, term: 0, first: 1 };
-    node.hear(2, Message::AppendReply { term: 2, round: 1, check: conflict });
+    node.deliver(2, Message::AppendReply { term: 2, round: 1, check: conflict });
     let sent = |node: &Node| -> Vec<u64> {
         let entries = |msg: &&Message| match msg {
             Message::AppendEntries { entries, .. } => entries.len(),
@@ -128,16 +128,16 @@ fn batch_size_and_in_flight_messages_are_bounded() {
         node.sent_to(2).iter().map(entries).collect()
     };
     assert_eq!(sent(&node), [ENTRIES_MAX], "it looks for the place with one message");
-    node.hear(2, matched(2, ENTRIES_MAX, 1));
+    node.deliver(2, matched(2, ENTRIES_MAX, 1));
     let rest = (1_001 - ENTRIES_MAX).div_ceil(ENTRIES_MAX);
     assert_eq!(sent(&node).len() as u64, rest, "and then sends ahead");
     for serial in 1..=100 {
-        node.ask(serial, write(u64::from(serial)));
+        node.request(serial, write(u64::from(serial)));
     }
     assert_eq!(node.state.peers[1].unanswered, UNANSWERED_MAX);
     assert!(sent(&node).is_empty(), "too much is unanswered");
     let next = node.state.peers[1].next;
-    node.hear(2, matched(2, next - 1, 1));
+    node.deliver(2, matched(2, next - 1, 1));
     assert_eq!(sent(&node).iter().sum::<u64>(), 1_101 + 1 - next, "the answer opens the way");
 }
 
@@ -168,10 +168,10 @@ fn duplicate_vote_counts_once() {
     node.step(Event::Timeout(Timer::Election));
     node.sync();
     let vote = Message::Vote { term: 1, granted: true };
-    node.hear(2, vote.clone());
-    node.hear(2, vote.clone());
+    node.deliver(2, vote.clone());
+    node.deliver(2, vote.clone());
     assert_eq!(node.state.role, Role::Candidate);
-    node.hear(3, vote);
+    node.deliver(3, vote);
     assert_eq!(node.state.role, Role::Leader);
 }
 
@@ -179,22 +179,22 @@ fn duplicate_vote_counts_once() {
 fn election_timer_resets_only_for_a_granted_vote_or_the_leader() {
     let mut node = Node::start(3, RaftSpec::default(), &Raft::disk_with(1, 2));
     let ends = |term, index| LogEnd { term, index };
-    node.hear(2, Message::RequestVote { term: 2, log: ends(1, 1) });
+    node.deliver(2, Message::RequestVote { term: 2, log: ends(1, 1) });
     assert!(!node.armed(Timer::Election), "a refused vote");
-    node.hear(3, Message::RequestVote { term: 2, log: ends(1, 2) });
+    node.deliver(3, Message::RequestVote { term: 2, log: ends(1, 2) });
     assert!(node.armed(Timer::Election), "a granted vote");
-    node.hear(2, append(1, (2, 1), &[], 0));
+    node.deliver(2, append(1, (2, 1), &[], 0));
     assert!(!node.armed(Timer::Election), "the leader of an old term");
-    node.hear(3, append(2, (9, 2), &[], 0));
+    node.deliver(3, append(2, (9, 2), &[], 0));
     assert!(node.armed(Timer::Election), "the leader, though the logs do not match");
 }
 
 #[test]
 fn deposed_leader_arms_its_election_timer_and_redirects_reads() {
     let mut node = Node::leading(3, RaftSpec::default(), &Stable::default());
-    node.ask(1, Op::Read { key: 1 });
-    node.ask(2, write(7));
-    node.hear(2, append(2, (0, 0), &[2], 0));
+    node.request(1, Op::Read { key: 1 });
+    node.request(2, write(7));
+    node.deliver(2, append(2, (0, 0), &[2], 0));
     assert!(node.armed(Timer::Election));
     assert_eq!((node.state.role, node.state.leader), (Role::Follower, Some(2)));
     let answers: Vec<_> =
@@ -208,23 +208,23 @@ fn deposed_leader_arms_its_election_timer_and_redirects_reads() {
 fn a_round_is_confirmed_even_if_answers_are_slower_than_heartbeats() {
     let mut node = Node::leading(5, RaftSpec::default(), &Stable::default());
     node.sync();
-    node.hear(2, matched(1, 1, 1));
-    node.hear(3, matched(1, 1, 1));
+    node.deliver(2, matched(1, 1, 1));
+    node.deliver(3, matched(1, 1, 1));
     assert_eq!(node.state.commit, 1);
-    node.ask(1, Op::Read { key: 1 });
+    node.request(1, Op::Read { key: 1 });
     let asked = node.state.round;
     node.step(Event::Timeout(Timer::Heartbeat));
     node.step(Event::Timeout(Timer::Heartbeat));
-    node.hear(2, matched(1, 1, asked));
+    node.deliver(2, matched(1, 1, asked));
     assert_eq!(node.state.reads.len(), 1);
-    node.hear(3, matched(1, 1, asked));
+    node.deliver(3, matched(1, 1, asked));
     assert!(node.state.reads.is_empty(), "two and itself are three of five");
 }
 
 #[test]
 fn a_second_leader_of_the_same_term_is_noted_and_breaks_nothing() {
     let mut node = Node::leading(3, RaftSpec::default(), &Stable::default());
-    node.hear(2, append(1, (0, 0), &[1, 1], 2));
+    node.deliver(2, append(1, (0, 0), &[1, 1], 2));
     assert_eq!(node.notes(), [&ProtocolEvent::Other("another leader", [1, 2])]);
     assert_eq!((node.state.role, node.state.log.last_index()), (Role::Leader, 1));
 }
@@ -234,18 +234,18 @@ fn faulty_leader_can_overwrite_a_committed_entry() {
     // A leader can overwrite a committed entry only if disks lose data. The follower must record
     // the violation and carry on without panicking.
     let mut node = Node::start(3, RaftSpec::default(), &Stable::default());
-    node.hear(2, append(1, (0, 0), &[1, 1, 1], 3));
-    node.hear(3, append(2, (0, 0), &[2], 1));
+    node.deliver(2, append(1, (0, 0), &[1, 1, 1], 3));
+    node.deliver(3, append(2, (0, 0), &[2], 1));
     assert_eq!((node.state.log.last_index(), node.state.commit), (1, 3));
     assert!(node.notes().contains(&&ProtocolEvent::Other("committed entry overwritten", [1, 2])));
-    node.hear(3, append(2, (1, 2), &[2, 2, 2], 4));
+    node.deliver(3, append(2, (1, 2), &[2, 2, 2], 4));
     assert_eq!((node.state.log.last_index(), node.state.commit), (4, 4));
 }
 
 #[test]
 fn messages_from_outside_the_cluster_are_ignored() {
     let mut node = Node::start(3, RaftSpec::default(), &Stable::default());
-    node.hear(4, append(9, (0, 0), &[9], 1));
+    node.deliver(4, append(9, (0, 0), &[9], 1));
     node.step(Event::Deliver { from: Address::Client(1), msg: append(9, (0, 0), &[9], 1) });
     assert_eq!((node.state.term, node.effects.len()), (0, 0));
 }
@@ -293,14 +293,14 @@ fn spec_parses_with_defaults_for_missing_fields() {
 #[test]
 fn every_listed_switch_can_be_set_by_name() {
     let mut raft = Raft::new(3, RaftSpec::default());
-    let stand = |raft: &Raft| {
+    let switch_values = |raft: &Raft| {
         let mut raft = raft.clone();
         let switches: Vec<_> = raft.switches().into_iter().map(|(name, on)| (name, *on)).collect();
         switches
     };
-    for (name, on) in stand(&raft) {
+    for (name, on) in switch_values(&raft) {
         assert!(raft.set(name, !on), "{name}");
-        assert!(stand(&raft).contains(&(name, !on)), "{name}");
+        assert!(switch_values(&raft).contains(&(name, !on)), "{name}");
     }
 }
 
@@ -319,7 +319,7 @@ fn members(node: &Node) -> Vec<u16> {
 fn committed_leader(spec: RaftSpec, voters: &[u16]) -> Node {
     let mut node = Node::leading(5, spec, &Stable::default());
     node.sync();
-    voters.iter().for_each(|voter| node.hear(*voter, matched(1, 1, 1)));
+    voters.iter().for_each(|voter| node.deliver(*voter, matched(1, 1, 1)));
     assert_eq!(node.state.commit, 1);
     node
 }
@@ -332,13 +332,13 @@ fn new_node_catches_up_before_it_becomes_a_voter() {
     assert!(node.raft.set(NEXT_MEMBERS, true));
     node.step(Event::Timeout(Timer::Heartbeat));
     assert_eq!((node.sent_to(4).len(), members(&node)), (1, vec![1, 2, 3]));
-    node.hear(4, matched(1, 1, 3));
+    node.deliver(4, matched(1, 1, 3));
     node.step(Event::Timeout(Timer::Heartbeat));
     assert_eq!(members(&node), [1, 2, 3, 4], "the newest list counts, committed or not");
     node.sync();
-    node.hear(2, matched(1, 2, 4));
+    node.deliver(2, matched(1, 2, 4));
     assert_eq!(node.state.commit, 1, "two of four are no majority");
-    node.hear(4, matched(1, 2, 4));
+    node.deliver(4, matched(1, 2, 4));
     assert_eq!(node.state.commit, 2);
 }
 
@@ -348,9 +348,9 @@ fn leader_that_removes_itself_steps_down_after_the_commit() {
     node.raft.set(NEXT_MEMBERS, true);
     node.step(Event::Timeout(Timer::Heartbeat));
     node.sync();
-    node.hear(2, matched(1, 2, 2));
+    node.deliver(2, matched(1, 2, 2));
     assert_eq!((node.state.role, node.state.commit), (Role::Leader, 1), "it doesn't count itself");
-    node.hear(3, matched(1, 2, 2));
+    node.deliver(3, matched(1, 2, 2));
     assert_eq!((node.state.role, node.state.commit), (Role::Follower, 2));
     assert_eq!(node.raft.glance(&node.state).role, Role::Listener);
     node.step(Event::Timeout(Timer::Election));
@@ -383,9 +383,9 @@ fn truncating_a_configuration_restores_the_previous_one() {
         commit,
         round,
     };
-    node.hear(2, msg);
+    node.deliver(2, msg);
     assert_eq!(members(&node), [1, 2, 3]);
-    node.hear(2, append(2, (0, 0), &[2], 0));
+    node.deliver(2, append(2, (0, 0), &[2], 0));
     assert_eq!(members(&node), [1, 2]);
 }
 

@@ -6,7 +6,7 @@ use super::{NEWS_MAX, Swim};
 use crate::sim::{Address, ByzantineSigner, Flip, LieKind};
 
 /// An incarnation number too high to refute.
-const HIGHEST: u64 = u64::MAX;
+const IRREFUTABLE_INCARNATION: u64 = u64::MAX;
 /// Number of low bits of an incarnation number that can be flipped.
 const BITS: u64 = 40;
 
@@ -22,15 +22,17 @@ pub(super) fn forge(
     to: Address,
     signer: &ByzantineSigner,
 ) -> Option<Message> {
-    let mut told = msg.clone();
+    let mut forged = msg.clone();
     let after = |of: u16| of % swim.nodes + 1;
     let me = signer.me().node()?;
     let (of, claim) = match signer.tells() {
         LieKind::Denial => {
-            told.news.retain(|updates| updates.claim.health == Health::Alive);
-            return (told != *msg).then_some(told);
+            forged.news.retain(|update| update.claim.health == Health::Alive);
+            return (forged != *msg).then_some(forged);
         }
-        LieKind::Value => (after(me), Claim { incarnation: HIGHEST, health: Health::Dead }),
+        LieKind::Value => {
+            (after(me), Claim { incarnation: IRREFUTABLE_INCARNATION, health: Health::Dead })
+        }
         LieKind::Contrary => {
             let of = after(to.node()?);
             let incarnation = state.member(of).claim.incarnation;
@@ -45,20 +47,20 @@ pub(super) fn forge(
     // saw.
     let seal = signer.sign(Address::Node(of), claim.incarnation);
     let seal = seal.or_else(|| state.member(of).seal);
-    told.news.retain(|updates| updates.of != of);
-    told.news.truncate(NEWS_MAX - 1);
-    told.news.insert(0, News { of, claim, seal });
-    Some(told)
+    forged.news.retain(|update| update.of != of);
+    forged.news.truncate(NEWS_MAX - 1);
+    forged.news.insert(0, News { of, claim, seal });
+    Some(forged)
 }
 
 /// Flips a bit of an incarnation number.
 pub(super) fn flip(what: Flip<'_, Swim>, bit: u64) -> bool {
     let mask = 1 << (bit % BITS);
-    let place = (bit / BITS) as usize;
+    let index = (bit / BITS) as usize;
     match what {
         Flip::State(state) => {
             let count = state.members.len().max(1);
-            match state.members.keys().nth(place % count).copied() {
+            match state.members.keys().nth(index % count).copied() {
                 None => state.incarnation ^= mask,
                 Some(of) if of == state.me => state.incarnation ^= mask,
                 Some(of) => {
@@ -75,8 +77,8 @@ pub(super) fn flip(what: Flip<'_, Swim>, bit: u64) -> bool {
         }
         Flip::Msg(msg) => {
             let count = msg.news.len().max(1);
-            let updates = msg.news.get_mut(place % count);
-            updates.map(|updates| updates.claim.incarnation ^= mask).is_some()
+            let update = msg.news.get_mut(index % count);
+            update.map(|update| update.claim.incarnation ^= mask).is_some()
         }
     }
 }

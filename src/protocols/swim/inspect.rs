@@ -9,7 +9,7 @@ use crate::sim::{Address, NodeStatus, Report, Role};
 const NAMED_MAX: usize = 6;
 
 impl Swim {
-    pub(super) fn in_brief(&self, s: &State) -> NodeStatus {
+    pub(super) fn status_summary(&self, s: &State) -> NodeStatus {
         NodeStatus {
             role: Role::Member,
             epoch: s.incarnation,
@@ -19,7 +19,7 @@ impl Swim {
         }
     }
 
-    pub(super) fn in_full(&self, s: &State) -> Report {
+    pub(super) fn full_report(&self, s: &State) -> Report {
         let (all, dead) = (usize::from(self.nodes), s.dead.len());
         let probe = match s.probe {
             None => "none".to_owned(),
@@ -39,7 +39,7 @@ impl Swim {
             ("messages", messages(s.sent, s.period)),
             ("gossip queue", s.news.len().to_string()),
         ];
-        Report { glance: self.in_brief(s), rows, ..Report::default() }
+        Report { glance: self.status_summary(s), rows, ..Report::default() }
     }
 }
 

@@ -10,7 +10,7 @@ use crate::sim::{Address, ProtocolEvent, Signed};
 
 impl Step<'_> {
     /// Applies the membership updates piggybacked on a message.
-    pub fn hear(&mut self, from: Address, updates: &[News]) {
+    pub fn apply_updates(&mut self, from: Address, updates: &[News]) {
         for updates in updates.iter().take(NEWS_MAX) {
             if !(1..=self.swim.nodes).contains(&updates.of) {
                 continue;
@@ -48,12 +48,12 @@ impl Step<'_> {
             && incarnation >= self.s.incarnation
             && let Some(next) = incarnation.checked_add(1)
         {
-            self.raise(next);
+            self.raise_incarnation(next);
         }
     }
 
     /// Adopts a higher incarnation, persists it and queues it for gossip.
-    pub fn raise(&mut self, incarnation: u64) {
+    pub fn raise_incarnation(&mut self, incarnation: u64) {
         let me = self.s.me;
         self.s.incarnation = incarnation;
         self.out.save(Delta { incarnation });
@@ -82,7 +82,7 @@ impl Step<'_> {
             Health::Alive if old.claim.health > Health::Alive => {
                 self.out.note(ProtocolEvent::Trusts(about));
                 if old.claim.health == Health::Suspect && self.swim.spec.suspicion {
-                    self.spared.push(about);
+                    self.refuted_suspects.push(about);
                 }
             }
             Health::Alive => {}
@@ -119,7 +119,7 @@ impl Step<'_> {
     }
 
     /// Marks a member that failed a probe as suspect, or as dead if suspicion is disabled.
-    pub fn accuse(&mut self, of: u16) {
+    pub fn on_probe_failed(&mut self, of: u16) {
         let Member { claim, seal, .. } = self.s.member(of);
         let suspicion = self.swim.spec.suspicion;
         let health = if suspicion { Health::Suspect } else { Health::Dead };
@@ -152,13 +152,13 @@ impl Step<'_> {
         if self.s.news.is_empty() {
             return updates;
         }
-        let enough = self.swim.tellings();
+        let retransmit_limit = self.swim.tellings();
         let room = NEWS_MAX - updates.len();
         let picked: SmallVec<[(u16, u16); NEWS_MAX]> =
             self.s.news.iter().filter(|(_, of)| *of != to).take(room).copied().collect();
         for (told, of) in picked {
             updates.push(self.s.as_news(of));
-            self.set_gossip_count(of, Some(told + 1).filter(|told| *told < enough));
+            self.set_gossip_count(of, Some(told + 1).filter(|told| *told < retransmit_limit));
         }
         updates
     }

@@ -233,7 +233,7 @@ impl Protocol for Swim {
     }
 
     fn step(&self, state: &mut State, event: Event<Swim>, out: &mut Outbox<Swim>) {
-        Step::new(self, state, out).take(event);
+        Step::new(self, state, out).handle(event);
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {
@@ -241,11 +241,11 @@ impl Protocol for Swim {
     }
 
     fn glance(&self, state: &State) -> NodeStatus {
-        self.in_brief(state)
+        self.status_summary(state)
     }
 
     fn report(&self, state: &State, _rows: usize) -> Report {
-        self.in_full(state)
+        self.full_report(state)
     }
 
     fn describe(msg: &Message) -> MessageSummary {

@@ -21,12 +21,12 @@ pub(super) struct Step<'a> {
     /// Suspected members found to be alive while handling this event. Their trace events are
     /// emitted only at the end, because an earlier trace event would change the random latency of
     /// the messages sent after it.
-    pub spared: SmallVec<[Address; 1]>,
+    pub refuted_suspects: SmallVec<[Address; 1]>,
 }
 
 impl<'a> Step<'a> {
     pub fn new(swim: &'a Swim, s: &'a mut State, out: &'a mut Outbox<Swim>) -> Step<'a> {
-        Step { swim, s, out, spared: SmallVec::new() }
+        Step { swim, s, out, refuted_suspects: SmallVec::new() }
     }
 
     /// Boots the member. After a restart it increments its incarnation, to override claims made
@@ -38,7 +38,7 @@ impl<'a> Step<'a> {
         let incarnation = disk.map_or(0, |disk| disk.incarnation.saturating_add(1));
         self.out.note(ProtocolEvent::Role { role: Role::Member, epoch: incarnation });
         if incarnation > 0 {
-            self.raise(incarnation);
+            self.raise_incarnation(incarnation);
         } else {
             // Persist incarnation 0, so that a restart can be told from a first boot.
             self.out.save(Delta { incarnation });
@@ -46,7 +46,7 @@ impl<'a> Step<'a> {
     }
 
     /// Dispatches one event to its handler, then reports any suspicions that were refuted.
-    pub fn take(mut self, event: Event<Swim>) {
+    pub fn handle(mut self, event: Event<Swim>) {
         match event {
             Event::Deliver { from, msg } => self.deliver(from, &msg),
             Event::Timeout(Timer::Period) => self.begin_period(),
@@ -54,7 +54,7 @@ impl<'a> Step<'a> {
             Event::Request { call, op } => self.request(call, op),
             Event::Saved(_) => {}
         }
-        for from in self.spared {
+        for from in self.refuted_suspects {
             self.out.note(ProtocolEvent::Contained { by: "suspicion", from });
         }
     }
@@ -77,7 +77,7 @@ impl<'a> Step<'a> {
 
     fn deliver(&mut self, from: Address, msg: &Message) {
         let Some(node) = from.node().filter(|node| *node <= self.swim.nodes) else { return };
-        self.hear(from, &msg.news);
+        self.apply_updates(from, &msg.news);
         match msg.body {
             Body::Ping { by, number } => {
                 self.send(node, Body::Ack { target: self.s.me, by, number });
@@ -87,7 +87,7 @@ impl<'a> Step<'a> {
                     self.send(target, Body::Ping { by: node, number });
                 }
             }
-            Body::Ack { target, by, number } => self.acked(node, target, by, number),
+            Body::Ack { target, by, number } => self.on_ack(node, target, by, number),
         }
     }
 
@@ -97,7 +97,7 @@ impl<'a> Step<'a> {
 
     /// Handles an ack. For an indirect probe, forwards it to the requester if it came from the
     /// target.
-    fn acked(&mut self, from: u16, target: u16, by: u16, number: u64) {
+    fn on_ack(&mut self, from: u16, target: u16, by: u16, number: u64) {
         if by != self.s.me {
             if self.is_other(by) && from == target {
                 self.send(by, Body::Ack { target, by, number });
@@ -122,7 +122,7 @@ impl<'a> Step<'a> {
             self.s.probes += 1;
             if !probe.answered {
                 self.s.unanswered += 1;
-                self.accuse(probe.target);
+                self.on_probe_failed(probe.target);
             }
         }
         self.expire_suspects();
@@ -142,7 +142,7 @@ impl<'a> Step<'a> {
         let mut helpers: SmallVec<[u16; 4]> = SmallVec::new();
         for _ in 0..self.swim.spec.helpers {
             let fits = |s: &State, of| of != target && !helpers.contains(&of) && !s.is_dead(of);
-            let Some(helper) = self.draw(fits) else { break };
+            let Some(helper) = self.random_peer(fits) else { break };
             helpers.push(helper);
         }
         for helper in helpers {
@@ -188,7 +188,7 @@ impl<'a> Step<'a> {
     /// Returns the next probe target, or `None` if all peers are dead.
     fn next_target(&mut self) -> Option<u16> {
         if !self.swim.spec.round_robin {
-            return self.draw(|s, of| !s.is_dead(of));
+            return self.random_peer(|s, of| !s.is_dead(of));
         }
         // Look for a live peer in the rest of the current probe order. If there is none, reshuffle
         // and scan the whole order once more.
@@ -217,7 +217,7 @@ impl<'a> Step<'a> {
     }
 
     /// Picks a random peer that satisfies `fits`.
-    fn draw(&mut self, fits: impl Fn(&State, u16) -> bool) -> Option<u16> {
+    fn random_peer(&mut self, fits: impl Fn(&State, u16) -> bool) -> Option<u16> {
         let others = self.swim.nodes - 1;
         if others == 0 {
             return None;

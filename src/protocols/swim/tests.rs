@@ -8,20 +8,20 @@ use super::*;
 use crate::sim::rng::{Identity, KeyedRng};
 use crate::sim::{Effect, Instant, LieKind, ProtocolEvent, WriteId};
 
-struct Bench {
+struct Harness {
     swim: Swim,
     state: State,
     steps: u64,
 }
 
-impl Bench {
+impl Harness {
     /// Creates member `n1` of a group.
-    fn new(nodes: u16, spec: SwimSpec) -> Bench {
+    fn new(nodes: u16, spec: SwimSpec) -> Harness {
         let swim = Swim::new(nodes, spec);
-        let mut bench = Bench { state: State::new(1), swim, steps: 0 };
-        let mut out = bench.outbox();
-        bench.state = bench.swim.boot(Address::Node(1), None, &mut out);
-        bench
+        let mut harness = Harness { state: State::new(1), swim, steps: 0 };
+        let mut out = harness.outbox();
+        harness.state = harness.swim.boot(Address::Node(1), None, &mut out);
+        harness
     }
 
     fn outbox(&mut self) -> Outbox<Swim> {
@@ -36,7 +36,7 @@ impl Bench {
         out.drain().collect()
     }
 
-    fn hear(&mut self, of: u16, incarnation: u64, health: Health) -> Vec<ProtocolEvent> {
+    fn receive_update(&mut self, of: u16, incarnation: u64, health: Health) -> Vec<ProtocolEvent> {
         let seal = None;
         let updates = std::iter::once(News { of, claim: Claim { incarnation, health }, seal });
         let msg = Message { body: Body::Ping { by: 2, number: 1 }, news: updates.collect() };
@@ -76,43 +76,46 @@ fn claims_are_ordered_by_incarnation_then_status() {
         // Unlike in the SWIM paper, death is not final: a higher incarnation overrides it.
         ((1, Dead), (2, Alive), true),
     ];
-    for ((old, was), (new, said), overrides) in rows {
-        let mut bench = Bench::new(5, SwimSpec::default());
-        bench.hear(3, old, was);
-        bench.hear(3, new, said);
-        let expected = if overrides { (new, said) } else { (old, was) };
-        let found = bench.state.member(3).claim;
-        assert_eq!((found.incarnation, found.health), expected, "{was:?} {said:?}");
-        assert_eq!(bench.state.suspects.len(), usize::from(found.health == Suspect));
-        assert_eq!(bench.state.dead.len(), usize::from(found.health == Dead));
+    for ((old, was), (new, claimed), overrides) in rows {
+        let mut harness = Harness::new(5, SwimSpec::default());
+        harness.receive_update(3, old, was);
+        harness.receive_update(3, new, claimed);
+        let expected = if overrides { (new, claimed) } else { (old, was) };
+        let found = harness.state.member(3).claim;
+        assert_eq!((found.incarnation, found.health), expected, "{was:?} {claimed:?}");
+        assert_eq!(harness.state.suspects.len(), usize::from(found.health == Suspect));
+        assert_eq!(harness.state.dead.len(), usize::from(found.health == Dead));
     }
 }
 
 #[test]
 fn suspect_refutes_with_a_higher_incarnation() {
-    let mut bench = Bench::new(5, SwimSpec::default());
-    bench.hear(1, 0, Health::Suspect);
-    assert_eq!(bench.state.incarnation, 1);
-    bench.hear(1, 0, Health::Suspect);
-    assert_eq!(bench.state.incarnation, 1, "that is an old suspicion");
-    bench.hear(1, 7, Health::Dead);
-    assert_eq!(bench.state.incarnation, 8);
-    bench.hear(1, u64::MAX, Health::Dead);
-    assert_eq!(bench.state.incarnation, 8, "that cannot be outbid");
+    let mut harness = Harness::new(5, SwimSpec::default());
+    harness.receive_update(1, 0, Health::Suspect);
+    assert_eq!(harness.state.incarnation, 1);
+    harness.receive_update(1, 0, Health::Suspect);
+    assert_eq!(harness.state.incarnation, 1, "that is an old suspicion");
+    harness.receive_update(1, 7, Health::Dead);
+    assert_eq!(harness.state.incarnation, 8);
+    harness.receive_update(1, u64::MAX, Health::Dead);
+    assert_eq!(harness.state.incarnation, 8, "that cannot be outbid");
 }
 
 #[test]
 fn unrefuted_suspect_is_declared_dead_after_the_timeout() {
-    let mut bench = Bench::new(5, SwimSpec { helpers: 0, ..SwimSpec::default() });
-    assert_eq!(bench.hear(3, 0, Health::Suspect), [ProtocolEvent::Suspects(Address::Node(3))]);
-    let timeout = bench.swim.patience();
+    let mut harness = Harness::new(5, SwimSpec { helpers: 0, ..SwimSpec::default() });
+    assert_eq!(
+        harness.receive_update(3, 0, Health::Suspect),
+        [ProtocolEvent::Suspects(Address::Node(3))]
+    );
+    let timeout = harness.swim.patience();
     assert_eq!(timeout, 9);
     for _ in 1..timeout {
-        bench.step(Event::Timeout(Timer::Period));
+        harness.step(Event::Timeout(Timer::Period));
         // All probes fail here, so other members also become suspects. Check only `n3`.
-        assert_eq!(bench.state.health(3), Health::Suspect);
+        assert_eq!(harness.state.health(3), Health::Suspect);
     }
-    let last = bench.step(Event::Timeout(Timer::Period));
+    let last = harness.step(Event::Timeout(Timer::Period));
     assert!(
         last.iter().any(|e| matches!(e, Effect::Note(ProtocolEvent::Buries(Address::Node(3)))))
     );
@@ -120,14 +123,14 @@ fn unrefuted_suspect_is_declared_dead_after_the_timeout() {
 
 #[test]
 fn expiring_suspect_is_pinged_with_its_suspicion() {
-    let mut bench = Bench::new(50, SwimSpec::default());
-    bench.hear(3, 0, Health::Suspect);
+    let mut harness = Harness::new(50, SwimSpec::default());
+    harness.receive_update(3, 0, Health::Suspect);
     let told = |effects: &[Effect<Swim>]| {
         let about = |msg: &Message| msg.news.iter().any(|updates| updates.of == 3);
         sends(effects).iter().any(|(to, msg)| *to == 3 && about(msg))
     };
-    let asked: Vec<bool> = (1..bench.swim.patience())
-        .map(|_| told(&bench.step(Event::Timeout(Timer::Period))))
+    let asked: Vec<bool> = (1..harness.swim.patience())
+        .map(|_| told(&harness.step(Event::Timeout(Timer::Period))))
         .collect();
     let (before, last) = asked.split_at(asked.len() - LAST_PERIODS as usize);
     assert!(last.iter().all(|asked| *asked), "{asked:?}");
@@ -136,11 +139,11 @@ fn expiring_suspect_is_pinged_with_its_suspicion() {
 
 #[test]
 fn round_robin_probes_each_peer_once_per_pass_and_reshuffles() {
-    let mut bench = Bench::new(20, SwimSpec::default());
+    let mut harness = Harness::new(20, SwimSpec::default());
     let mut round = || -> Vec<u16> {
         let probed = (0..19).map(|_| {
-            bench.step(Event::Timeout(Timer::Period));
-            let probe = bench.state.probe.as_mut().expect("a probe is in progress");
+            harness.step(Event::Timeout(Timer::Period));
+            let probe = harness.state.probe.as_mut().expect("a probe is in progress");
             probe.answered = true;
             probe.target
         });
@@ -156,13 +159,13 @@ fn round_robin_probes_each_peer_once_per_pass_and_reshuffles() {
 #[test]
 fn indirect_probes_use_distinct_live_peers() {
     for nodes in [2, 3, 5, 30] {
-        let mut bench = Bench::new(nodes, SwimSpec::default());
+        let mut harness = Harness::new(nodes, SwimSpec::default());
         if nodes > 3 {
-            bench.hear(nodes, 0, Health::Dead);
+            harness.receive_update(nodes, 0, Health::Dead);
         }
-        bench.step(Event::Timeout(Timer::Period));
-        let target = bench.state.probe.expect("a probe is in progress").target;
-        let effects = bench.step(Event::Timeout(Timer::Ack));
+        harness.step(Event::Timeout(Timer::Period));
+        let target = harness.state.probe.expect("a probe is in progress").target;
+        let effects = harness.step(Event::Timeout(Timer::Ack));
         let asked: Vec<u16> = sends(&effects).iter().map(|(to, _)| *to).collect();
         let fit = nodes - 2 - u16::from(nodes > 3);
         assert_eq!(asked.len() as u16, fit.min(3), "{nodes}");
@@ -173,40 +176,44 @@ fn indirect_probes_use_distinct_live_peers() {
 
 #[test]
 fn gossip_is_limited_and_a_suspect_always_gets_its_own_status() {
-    let mut bench = Bench::new(5, SwimSpec::default());
-    bench.hear(3, 0, Health::Suspect);
-    bench.state.news.clear();
-    bench.state.members.get_mut(&3).expect("it was heard of").told = None;
-    bench.hear(4, 3, Health::Alive);
-    let enough = bench.swim.tellings();
+    let mut harness = Harness::new(5, SwimSpec::default());
+    harness.receive_update(3, 0, Health::Suspect);
+    harness.state.news.clear();
+    harness.state.members.get_mut(&3).expect("it was heard of").told = None;
+    harness.receive_update(4, 3, Health::Alive);
+    let enough = harness.swim.tellings();
     assert_eq!(enough, 9);
     let mut told = 1; // on the ack of the ping that brought it
     for _ in 0..20 {
         let msg = Message { body: Body::Ping { by: 2, number: 1 }, news: SmallVec::new() };
-        let effects = bench.step(Event::Deliver { from: Address::Node(2), msg });
+        let effects = harness.step(Event::Deliver { from: Address::Node(2), msg });
         told += sends(&effects)[0].1.news.iter().filter(|updates| updates.of == 4).count();
     }
     assert_eq!(told, usize::from(enough));
     let msg = Message { body: Body::Ping { by: 3, number: 1 }, news: SmallVec::new() };
-    let effects = bench.step(Event::Deliver { from: Address::Node(3), msg });
+    let effects = harness.step(Event::Deliver { from: Address::Node(3), msg });
     assert_eq!(sends(&effects)[0].1.news[0].of, 3, "the suspect is told, however old the news");
 }
 
 #[test]
 fn signatures_reject_forged_incarnations_and_second_hand_deaths() {
     let spec = SwimSpec { incarnation_signatures: true, ..SwimSpec::default() };
-    let mut bench = Bench::new(5, spec);
+    let mut harness = Harness::new(5, spec);
     let byzantine = ByzantineSigner::new(Address::Node(2), LieKind::Value, Vec::new());
     let msg = Message { body: Body::Ping { by: 2, number: 1 }, news: SmallVec::new() };
-    let lie = bench.swim.forge(&bench.state, &msg, Address::Node(1), &byzantine).expect("a lie");
+    let lie =
+        harness.swim.forge(&harness.state, &msg, Address::Node(1), &byzantine).expect("a lie");
     assert_eq!((lie.news[0].of, lie.news[0].claim.health), (3, Health::Dead));
-    let effects = bench.step(Event::Deliver { from: Address::Node(2), msg: lie });
+    let effects = harness.step(Event::Deliver { from: Address::Node(2), msg: lie });
     let by = "incarnation signature";
     assert!(
         effects
             .iter()
             .any(|e| matches!(e, Effect::Note(ProtocolEvent::Contained { by: b, .. }) if *b == by))
     );
-    assert_eq!(bench.state.health(3), Health::Alive);
-    assert_eq!(bench.hear(3, 0, Health::Dead), [ProtocolEvent::Suspects(Address::Node(3))]);
+    assert_eq!(harness.state.health(3), Health::Alive);
+    assert_eq!(
+        harness.receive_update(3, 0, Health::Dead),
+        [ProtocolEvent::Suspects(Address::Node(3))]
+    );
 }

@@ -33,16 +33,17 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
         }
         Message::Vote(signed) => {
             let vote = signed.value();
-            let heard = state.rounds.get(vote.round);
-            let proposed = heard.and_then(|heard| heard.proposals.first()).map(Signed::value);
+            let received = state.rounds.get(vote.round);
+            let proposed =
+                received.and_then(|received| received.proposals.first()).map(Signed::value);
             let proposed = proposed.filter(|proposal| proposal.height == vote.height);
             let other = match signer.tells() {
-                LieKind::Contrary => contrary(vote, proposed),
+                LieKind::Contrary => forge_conflicting_vote(vote, proposed),
                 LieKind::Value => {
                     let invented = BlockId(!vote.block.unwrap_or_default().0);
                     Vote { block: Some(invented), reason: None, ..*vote }
                 }
-                LieKind::Denial => denial(vote, proposed?),
+                LieKind::Denial => forge_unjustified_vote(vote, proposed?),
             };
             signer.sign(signed.by(), other).map(Message::Vote)
         }
@@ -62,7 +63,7 @@ fn replay(state: &State, block: &Block) -> Arc<Block> {
 
 /// Replaces a vote for a block with one for a conflicting block (or nil if there is no proposal),
 /// and a nil vote with one for the proposal.
-fn contrary(vote: &Vote, proposed: Option<&Proposal>) -> Vote {
+fn forge_conflicting_vote(vote: &Vote, proposed: Option<&Proposal>) -> Vote {
     let block = match (vote.block, proposed) {
         (Some(_), Some(proposal)) => Some(proposal.block.contrary().id()),
         (Some(_), None) => None,
@@ -72,7 +73,7 @@ fn contrary(vote: &Vote, proposed: Option<&Proposal>) -> Vote {
 }
 
 /// Votes for the proposal regardless of the validator's lock and the votes that it has seen.
-fn denial(vote: &Vote, proposed: &Proposal) -> Vote {
+fn forge_unjustified_vote(vote: &Vote, proposed: &Proposal) -> Vote {
     let reason = proposed.valid_round.filter(|_| vote.kind == VoteKind::Prevote);
     Vote { block: Some(proposed.block.id()), reason, ..*vote }
 }

@@ -16,10 +16,10 @@ pub const DECISIONS_MAX: u64 = 32;
 
 impl Step<'_> {
     /// Arms the retransmission timer if it is not running.
-    pub(super) fn watch(&mut self) {
+    pub(super) fn arm_resend(&mut self) {
         if !self.s.resends {
             self.s.resends = true;
-            self.out.arm(Timer::Resend, self.t.wait(self.s.round));
+            self.out.arm(Timer::Resend, self.t.round_timeout(self.s.round));
         }
     }
 
@@ -28,12 +28,12 @@ impl Step<'_> {
         self.s.resends = false;
         let (height, round, me) = (self.s.height(), self.s.round, self.s.me);
         if self.s.begun || self.is_behind() {
-            self.watch();
+            self.arm_resend();
         }
-        if let Some(heard) = self.s.rounds.get(round).filter(|_| self.s.begun) {
-            let mine = heard.proposals.first().filter(|signed| signed.by() == self.s.address());
+        if let Some(received) = self.s.rounds.get(round).filter(|_| self.s.begun) {
+            let mine = received.proposals.first().filter(|signed| signed.by() == self.s.address());
             let votes = [VoteKind::Prevote, VoteKind::Precommit];
-            let votes = votes.map(|kind| heard.first(kind, me));
+            let votes = votes.map(|kind| received.first(kind, me));
             let mine = mine.cloned().map(Message::Propose);
             for msg in mine.into_iter().chain(votes.into_iter().flatten().map(Message::Vote)) {
                 self.broadcast(&msg);
@@ -44,7 +44,7 @@ impl Step<'_> {
 
     /// Handles a peer's `Status` by sending the decided blocks, proposals or votes that the peer is
     /// missing. If the peer is ahead, asks it for the same.
-    pub(super) fn asked(&mut self, from: u16, height: u64, round: u64) {
+    pub(super) fn on_status(&mut self, from: u16, height: u64, round: u64) {
         let to = Address::Node(from);
         if height < self.s.height() {
             return self.send_catch_up(from, height);
@@ -61,9 +61,9 @@ impl Step<'_> {
         let locked = self.s.locked().map(|(round, _)| round);
         let rounds = [Some(round), Some(self.s.round), self.s.valid_round(), locked];
         let (mut proposals, mut votes) = (Vec::<Signed<Proposal>>::new(), Vec::new());
-        for (_, heard) in self.s.rounds.iter().filter(|(of, _)| rounds.contains(&Some(*of))) {
-            proposals.extend(heard.proposals.iter().cloned());
-            votes.extend(heard.votes().filter(|vote| vote.by() != to).copied());
+        for (_, received) in self.s.rounds.iter().filter(|(of, _)| rounds.contains(&Some(*of))) {
+            proposals.extend(received.proposals.iter().cloned());
+            votes.extend(received.votes().filter(|vote| vote.by() != to).copied());
         }
         let grounds = self
             .s
@@ -101,11 +101,11 @@ impl Step<'_> {
             let height = commit.block.height();
             if height < self.s.height() {
                 if self.contradicts(commit) {
-                    return self.forked(from, commit, true);
+                    return self.on_conflicting_commit(from, commit, true);
                 }
             } else if height == self.s.height() {
                 if commit.block.parent() != self.s.tip() {
-                    return self.other_chain(from);
+                    return self.on_unknown_parent(from);
                 }
                 if !self.is_valid(&commit.block) {
                     return;
@@ -121,13 +121,14 @@ impl Step<'_> {
 
     /// Handles a message for an already decided height. A peer that supports a different block is
     /// either behind or on a fork, and is sent the commit proof in both cases.
-    pub(super) fn late(&mut self, from: u16, by: u16, height: u64, msg: &Message) {
+    pub(super) fn on_past_height(&mut self, from: u16, by: u16, height: u64, msg: &Message) {
         let Some(decided) = self.s.decided(height) else { return };
         let (known, id) = (Arc::clone(&decided.votes), decided.commit.block.id());
         let agrees = match msg {
             Message::Vote(signed) => {
                 let block = signed.value().block;
-                self.convicts(by, signed, &known) || block.is_none_or(|block| block == id)
+                self.accuse_if_conflicting(by, signed, &known)
+                    || block.is_none_or(|block| block == id)
             }
             Message::Propose(signed) => signed.value().block.id() == id,
             _ => true,

@@ -64,7 +64,7 @@ pub fn convicting(a: &Vote, b: &Vote) -> Option<&'static str> {
 impl Step<'_> {
     /// Checks a vote for the current height against its signer's earlier votes, and accuses the
     /// signer if they conflict.
-    pub(super) fn compare(&mut self, by: u16, signed: &Signed<Vote>) {
+    pub(super) fn check_vote(&mut self, by: u16, signed: &Signed<Vote>) {
         if self.s.accused.contains(&by) {
             return;
         }
@@ -77,15 +77,15 @@ impl Step<'_> {
 
     /// Checks a vote that arrived inside a commit proof for the current height against its signer's
     /// earlier votes. Ignores it if the signer is not a validator.
-    pub(super) fn compare_any(&mut self, signed: &Signed<Vote>) {
+    pub(super) fn check_commit_vote(&mut self, signed: &Signed<Vote>) {
         if let Some(by) = signer(signed, self.t.nodes) {
-            self.compare(by, signed);
+            self.check_vote(by, signed);
         }
     }
 
     /// Checks a vote by validator `by` against that validator's votes in `known`. If they conflict,
     /// accuses the validator and returns `true`.
-    pub(super) fn convicts(
+    pub(super) fn accuse_if_conflicting(
         &mut self,
         by: u16,
         signed: &Signed<Vote>,
@@ -103,11 +103,11 @@ impl Step<'_> {
     /// if so forwards that vote to the other validators. They may have seen only the proposer's
     /// vote for the decided block, and need both to detect the equivocation. In the paper, gossip
     /// delivers every vote to every validator.
-    pub(super) fn expose(&mut self, commit: &Commit) {
+    pub(super) fn relay_conflicting_vote(&mut self, commit: &Commit) {
         let proposer = self.t.proposer(commit.block.height(), commit.round);
         let (me, decided) = (self.s.me, commit.block.id());
-        let heard = self.s.rounds.get(commit.round);
-        let of_proposer = heard.into_iter().flat_map(|round| {
+        let received = self.s.rounds.get(commit.round);
+        let of_proposer = received.into_iter().flat_map(|round| {
             let cast = [round.prevotes.get(&proposer), round.precommits.get(&proposer)];
             cast.into_iter().flatten().flatten()
         });
@@ -126,7 +126,7 @@ impl Step<'_> {
 
     /// Handles a peer whose block has an unknown parent, which means that the chain has forked.
     /// Sends the peer this validator's latest decided blocks, so that the fork can be located.
-    pub(super) fn other_chain(&mut self, from: u16) {
+    pub(super) fn on_unknown_parent(&mut self, from: u16) {
         let height = self.s.height();
         if height > 1 {
             self.send_catch_up(from, height.saturating_sub(DECISIONS_MAX).max(1));
@@ -137,7 +137,12 @@ impl Step<'_> {
     /// the parents match, the chain forks at this height; otherwise the fork is earlier. The votes
     /// seen at the fork height are broadcast once as evidence, and resent to `from` if
     /// `should_reply` is set.
-    pub(super) fn forked(&mut self, from: u16, commit: &Arc<Commit>, answers: bool) {
+    pub(super) fn on_conflicting_commit(
+        &mut self,
+        from: u16,
+        commit: &Arc<Commit>,
+        should_reply: bool,
+    ) {
         let height = commit.block.height();
         let before = height.checked_sub(2).and_then(|k| self.s.chain.get(k as usize));
         let parent = before.map_or(BlockId::GENESIS, |decided| decided.commit.block.id());
@@ -152,7 +157,7 @@ impl Step<'_> {
             self.s.fork = Some(height);
             self.out.note(ProtocolEvent::Other("the chain forks", [height, u64::from(from)]));
             self.broadcast(&testimony);
-        } else if answers {
+        } else if should_reply {
             self.out.send(Address::Node(from), testimony);
         }
     }
@@ -166,7 +171,7 @@ impl Step<'_> {
         }
         let Some(decided) = self.s.decided(commit.block.height()).cloned() else { return };
         if self.contradicts(commit) {
-            self.forked(from, commit, false);
+            self.on_conflicting_commit(from, commit, false);
         }
         for theirs in [votes, &commit.votes] {
             self.cross_check_votes(theirs, &decided.votes);
@@ -181,7 +186,7 @@ impl Step<'_> {
             if let Some(by) = signer(vote, self.t.nodes)
                 && !self.s.accused.contains(&by)
             {
-                self.convicts(by, vote, theirs);
+                self.accuse_if_conflicting(by, vote, theirs);
             }
         }
     }

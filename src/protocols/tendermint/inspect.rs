@@ -9,7 +9,7 @@ use crate::protocols::common::bft_block::{BlockId, quorum};
 use crate::sim::{Address, LogRow, NodeStatus, Op, Report, Role};
 
 impl Tendermint {
-    pub(super) fn in_brief(&self, s: &State) -> NodeStatus {
+    pub(super) fn node_status(&self, s: &State) -> NodeStatus {
         let proposer = self.proposer(s.height(), s.round);
         NodeStatus {
             role: if proposer == s.me { Role::Proposer } else { Role::Validator },
@@ -20,7 +20,7 @@ impl Tendermint {
         }
     }
 
-    pub(super) fn in_full(&self, s: &State, rows: usize) -> Report {
+    pub(super) fn node_report(&self, s: &State, rows: usize) -> Report {
         let proposer = Address::Node(self.proposer(s.height(), s.round));
         let on = |value: Option<(u64, BlockId)>| match value {
             Some((round, id)) => format!("{id} since round {round}"),
@@ -45,14 +45,14 @@ impl Tendermint {
             lines.push(("fork", format!("at height {height}")));
         }
         let log = log(s, rows);
-        Report { glance: self.in_brief(s), rows: lines, log, store: s.store.values().collect() }
+        Report { glance: self.node_status(s), rows: lines, log, store: s.store.values().collect() }
     }
 
     fn step_of(&self, s: &State) -> String {
         if !s.begun {
             return "waiting for a request".to_owned();
         }
-        let wait = *self.wait(s.round).end();
+        let wait = *self.round_timeout(s.round).end();
         match s.phase {
             Phase::Propose => format!("propose: waiting up to {wait} for a proposal"),
             phase => phase.word().to_owned(),
@@ -63,9 +63,9 @@ impl Tendermint {
     /// and two votes for block #17, with a quorum of 3.
     fn tally(&self, s: &State, kind: VoteKind) -> String {
         let needed = quorum(self.nodes);
-        let Some(heard) = s.rounds.get(s.round) else { return format!("0 of {needed}") };
+        let Some(received) = s.rounds.get(s.round) else { return format!("0 of {needed}") };
         let mut tally: BTreeMap<Option<BlockId>, u16> = BTreeMap::new();
-        for vote in heard.ballots(kind).values().flatten() {
+        for vote in received.ballots(kind).values().flatten() {
             *tally.entry(vote.value().block).or_default() += 1;
         }
         let line = |(choice, count): (&Option<BlockId>, &u16)| {

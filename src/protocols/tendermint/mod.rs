@@ -202,7 +202,7 @@ impl Tendermint {
     }
 
     /// Returns the timeout for a round.
-    fn wait(&self, round: u64) -> RangeInclusive<Span> {
+    fn round_timeout(&self, round: u64) -> RangeInclusive<Span> {
         let wait = self.spec.timeout.0.saturating_add(self.spec.delta.0.saturating_mul(round));
         let wait = Span(wait).min(TIMER_MAX);
         wait..=wait
@@ -235,7 +235,7 @@ impl Protocol for Tendermint {
     }
 
     fn step(&self, state: &mut State, event: Event<Tendermint>, out: &mut Outbox<Tendermint>) {
-        Step { t: self, s: state, out }.take(event);
+        Step { t: self, s: state, out }.handle(event);
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {
@@ -243,11 +243,11 @@ impl Protocol for Tendermint {
     }
 
     fn glance(&self, state: &State) -> NodeStatus {
-        self.in_brief(state)
+        self.node_status(state)
     }
 
     fn report(&self, state: &State, rows: usize) -> Report {
-        self.in_full(state, rows)
+        self.node_report(state, rows)
     }
 
     fn describe(msg: &Message) -> MessageSummary {

@@ -20,7 +20,7 @@ impl Step<'_> {
             || self.prevote()
             || self.lock()
             || self.precommit_nil()
-            || self.arm_waits()
+            || self.arm_vote_timeouts()
         {}
     }
 
@@ -32,8 +32,8 @@ impl Step<'_> {
         self.out.disarm(Timer::Precommit);
         // Start the timeout for the proposal (line 21 of the paper's algorithm). Unlike in the
         // paper, the proposer starts it too, because it may have nothing to propose.
-        self.out.arm(Timer::Propose, self.t.wait(round));
-        self.set_role();
+        self.out.arm(Timer::Propose, self.t.round_timeout(round));
+        self.report_role();
     }
 
     /// If this validator is the round's proposer, proposes the last block that it saw a quorum
@@ -71,8 +71,10 @@ impl Step<'_> {
             return false;
         }
         self.s.rounds.settle(self.quorum());
-        let heard = self.s.rounds.get(self.s.round);
-        let Some(signed) = heard.and_then(|heard| heard.proposals.first()) else { return false };
+        let received = self.s.rounds.get(self.s.round);
+        let Some(signed) = received.and_then(|received| received.proposals.first()) else {
+            return false;
+        };
         let (by, proposal) = (signed.by(), signed.value());
         let (block, reason) = (Arc::clone(&proposal.block), proposal.valid_round);
         let locked = self.s.locked();
@@ -115,9 +117,9 @@ impl Step<'_> {
             return false;
         }
         self.s.rounds.settle(self.quorum());
-        let Some(heard) = self.s.rounds.get(self.s.round) else { return false };
-        let Some(id) = heard.polka else { return false };
-        let Some(block) = heard.block(id).cloned() else { return false };
+        let Some(received) = self.s.rounds.get(self.s.round) else { return false };
+        let Some(id) = received.polka else { return false };
+        let Some(block) = received.block(id).cloned() else { return false };
         if !self.is_valid(&block) {
             return false;
         }
@@ -143,8 +145,8 @@ impl Step<'_> {
         if !self.s.begun || self.s.phase != Phase::Prevote {
             return false;
         }
-        let heard = self.s.rounds.get(self.s.round);
-        if !heard.is_some_and(|heard| heard.is_nil(self.quorum())) {
+        let received = self.s.rounds.get(self.s.round);
+        if !received.is_some_and(|received| received.is_nil(self.quorum())) {
             return false;
         }
         self.cast(VoteKind::Precommit, (None, None));
@@ -153,21 +155,21 @@ impl Step<'_> {
 
     /// Once a quorum has prevoted or precommitted, not necessarily for the same block, starts the
     /// timer for the remaining votes (algorithm 1, lines 34 and 47).
-    fn arm_waits(&mut self) -> bool {
+    fn arm_vote_timeouts(&mut self) -> bool {
         if !self.s.begun {
             return false;
         }
         let quorum = self.quorum();
-        let Some(heard) = self.s.rounds.get(self.s.round) else { return false };
-        let prevotes = heard.has_quorum(VoteKind::Prevote, quorum);
-        let precommits = heard.has_quorum(VoteKind::Precommit, quorum);
+        let Some(received) = self.s.rounds.get(self.s.round) else { return false };
+        let prevotes = received.has_quorum(VoteKind::Prevote, quorum);
+        let precommits = received.has_quorum(VoteKind::Precommit, quorum);
         if prevotes && self.s.phase == Phase::Prevote && !self.s.waits_prevotes {
             self.s.waits_prevotes = true;
-            self.out.arm(Timer::Prevote, self.t.wait(self.s.round));
+            self.out.arm(Timer::Prevote, self.t.round_timeout(self.s.round));
         }
         if precommits && !self.s.waits_precommits {
             self.s.waits_precommits = true;
-            self.out.arm(Timer::Precommit, self.t.wait(self.s.round));
+            self.out.arm(Timer::Precommit, self.t.round_timeout(self.s.round));
         }
         false
     }
@@ -176,8 +178,8 @@ impl Step<'_> {
     fn decide(&mut self) -> bool {
         let quorum = self.quorum();
         let mut found = None;
-        for (round, heard) in self.s.rounds.iter() {
-            let Some((id, votes)) = heard.committed(quorum) else { continue };
+        for (round, received) in self.s.rounds.iter() {
+            let Some((id, votes)) = received.committed(quorum) else { continue };
             let Some(block) = self.s.rounds.block(id) else { continue };
             found = Some((round, Arc::clone(block), votes));
             break;
@@ -190,9 +192,9 @@ impl Step<'_> {
     /// next height (algorithm 1, lines 50 to 54).
     pub(super) fn adopt(&mut self, commit: Arc<Commit>) -> bool {
         for vote in &*commit.votes {
-            self.compare_any(vote);
+            self.check_commit_vote(vote);
         }
-        self.expose(&commit);
+        self.relay_conflicting_vote(&commit);
         let votes = self.s.rounds.all_votes();
         self.out.save(Delta::Decided(Arc::clone(&commit)));
         self.execute(&commit.block);
@@ -227,15 +229,15 @@ impl Step<'_> {
         for timer in [Timer::Propose, Timer::Prevote, Timer::Precommit, Timer::Resend] {
             self.out.disarm(timer);
         }
-        self.take_early();
+        self.process_buffered();
         if !self.s.begun {
-            self.set_role();
+            self.report_role();
         }
         if !self.s.pool.is_empty() {
             self.begin();
         }
         if self.is_behind() {
-            self.watch();
+            self.arm_resend();
         }
     }
 

@@ -23,7 +23,7 @@ pub(super) struct Step<'a> {
 impl Step<'_> {
     /// Dispatches one event to its handler, then applies the consensus rules whose conditions now
     /// hold.
-    pub fn take(mut self, event: Event<Tendermint>) {
+    pub fn handle(mut self, event: Event<Tendermint>) {
         match event {
             Event::Deliver { from, msg } => {
                 let Some(node) = from.node().filter(|node| *node <= self.t.nodes) else { return };
@@ -62,12 +62,12 @@ impl Step<'_> {
     /// `advance` then applies the consensus rules to them.
     fn deliver(&mut self, from: u16, msg: Message) {
         match msg {
-            Message::Propose(signed) => self.proposed(from, signed),
-            Message::Vote(signed) => self.voted(from, signed),
-            Message::Status { height, round } => self.asked(from, height, round),
+            Message::Propose(signed) => self.on_proposal(from, signed),
+            Message::Vote(signed) => self.on_vote(from, signed),
+            Message::Status { height, round } => self.on_status(from, height, round),
             Message::Known { proposals, votes } => {
-                proposals.iter().for_each(|signed| self.proposed(from, signed.clone()));
-                votes.iter().for_each(|signed| self.voted(from, *signed));
+                proposals.iter().for_each(|signed| self.on_proposal(from, signed.clone()));
+                votes.iter().for_each(|signed| self.on_vote(from, *signed));
             }
             Message::Decisions(commits) => self.on_catch_up(from, &commits),
             Message::Testimony { commit, votes } => self.on_testimony(from, &commit, &votes),
@@ -80,7 +80,7 @@ impl Step<'_> {
 
     /// Handles a proposal. It must be signed by the round's proposer, but any validator may relay
     /// it.
-    fn proposed(&mut self, from: u16, signed: Signed<Proposal>) {
+    fn on_proposal(&mut self, from: u16, signed: Signed<Proposal>) {
         let proposal = signed.value();
         let (height, round) = (proposal.height, proposal.round);
         let by = self.t.proposer(height, round);
@@ -91,20 +91,20 @@ impl Step<'_> {
             return self.on_other_height(from, by, height, Message::Propose(signed));
         }
         if proposal.block.parent() != self.s.tip() {
-            return self.other_chain(from);
+            return self.on_unknown_parent(from);
         }
         self.begin();
         if !self.should_store(by, round) {
             return;
         }
         let valid = self.s.valid_round();
-        let heard = self.s.rounds.open(round, valid);
-        if heard.proposals.contains(&signed) {
+        let received = self.s.rounds.open(round, valid);
+        if received.proposals.contains(&signed) {
             return;
         }
-        let second = heard.proposals.len() == 1;
-        if heard.proposals.len() < PROPOSALS_MAX {
-            heard.proposals.push(signed);
+        let second = received.proposals.len() == 1;
+        if received.proposals.len() < PROPOSALS_MAX {
+            received.proposals.push(signed);
         }
         if second {
             self.accuse(by, height, "two proposals of one round");
@@ -112,14 +112,14 @@ impl Step<'_> {
     }
 
     /// Handles a vote, which any validator may relay.
-    fn voted(&mut self, from: u16, signed: Signed<Vote>) {
+    fn on_vote(&mut self, from: u16, signed: Signed<Vote>) {
         let vote = *signed.value();
         let Some(by) = signer(&signed, self.t.nodes) else { return };
         if vote.height != self.s.height() {
             return self.on_other_height(from, by, vote.height, Message::Vote(signed));
         }
         self.begin();
-        self.compare(by, &signed);
+        self.check_vote(by, &signed);
         if self.should_store(by, vote.round) {
             let valid = self.s.valid_round();
             let known = vote.block.is_none_or(|id| self.s.rounds.block(id).is_some());
@@ -147,7 +147,7 @@ impl Step<'_> {
     /// buffered until it starts.
     fn on_other_height(&mut self, from: u16, by: u16, height: u64, msg: Message) {
         if height < self.s.height() {
-            return self.late(from, by, height, &msg);
+            return self.on_past_height(from, by, height, &msg);
         }
         let top = self.s.heights.entry(by).or_default();
         *top = height.max(*top);
@@ -157,15 +157,15 @@ impl Step<'_> {
                 self.s.early.push((by, msg));
             }
         }
-        self.watch();
+        self.arm_resend();
     }
 
     /// Processes the messages that were buffered for the new height.
-    pub fn take_early(&mut self) {
+    pub fn process_buffered(&mut self) {
         for (by, msg) in std::mem::take(&mut self.s.early) {
             match msg {
-                Message::Propose(signed) => self.proposed(by, signed),
-                Message::Vote(signed) => self.voted(by, signed),
+                Message::Propose(signed) => self.on_proposal(by, signed),
+                Message::Vote(signed) => self.on_vote(by, signed),
                 _ => {}
             }
         }
@@ -181,7 +181,7 @@ impl Step<'_> {
     pub fn begin(&mut self) {
         if !self.s.begun {
             self.s.begun = true;
-            self.watch();
+            self.arm_resend();
             self.start_round(0);
         }
     }
@@ -200,7 +200,7 @@ impl Step<'_> {
     }
 
     /// Records in the trace whether this validator is the proposer of the current round.
-    pub fn set_role(&mut self) {
+    pub fn report_role(&mut self) {
         let proposes = self.t.proposer(self.s.height(), self.s.round) == self.s.me;
         let role = if proposes { Role::Proposer } else { Role::Validator };
         self.out.note(ProtocolEvent::Role { role, epoch: self.s.height() });
@@ -257,9 +257,9 @@ impl Step<'_> {
                 self.s.rounds.open(round, valid).add(self.s.me, signed, true);
             }
         } else {
-            self.set_role();
+            self.report_role();
         }
         // Arm the resend timer, which asks the other validators for anything missed.
-        self.watch();
+        self.arm_resend();
     }
 }

@@ -83,20 +83,20 @@ impl Node {
         self.apply_effects(out);
     }
 
-    fn hear(&mut self, from: u16, msg: Message) {
+    fn deliver(&mut self, from: u16, msg: Message) {
         self.step(Event::Deliver { from: Address::Node(from), msg });
     }
 
     fn propose(&mut self, round: u64, block: &Arc<Block>, valid_round: Option<u64>) {
         let proposal = Proposal { height: 1, round, block: Arc::clone(block), valid_round };
         let by = self.t.proposer(1, round);
-        self.hear(by, Message::Propose(sign(Address::Node(by), proposal)));
+        self.deliver(by, Message::Propose(sign(Address::Node(by), proposal)));
     }
 
     /// Delivers the same vote from each validator in `by`.
     fn vote(&mut self, by: &[u16], vote: Vote) {
         for by in by {
-            self.hear(*by, Message::Vote(sign(Address::Node(*by), vote)));
+            self.deliver(*by, Message::Vote(sign(Address::Node(*by), vote)));
         }
     }
 
@@ -244,14 +244,14 @@ fn only_double_votes_and_lock_violations_are_evidence() {
 
 #[test]
 fn relays_proposer_vote_that_conflicts_with_decision() {
-    let (told, decided) = (block(1), block(2));
+    let (proposed, decided) = (block(1), block(2));
     let mut node = Node::start();
-    node.propose(0, &told, None);
-    node.vote(&[1], vote(VoteKind::Prevote, 0, Some(&told), None));
+    node.propose(0, &proposed, None);
+    node.vote(&[1], vote(VoteKind::Prevote, 0, Some(&proposed), None));
     let precommit = vote(VoteKind::Precommit, 0, Some(&decided), None);
     let votes = [1, 2, 3].map(|by| sign(Address::Node(by), precommit)).into();
     let commit = Arc::new(Commit { block: Arc::clone(&decided), round: 0, votes });
-    node.hear(2, Message::Decisions([commit].into()));
+    node.deliver(2, Message::Decisions([commit].into()));
     assert_eq!(node.state.height(), 2);
     let shown = node.effects.iter().filter_map(|effect| match effect {
         Effect::Send { to, msg: Message::Vote(signed) } => {
@@ -259,7 +259,7 @@ fn relays_proposer_vote_that_conflicts_with_decision() {
         }
         _ => None,
     });
-    let (proposer, lie) = (Address::Node(1), vote(VoteKind::Prevote, 0, Some(&told), None));
+    let (proposer, lie) = (Address::Node(1), vote(VoteKind::Prevote, 0, Some(&proposed), None));
     let expected = [2, 3].map(|to| (Address::Node(to), proposer, lie));
     assert_eq!(shown.collect::<Vec<_>>(), expected);
 }
@@ -270,15 +270,15 @@ fn omitted_valid_round_cannot_frame_relocked_validator() {
     // proposer then proposes the second block as new, omitting its `validRound`.
     let (first, second) = (block(1), block(2));
     let mut node = Node::locked(&first);
-    let mut said = vec![vote(VoteKind::Precommit, 0, Some(&first), None)];
+    let mut votes_cast = vec![vote(VoteKind::Precommit, 0, Some(&first), None)];
     node.vote(&[1, 2, 3], vote(VoteKind::Prevote, 1, Some(&second), None));
     node.timeout(Timer::Propose);
     node.vote(&[1, 2, 3], vote(VoteKind::Precommit, 1, None, None));
     node.timeout(Timer::Precommit);
     node.propose(2, &second, Some(1));
-    said.extend(node.votes());
+    votes_cast.extend(node.votes());
     node.vote(&[1, 2], vote(VoteKind::Prevote, 2, Some(&second), Some(1)));
-    said.extend(node.votes());
+    votes_cast.extend(node.votes());
     assert_eq!(node.state.locked(), Some((2, second.id())));
     node.vote(&[1, 2, 3], vote(VoteKind::Precommit, 2, None, None));
     node.timeout(Timer::Precommit);
@@ -288,10 +288,10 @@ fn omitted_valid_round_cannot_frame_relocked_validator() {
     node.timeout(Timer::Precommit);
     assert_eq!(node.state.round, 4);
     node.propose(4, &second, None);
-    said.extend(node.votes());
-    assert_eq!(said.last(), Some(&vote(VoteKind::Prevote, 4, Some(&second), Some(2))));
-    for (k, a) in said.iter().enumerate() {
-        assert!(said[k..].iter().all(|b| convicting(a, b).is_none()), "{said:?}");
+    votes_cast.extend(node.votes());
+    assert_eq!(votes_cast.last(), Some(&vote(VoteKind::Prevote, 4, Some(&second), Some(2))));
+    for (k, a) in votes_cast.iter().enumerate() {
+        assert!(votes_cast[k..].iter().all(|b| convicting(a, b).is_none()), "{votes_cast:?}");
     }
 }
 
@@ -318,9 +318,9 @@ fn one_byzantine_validator_cannot_exhaust_memory_or_force_round_skip() {
 #[test]
 fn timeouts_grow_and_proposers_rotate() {
     let t = Tendermint::new(4, TendermintSpec::default());
-    let waits: Vec<Span> = (0..4).map(|round| *t.wait(round).start()).collect();
+    let waits: Vec<Span> = (0..4).map(|round| *t.round_timeout(round).start()).collect();
     assert_eq!(waits, [100, 150, 200, 250].map(Span::millis));
-    assert_eq!(*t.wait(u64::MAX).end(), TIMER_MAX);
+    assert_eq!(*t.round_timeout(u64::MAX).end(), TIMER_MAX);
     let turns: Vec<u16> = (1..=5).map(|height| t.proposer(height, 0)).collect();
     assert_eq!(turns, [1, 2, 3, 4, 1]);
     assert_eq!(t.proposer(1, 2), 3);
@@ -331,8 +331,8 @@ fn forged_votes_are_self_signed_and_corrupted_votes_fail_verification() {
     let mine = block(1);
     let state = State::new(4);
     let honest = Message::Vote(sign(ME, vote(VoteKind::Prevote, 0, Some(&mine), None)));
-    for tells in [LieKind::Contrary, LieKind::Value] {
-        let byzantine = ByzantineSigner::new(ME, tells, Vec::new());
+    for lie_kind in [LieKind::Contrary, LieKind::Value] {
+        let byzantine = ByzantineSigner::new(ME, lie_kind, Vec::new());
         let lie = byzantine::forge(&state, &honest, &byzantine).expect("it has words for a vote");
         let Message::Vote(signed) = &lie else { panic!("{lie:?}") };
         assert_eq!(signed.by(), ME);
@@ -344,7 +344,7 @@ fn forged_votes_are_self_signed_and_corrupted_votes_fail_verification() {
     let mut msg = honest;
     assert!(Tendermint::flip(Flip::Msg(&mut msg), 3));
     let mut node = Node::start();
-    node.hear(1, msg);
+    node.deliver(1, msg);
     let dropped = |effect: &Effect<_>| {
         matches!(effect, Effect::Note(ProtocolEvent::Contained { by: "signature", .. }))
     };

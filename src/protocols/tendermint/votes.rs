@@ -159,8 +159,8 @@ impl Rounds {
     /// quorum for the same block.
     pub fn settle(&mut self, quorum: u16) {
         let mut polkas: SmallVec<[(u64, BlockId); 4]> = SmallVec::new();
-        for (round, heard) in &mut self.0 {
-            if heard.polka.is_none() && heard.has_quorum(VoteKind::Prevote, quorum) {
+        for (round, received) in &mut self.0 {
+            if received.polka.is_none() && received.has_quorum(VoteKind::Prevote, quorum) {
                 let known = |vote: &Vote| match vote.reason {
                     None => true,
                     Some(reason) => {
@@ -168,9 +168,9 @@ impl Rounds {
                         polka.map(|(_, block)| *block) == vote.block
                     }
                 };
-                heard.polka = heard.chosen(VoteKind::Prevote, quorum, known);
+                received.polka = received.chosen(VoteKind::Prevote, quorum, known);
             }
-            polkas.extend(heard.polka.map(|block| (*round, block)));
+            polkas.extend(received.polka.map(|block| (*round, block)));
         }
     }
 
@@ -181,7 +181,7 @@ impl Rounds {
 
     /// Iterates over the rounds in ascending order.
     pub fn iter(&self) -> impl Iterator<Item = (u64, &Round)> {
-        self.0.iter().map(|(round, heard)| (*round, heard))
+        self.0.iter().map(|(round, received)| (*round, received))
     }
 
     /// Finds a proposed block by its hash.
@@ -212,12 +212,12 @@ impl Rounds {
 
     /// Removes a validator's votes from one round.
     pub fn forget(&mut self, round: u64, node: u16) {
-        if let Some(heard) = self.0.get_mut(&round) {
-            heard.prevotes.remove(&node);
-            heard.precommits.remove(&node);
-            if heard.prevotes.is_empty()
-                && heard.precommits.is_empty()
-                && heard.proposals.is_empty()
+        if let Some(received) = self.0.get_mut(&round) {
+            received.prevotes.remove(&node);
+            received.precommits.remove(&node);
+            if received.prevotes.is_empty()
+                && received.precommits.is_empty()
+                && received.proposals.is_empty()
             {
                 self.0.remove(&round);
             }

@@ -10,9 +10,9 @@ use crate::sim::{Address, CallId, Op, Outcome, ProtocolEvent};
 impl Step<'_> {
     /// Handles a client request. A write starts a transaction, and a read is redirected to a
     /// participant.
-    pub(super) fn called(&mut self, call: CallId, op: Op) {
+    pub(super) fn on_client_request(&mut self, call: CallId, op: Op) {
         let Op::Write { key, value } = op else {
-            let to = self.p.participants().nth(turn(call, self.p.count()));
+            let to = self.p.participants().nth(turn(call, self.p.participant_count()));
             return self.out.answer(call, Outcome::Redirect(to.map(Address::Node)));
         };
         let known = self.s.told.of(CallId { attempt: 0, ..call });
@@ -41,8 +41,10 @@ impl Step<'_> {
     /// must know which outcomes to ask for.
     fn begin(&mut self, t: CallId, write: Write) {
         self.s.drives.insert(t, Drive::Voting(BTreeSet::new()));
-        self.out
-            .note(ProtocolEvent::TransactionBegan { transaction: t, participants: self.p.count() });
+        self.out.note(ProtocolEvent::TransactionBegan {
+            transaction: t,
+            participants: self.p.participant_count(),
+        });
         self.out.save(Delta::Begin(t));
         for node in self.p.participants() {
             self.send(node, Message::Prepare(t, write));
@@ -51,8 +53,8 @@ impl Step<'_> {
     }
 
     /// Counts a vote. A single NO aborts, and a unanimous YES starts the pre-commit phase.
-    pub(super) fn voted(&mut self, node: u16, t: CallId, yes: bool) {
-        let count = usize::from(self.p.count());
+    pub(super) fn on_vote(&mut self, node: u16, t: CallId, yes: bool) {
+        let count = usize::from(self.p.participant_count());
         let Some(Drive::Voting(voters)) = self.s.drives.get_mut(&t) else {
             return self.on_decision_request(node, t);
         };
@@ -73,31 +75,31 @@ impl Step<'_> {
 
     /// Aborts on a vote timeout. No `PreCommit` has been sent, so no participant can have
     /// committed.
-    pub(super) fn votes_missing(&mut self, t: CallId) {
+    pub(super) fn on_vote_timeout(&mut self, t: CallId) {
         let Some(Drive::Voting(voters)) = self.s.drives.get(&t).cloned() else { return };
         self.suspect_all_but(&voters);
         self.decide(t, false, None);
     }
 
     /// Commits once all participants have acknowledged `PreCommit`.
-    pub(super) fn pre_acknowledged(&mut self, node: u16, t: CallId) {
+    pub(super) fn on_pre_ack(&mut self, node: u16, t: CallId) {
         let Some(Drive::PreCommitting(known)) = self.s.drives.get_mut(&t) else { return };
         known.insert(node);
-        if known.len() == usize::from(self.p.count()) {
+        if known.len() == usize::from(self.p.participant_count()) {
             self.decide(t, true, None);
         }
     }
 
     /// Commits on a pre-commit timeout. The protocol assumes that a silent participant has crashed
     /// and will ask for the outcome after it restarts.
-    pub(super) fn pre_acks_missing(&mut self, t: CallId) {
+    pub(super) fn on_pre_ack_timeout(&mut self, t: CallId) {
         let Some(Drive::PreCommitting(known)) = self.s.drives.get(&t).cloned() else { return };
         self.suspect_all_but(&known);
         self.decide(t, true, None);
     }
 
-    fn suspect_all_but(&mut self, heard: &BTreeSet<u16>) {
-        for node in self.p.participants().filter(|node| !heard.contains(node)) {
+    fn suspect_all_but(&mut self, responded: &BTreeSet<u16>) {
+        for node in self.p.participants().filter(|node| !responded.contains(node)) {
             if self.s.suspected.insert(Address::Node(node)) {
                 self.out.note(ProtocolEvent::Suspects(Address::Node(node)));
             }
@@ -111,15 +113,15 @@ impl Step<'_> {
         self.record_outcome(t, commit);
         let acked = refused_by.into_iter().collect();
         self.s.telling.insert(t, acked);
-        self.tell(t);
+        self.send_outcome(t);
     }
 
     /// Records an outcome, decided either here or by a backup coordinator.
     pub(super) fn record_outcome(&mut self, t: CallId, commit: bool) {
         let drives = self.s.drives.remove(&t).is_some();
-        let came_back = self.s.recovering.remove(&t).is_some();
+        let was_recovering = self.s.recovering.remove(&t).is_some();
         self.out.disarm(Timer::Decision(t));
-        if !drives && !came_back {
+        if !drives && !was_recovering {
             let known = self.s.records.outcomes.of(t);
             if matches!((known, commit), (Known::Aborted, true) | (Known::Committed, false)) {
                 self.out
@@ -139,7 +141,7 @@ impl Step<'_> {
 
     /// Sends the outcome to participants that have not acknowledged it. With `acks` off, it is sent
     /// only once.
-    pub(super) fn tell(&mut self, t: CallId) {
+    pub(super) fn send_outcome(&mut self, t: CallId) {
         let commit = match self.s.records.outcomes.of(t) {
             Known::Committed => true,
             Known::Aborted => false,
@@ -156,10 +158,10 @@ impl Step<'_> {
         }
     }
 
-    pub(super) fn acknowledged(&mut self, node: u16, t: CallId) {
+    pub(super) fn on_ack(&mut self, node: u16, t: CallId) {
         let Some(acked) = self.s.telling.get_mut(&t) else { return };
         acked.insert(node);
-        if acked.len() == usize::from(self.p.count()) {
+        if acked.len() == usize::from(self.p.participant_count()) {
             self.s.telling.remove(&t);
             self.out.disarm(Timer::Acks(t));
         }
@@ -167,7 +169,7 @@ impl Step<'_> {
 
     /// Handles a `StateRequest` from a backup coordinator. Replies with the outcome if there is
     /// one; otherwise stops coordinating and waits for the backup's decision.
-    pub(super) fn deposed(&mut self, node: u16, t: CallId) {
+    pub(super) fn on_takeover(&mut self, node: u16, t: CallId) {
         if self.s.drives.remove(&t).is_some() {
             self.out.disarm(Timer::Votes(t));
             self.out.disarm(Timer::PreAcks(t));

@@ -5,12 +5,12 @@ use crate::protocols::common::transactions::{Records, name};
 use crate::sim::{NodeStatus, Report, Role};
 
 /// Maximum number of transactions that a node's report lists individually.
-const LISTED: usize = 8;
+const TRANSACTIONS_LISTED_MAX: usize = 8;
 
 impl ThreePhaseCommit {
-    pub(super) fn in_brief(&self, s: &State) -> NodeStatus {
+    pub(super) fn status_summary(&self, s: &State) -> NodeStatus {
         let open = s.drives.len() + s.recovering.len();
-        if self.coordinates(s.me) {
+        if self.is_coordinator(s.me) {
             let (told, _) = s.told.counts();
             let (role, leader) = (Role::Coordinator, Some(self.spec.coordinator));
             let length = told + open as u64;
@@ -19,15 +19,19 @@ impl ThreePhaseCommit {
         s.records.in_brief(self.spec.coordinator)
     }
 
-    pub(super) fn in_full(&self, s: &State, rows: usize) -> Report {
-        let status = self.in_brief(s);
-        if self.coordinates(s.me) {
+    pub(super) fn full_report(&self, s: &State, rows: usize) -> Report {
+        let status = self.status_summary(s);
+        if self.is_coordinator(s.me) {
             return Report { glance: status, rows: self.coordinator_rows(s), ..Report::default() };
         }
         let mut lines = s.records.rows(&s.locks);
-        lines.extend(s.leads.iter().take(LISTED).map(|(t, lead)| {
+        lines.extend(s.leads.iter().take(TRANSACTIONS_LISTED_MAX).map(|(t, lead)| {
             let what = match &lead.spread {
-                None => format!("{} of {} states collected", lead.states.len(), self.count() - 1),
+                None => format!(
+                    "{} of {} states collected",
+                    lead.states.len(),
+                    self.participant_count() - 1
+                ),
                 Some(awaited) => format!("{} still to pre-commit", awaited.len()),
             };
             ("coordinating", format!("{} in round {}: {what}", name(*t), lead.ballot))
@@ -51,12 +55,15 @@ impl ThreePhaseCommit {
             ),
         };
         let mut lines = vec![("waiting for", waits), ("undecided", s.drives.len().to_string())];
-        lines.extend(s.drives.iter().take(LISTED).map(|(t, drive)| {
+        lines.extend(s.drives.iter().take(TRANSACTIONS_LISTED_MAX).map(|(t, drive)| {
             let (what, heard) = match drive {
                 Drive::Voting(voters) => ("voted yes", voters.len()),
                 Drive::PreCommitting(known) => ("pre-committed", known.len()),
             };
-            ("coordinating", format!("{}: {heard} of {} {what}", name(*t), self.count()))
+            (
+                "coordinating",
+                format!("{}: {heard} of {} {what}", name(*t), self.participant_count()),
+            )
         }));
         lines.extend(recovering(s));
         lines.push(("outcomes", s.told.in_words()));
@@ -65,7 +72,7 @@ impl ThreePhaseCommit {
 }
 
 fn recovering(s: &State) -> impl Iterator<Item = (&'static str, String)> + '_ {
-    s.recovering.keys().take(LISTED).map(|t| ("recovering", name(*t)))
+    s.recovering.keys().take(TRANSACTIONS_LISTED_MAX).map(|t| ("recovering", name(*t)))
 }
 
 fn values(records: &Records) -> Vec<(u64, u64)> {

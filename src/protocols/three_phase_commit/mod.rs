@@ -69,7 +69,7 @@ use serde::{Deserialize, Serialize};
 
 use super::common::deferred_events::Unsaid;
 use super::common::transactions::{Change, Locks, Outcomes, Phase, Records};
-use super::two_phase_commit::one_of;
+use super::two_phase_commit::require_cluster_node;
 use super::{Entry, ProtocolSpec, Wrong};
 use crate::sim::{
     Address, ByzantineSigner, CallId, Enumerable, Event, Flip, MessageSummary, NodeStatus, Op,
@@ -165,7 +165,7 @@ impl ThreePhaseCommitSpec {
     /// Fails if the coordinator is not in the cluster, a timeout is out of range, or
     /// `decision_timeout` does not exceed the coordinator's timeouts.
     pub fn check(&self, nodes: u16) -> Result<(), Wrong> {
-        one_of("coordinator", self.coordinator, nodes)?;
+        require_cluster_node("coordinator", self.coordinator, nodes)?;
         super::timers("vote_timeout", &self.vote_timeout)?;
         super::timers("reply_timeout", &self.reply_timeout)?;
         super::timers("decision_timeout", &self.decision_timeout)?;
@@ -301,7 +301,7 @@ impl ThreePhaseCommit {
         ThreePhaseCommit { nodes, spec }
     }
 
-    fn coordinates(&self, node: u16) -> bool {
+    fn is_coordinator(&self, node: u16) -> bool {
         self.spec.coordinator == Address::Node(node)
     }
 
@@ -311,7 +311,7 @@ impl ThreePhaseCommit {
     }
 
     /// Returns the number of participants.
-    fn count(&self) -> u16 {
+    fn participant_count(&self) -> u16 {
         self.nodes.saturating_sub(1)
     }
 }
@@ -319,22 +319,22 @@ impl ThreePhaseCommit {
 impl Step<'_> {
     fn deliver(&mut self, from: Address, msg: Message) {
         let Some(node) = from.node().filter(|node| *node <= self.p.nodes) else { return };
-        let coordinates = self.p.coordinates(self.s.me);
+        let coordinates = self.p.is_coordinator(self.s.me);
         if coordinates && self.s.suspected.remove(&from) {
             self.out.note(ProtocolEvent::Trusts(from));
         }
         match msg {
-            Message::Prepare(t, write) if !coordinates && self.p.coordinates(node) => {
-                self.prepare_asked(t, write);
+            Message::Prepare(t, write) if !coordinates && self.p.is_coordinator(node) => {
+                self.on_prepare(t, write);
             }
-            Message::Vote(t, yes) if coordinates => self.voted(node, t, yes),
-            Message::PreCommit(t, ballot) if !coordinates => self.pre_committed(node, t, ballot),
-            Message::PreAck(t, 0) if coordinates => self.pre_acknowledged(node, t),
+            Message::Vote(t, yes) if coordinates => self.on_vote(node, t, yes),
+            Message::PreCommit(t, ballot) if !coordinates => self.on_pre_commit(node, t, ballot),
+            Message::PreAck(t, 0) if coordinates => self.on_pre_ack(node, t),
             Message::PreAck(t, ballot) => self.on_termination_pre_ack(node, t, ballot),
             Message::Outcome(t, commit) if coordinates => self.record_outcome(t, commit),
             Message::Outcome(t, commit) => self.on_outcome(node, t, commit),
-            Message::Ack(t) if coordinates => self.acknowledged(node, t),
-            Message::StateRequest(t, _) if coordinates => self.deposed(node, t),
+            Message::Ack(t) if coordinates => self.on_ack(node, t),
+            Message::StateRequest(t, _) if coordinates => self.on_takeover(node, t),
             Message::StateRequest(t, ballot) => self.on_state_request(node, t, ballot),
             Message::StateReply(t, ballot, condition) => {
                 self.on_state_reply(node, t, ballot, condition);
@@ -347,8 +347,8 @@ impl Step<'_> {
     }
 
     fn request(&mut self, call: CallId, op: Op) {
-        if self.p.coordinates(self.s.me) {
-            return self.called(call, op);
+        if self.p.is_coordinator(self.s.me) {
+            return self.on_client_request(call, op);
         }
         match op {
             Op::Read { key } => self.s.locks.read(call, key, &self.s.records.store, self.out),
@@ -387,10 +387,10 @@ impl Protocol for ThreePhaseCommit {
             suspected: BTreeSet::new(),
             unsaid: Unsaid::default(),
         };
-        let coordinates = self.coordinates(me);
+        let coordinates = self.is_coordinator(me);
         let role = if coordinates { Role::Coordinator } else { Role::Participant };
         out.note(ProtocolEvent::Role { role, epoch: 0 });
-        Step { p: self, s: &mut state, out }.recovers();
+        Step { p: self, s: &mut state, out }.recover();
         state
     }
 
@@ -398,10 +398,10 @@ impl Protocol for ThreePhaseCommit {
         let mut step = Step { p: self, s: state, out };
         match event {
             Event::Deliver { from, msg } => step.deliver(from, msg),
-            Event::Timeout(Timer::Votes(t)) => step.votes_missing(t),
-            Event::Timeout(Timer::PreAcks(t)) => step.pre_acks_missing(t),
-            Event::Timeout(Timer::Acks(t)) => step.tell(t),
-            Event::Timeout(Timer::Decision(t)) => step.silence(t),
+            Event::Timeout(Timer::Votes(t)) => step.on_vote_timeout(t),
+            Event::Timeout(Timer::PreAcks(t)) => step.on_pre_ack_timeout(t),
+            Event::Timeout(Timer::Acks(t)) => step.send_outcome(t),
+            Event::Timeout(Timer::Decision(t)) => step.on_decision_timeout(t),
             Event::Timeout(Timer::States(t)) => step.terminate(t),
             Event::Request { call, op } => step.request(call, op),
             Event::Saved(write_id) => step.s.unsaid.say(write_id, step.out),
@@ -425,11 +425,11 @@ impl Protocol for ThreePhaseCommit {
     }
 
     fn glance(&self, state: &State) -> NodeStatus {
-        self.in_brief(state)
+        self.status_summary(state)
     }
 
     fn report(&self, state: &State, rows: usize) -> Report {
-        self.in_full(state, rows)
+        self.full_report(state, rows)
     }
 
     fn describe(msg: &Message) -> MessageSummary {

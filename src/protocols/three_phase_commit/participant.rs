@@ -9,7 +9,7 @@ use crate::sim::{CallId, ProtocolEvent, Span, WriteId};
 
 impl Step<'_> {
     /// Handles `Prepare`. The vote, YES or NO, is persisted before it is sent.
-    pub(super) fn prepare_asked(&mut self, t: CallId, write: Write) {
+    pub(super) fn on_prepare(&mut self, t: CallId, write: Write) {
         let coordinator = self.p.spec.coordinator;
         if self.s.records.prepared.contains_key(&t) {
             return self.out.send(coordinator, Message::Vote(t, true));
@@ -39,7 +39,7 @@ impl Step<'_> {
         let write_id = self.change(Change::Prepare(t, write));
         self.s.unsaid.once(write_id, ProtocolEvent::TransactionVoted { transaction: t, yes: true });
         self.out.send(coordinator, Message::Vote(t, true));
-        self.wait_on(t);
+        self.arm_decision_timer(t);
     }
 
     pub(super) fn change(&mut self, change: Change) -> WriteId {
@@ -50,7 +50,7 @@ impl Step<'_> {
     /// Restarts the timer after which this participant takes over as backup coordinator. Each
     /// participant waits longer than the previous one, by the `turn` setting, so that they do not
     /// all take over at once.
-    pub(super) fn wait_on(&mut self, t: CallId) {
+    pub(super) fn arm_decision_timer(&mut self, t: CallId) {
         let turns = u64::from(self.rank());
         let longer = Span(self.p.spec.turn.0.saturating_mul(turns));
         let base = &self.p.spec.decision_timeout.0;
@@ -65,8 +65,8 @@ impl Step<'_> {
 
     /// Handles `PreCommit`. Ignores it if this participant has joined a later round or is
     /// recovering.
-    pub(super) fn pre_committed(&mut self, node: u16, t: CallId, ballot: Ballot) {
-        if ballot == 0 && !self.p.coordinates(node) {
+    pub(super) fn on_pre_commit(&mut self, node: u16, t: CallId, ballot: Ballot) {
+        if ballot == 0 && !self.p.is_coordinator(node) {
             return; // Only the coordinator drives in the first turn.
         }
         let Some(prepared) = self.s.records.prepared.get(&t).copied() else {
@@ -76,17 +76,17 @@ impl Step<'_> {
         if ballot < obeyed || self.s.recovering.contains_key(&t) {
             return;
         }
-        self.obey(t, ballot);
+        self.join_round(t, ballot);
         if prepared.phase == Phase::Voted {
             self.change(Change::PreCommit(t));
         }
         self.send(node, Message::PreAck(t, ballot));
-        self.wait_on(t);
+        self.arm_decision_timer(t);
     }
 
     /// Follows the coordinator of round `ballot` for transaction `t`. If this participant is backup
     /// coordinator of an earlier round, it gives that up.
-    pub(super) fn obey(&mut self, t: CallId, ballot: Ballot) {
+    pub(super) fn join_round(&mut self, t: CallId, ballot: Ballot) {
         self.s.obeyed.insert(t, ballot);
         if self.s.leads.get(&t).is_some_and(|lead| lead.ballot < ballot) {
             self.s.leads.remove(&t);
@@ -99,7 +99,7 @@ impl Step<'_> {
     pub(super) fn on_outcome(&mut self, node: u16, t: CallId, commit: bool) {
         if self.s.records.prepared.contains_key(&t) {
             let led = self.s.leads.remove(&t).is_some();
-            self.settle(t, commit);
+            self.apply_outcome(t, commit);
             if led {
                 self.broadcast(t, commit);
             }
@@ -110,12 +110,12 @@ impl Step<'_> {
                     .note(ProtocolEvent::Other("outcomes differ", [t.key(), u64::from(commit)]));
             }
         }
-        if self.p.spec.acks && self.p.coordinates(node) {
+        if self.p.spec.acks && self.p.is_coordinator(node) {
             self.send(node, Message::Ack(t));
         }
     }
 
-    pub(super) fn settle(&mut self, t: CallId, commit: bool) {
+    pub(super) fn apply_outcome(&mut self, t: CallId, commit: bool) {
         let once = self.p.spec.idempotency;
         let change = Change::Settle(t, commit, once);
         let written = self.s.records.take(&change);

@@ -10,7 +10,7 @@ use crate::sim::{Address, CallId, ProtocolEvent};
 impl Step<'_> {
     /// Handles a decision timeout. A recovering node asks for the outcome, and an operational
     /// participant starts termination.
-    pub(super) fn silence(&mut self, t: CallId) {
+    pub(super) fn on_decision_timeout(&mut self, t: CallId) {
         if self.s.recovering.contains_key(&t) {
             return self.request_decision(t);
         }
@@ -22,7 +22,7 @@ impl Step<'_> {
     /// Takes over transaction `t` as backup coordinator: picks this participant's next round number
     /// and requests every node's state.
     fn start_termination(&mut self, t: CallId) {
-        let (count, rank) = (Ballot::from(self.p.count()), Ballot::from(self.rank()));
+        let (count, rank) = (Ballot::from(self.p.participant_count()), Ballot::from(self.rank()));
         let obeyed = self.s.obeyed.get(&t).copied().unwrap_or(0);
         let round = obeyed.saturating_sub(1).checked_div(count).unwrap_or(0);
         let mut ballot = round.saturating_mul(count).saturating_add(rank + 1);
@@ -37,7 +37,7 @@ impl Step<'_> {
             self.send(node, Message::StateRequest(t, ballot));
         }
         self.out.arm(Timer::States(t), self.p.spec.reply_timeout.0.clone());
-        self.wait_on(t);
+        self.arm_decision_timer(t);
         self.terminate_if_all_replied(t);
     }
 
@@ -54,10 +54,10 @@ impl Step<'_> {
         if ballot < self.s.obeyed.get(&t).copied().unwrap_or(0) {
             return;
         }
-        self.obey(t, ballot);
+        self.join_round(t, ballot);
         let condition = Condition::Operational(prepared.phase);
         self.send(node, Message::StateReply(t, ballot, condition));
-        self.wait_on(t);
+        self.arm_decision_timer(t);
     }
 
     pub(super) fn on_state_reply(
@@ -77,7 +77,7 @@ impl Step<'_> {
     /// Decides the transaction as backup coordinator, once all other participants have reported
     /// their state.
     fn terminate_if_all_replied(&mut self, t: CallId) {
-        let all = usize::from(self.p.count()) - 1;
+        let all = usize::from(self.p.participant_count()) - 1;
         if self.s.leads.get(&t).is_some_and(|lead| lead.states.len() >= all) {
             self.terminate(t);
         }
@@ -96,9 +96,9 @@ impl Step<'_> {
             return self.conclude(t, true);
         }
         let pre_committed = Condition::Operational(Phase::PreCommitted);
-        let some = prepared.phase == Phase::PreCommitted
+        let any_pre_committed = prepared.phase == Phase::PreCommitted
             || lead.states.values().any(|state| *state == pre_committed);
-        if !some {
+        if !any_pre_committed {
             return self.conclude(t, false);
         }
         let ballot = lead.ballot;
@@ -119,7 +119,7 @@ impl Step<'_> {
             self.send(node, Message::PreCommit(t, ballot));
         }
         self.out.arm(Timer::States(t), self.p.spec.reply_timeout.0.clone());
-        self.wait_on(t);
+        self.arm_decision_timer(t);
     }
 
     pub(super) fn on_termination_pre_ack(&mut self, node: u16, t: CallId, ballot: Ballot) {
@@ -135,7 +135,7 @@ impl Step<'_> {
 
     fn conclude(&mut self, t: CallId, commit: bool) {
         self.s.leads.remove(&t);
-        self.settle(t, commit);
+        self.apply_outcome(t, commit);
         self.broadcast(t, commit);
     }
 
@@ -147,9 +147,9 @@ impl Step<'_> {
     }
 
     /// After a restart, asks for the outcome of each transaction that the log shows as undecided.
-    pub(super) fn recovers(&mut self) {
-        let doubts: Vec<CallId> = self.s.recovering.keys().copied().collect();
-        for t in doubts {
+    pub(super) fn recover(&mut self) {
+        let in_doubt: Vec<CallId> = self.s.recovering.keys().copied().collect();
+        for t in in_doubt {
             if self.s.records.prepared.contains_key(&t) {
                 self.out.note(ProtocolEvent::TransactionVoted { transaction: t, yes: true });
             }
@@ -158,8 +158,8 @@ impl Step<'_> {
     }
 
     fn request_decision(&mut self, t: CallId) {
-        if let Some(heard) = self.s.recovering.get_mut(&t) {
-            heard.clear();
+        if let Some(phases) = self.s.recovering.get_mut(&t) {
+            phases.clear();
         }
         let me = self.s.me;
         for node in (1..=self.p.nodes).filter(|node| *node != me) {
@@ -183,7 +183,7 @@ impl Step<'_> {
             return self.send(node, Message::StillInDoubt(t, phase.unwrap_or_default()));
         }
         let open = self.s.records.prepared.contains_key(&t) || self.s.drives.contains_key(&t);
-        if open || self.p.coordinates(self.s.me) || !is_served(t) {
+        if open || self.p.is_coordinator(self.s.me) || !is_served(t) {
             return;
         }
         let write_id = self.change(Change::Settle(t, false, false));
@@ -196,18 +196,18 @@ impl Step<'_> {
     /// Handles `StillInDoubt`. If all nodes are recovering, none knows the outcome, so the logged
     /// phases decide it.
     pub(super) fn on_still_in_doubt(&mut self, node: u16, t: CallId, phase: Phase) {
-        let Some(heard) = self.s.recovering.get_mut(&t) else { return };
-        heard.insert(node, phase);
-        if heard.len() + 1 < usize::from(self.p.nodes) {
+        let Some(phases) = self.s.recovering.get_mut(&t) else { return };
+        phases.insert(node, phase);
+        if phases.len() + 1 < usize::from(self.p.nodes) {
             return;
         }
         let Some(prepared) = self.s.records.prepared.get(&t) else { return };
         // The coordinator does not log a phase, so only the participants' phases count.
         let coordinator = self.p.spec.coordinator;
-        let theirs = heard.iter().filter(|(node, _)| Address::Node(**node) != coordinator);
+        let theirs = phases.iter().filter(|(node, _)| Address::Node(**node) != coordinator);
         let commit = prepared.phase == Phase::PreCommitted
             || theirs.into_iter().any(|(_, phase)| *phase == Phase::PreCommitted);
-        self.settle(t, commit);
+        self.apply_outcome(t, commit);
         self.broadcast(t, commit);
     }
 }

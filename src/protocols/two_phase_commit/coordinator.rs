@@ -10,9 +10,9 @@ use crate::sim::{Address, CallId, Op, Outcome, ProtocolEvent};
 impl Step<'_> {
     /// Handles a client request. A write starts a transaction, and a read is redirected to a
     /// participant.
-    pub(super) fn called(&mut self, call: CallId, op: Op) {
+    pub(super) fn on_client_request(&mut self, call: CallId, op: Op) {
         let Op::Write { key, value } = op else {
-            let to = self.p.participants().nth(turn(call, self.p.count()));
+            let to = self.p.participants().nth(turn(call, self.p.participant_count()));
             return self.out.answer(call, Outcome::Redirect(to.map(Address::Node)));
         };
         let once = self.p.spec.idempotency;
@@ -49,8 +49,10 @@ impl Step<'_> {
     /// crash is presumed aborted.
     fn begin(&mut self, t: CallId, write: Write) {
         self.s.active.insert(t, Active { write, yes: BTreeSet::new() });
-        self.out
-            .note(ProtocolEvent::TransactionBegan { transaction: t, participants: self.p.count() });
+        self.out.note(ProtocolEvent::TransactionBegan {
+            transaction: t,
+            participants: self.p.participant_count(),
+        });
         for node in self.p.participants() {
             self.send(node, Message::Prepare(t, write));
         }
@@ -58,7 +60,7 @@ impl Step<'_> {
     }
 
     /// Counts a vote. The last YES commits, and a single NO aborts.
-    pub(super) fn voted(&mut self, node: u16, t: CallId, yes: bool) {
+    pub(super) fn on_vote(&mut self, node: u16, t: CallId, yes: bool) {
         if self.s.suspected.remove(&Address::Node(node)) {
             self.out.note(ProtocolEvent::Trusts(Address::Node(node)));
         }
@@ -74,14 +76,14 @@ impl Step<'_> {
             return self.abort(t, Some(node));
         }
         active.yes.insert(node);
-        if active.yes.len() == usize::from(self.p.count()) {
+        if active.yes.len() == usize::from(self.p.participant_count()) {
             self.commit(t);
         }
     }
 
     /// Aborts on a vote timeout. This is safe: a participant that has not voted is not prepared,
     /// and one whose YES was lost will ask for the outcome.
-    pub(super) fn votes_missing(&mut self, t: CallId) {
+    pub(super) fn on_vote_timeout(&mut self, t: CallId) {
         let Some(active) = self.s.active.get(&t) else { return };
         let silent = self.p.participants().filter(|node| !active.yes.contains(node));
         for node in silent.collect::<Vec<_>>() {
@@ -137,17 +139,17 @@ impl Step<'_> {
     }
 
     /// Handles an `Ack`. Once all participants have persisted the commit, its record is discarded.
-    pub(super) fn acknowledged(&mut self, node: u16, t: CallId) {
+    pub(super) fn on_ack(&mut self, node: u16, t: CallId) {
         let Some(acked) = self.s.committed.get_mut(&t) else { return };
         acked.insert(node);
-        if acked.len() == usize::from(self.p.count()) {
+        if acked.len() == usize::from(self.p.participant_count()) {
             self.s.committed.remove(&t);
             self.out.disarm(Timer::Acks(t));
             self.out.save(Delta::Forget(t));
         }
     }
 
-    pub(super) fn acks_missing(&mut self, t: CallId) {
+    pub(super) fn on_ack_timeout(&mut self, t: CallId) {
         self.send_commit(t);
     }
 
@@ -162,7 +164,7 @@ impl Step<'_> {
 
     /// After a restart, resends the logged commits. Undecided transactions left no log record and
     /// are presumed aborted.
-    pub(super) fn coordinator_recovers(&mut self) {
+    pub(super) fn recover_coordinator(&mut self) {
         if !self.p.spec.acks {
             return; // Participants that are still in doubt will ask.
         }

@@ -4,11 +4,11 @@ use super::{State, TwoPhaseCommit, atomic};
 use crate::sim::{NodeStatus, Report, Role};
 
 /// Maximum number of transactions that a node's report lists individually.
-const LISTED: usize = 8;
+const TRANSACTIONS_LISTED_MAX: usize = 8;
 
 impl TwoPhaseCommit {
-    pub(super) fn in_brief(&self, s: &State) -> NodeStatus {
-        if self.coordinates(s.me) {
+    pub(super) fn status_summary(&self, s: &State) -> NodeStatus {
+        if self.is_coordinator(s.me) {
             let open = s.active.len() as u64;
             let (told, _) = s.told.counts();
             let leader = Some(self.spec.coordinator);
@@ -23,11 +23,11 @@ impl TwoPhaseCommit {
         s.records.in_brief(self.spec.coordinator)
     }
 
-    pub(super) fn in_full(&self, s: &State, rows: usize) -> Report {
-        let status = self.in_brief(s);
-        if !self.coordinates(s.me) {
+    pub(super) fn full_report(&self, s: &State, rows: usize) -> Report {
+        let status = self.status_summary(s);
+        if !self.is_coordinator(s.me) {
             let mut lines = s.records.rows(&s.locks);
-            lines.extend(s.asked.iter().take(LISTED).map(|(t, times)| {
+            lines.extend(s.asked.iter().take(TRANSACTIONS_LISTED_MAX).map(|(t, times)| {
                 ("queries", format!("{} for the outcome of {}", times, atomic::name(*t)))
             }));
             let log = s.records.log_rows(rows);
@@ -43,8 +43,8 @@ impl TwoPhaseCommit {
             ("undecided", s.active.len().to_string()),
             ("awaiting acks", s.committed.len().to_string()),
         ];
-        lines.extend(s.active.iter().take(LISTED).map(|(t, active)| {
-            let votes = format!("{} of {} yes", active.yes.len(), self.count());
+        lines.extend(s.active.iter().take(TRANSACTIONS_LISTED_MAX).map(|(t, active)| {
+            let votes = format!("{} of {} yes", active.yes.len(), self.participant_count());
             ("votes", format!("{}: {votes}", atomic::name(*t)))
         }));
         lines.push(("outcomes", s.told.in_words()));

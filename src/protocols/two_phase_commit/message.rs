@@ -26,22 +26,24 @@ impl Message {
     pub fn detail(&self) -> MessageSummary {
         match *self {
             Message::Prepare(t, write) => {
-                let [client, call, ..] = numbers(t);
+                let [client, call, ..] = transaction_fields(t);
                 MessageSummary::new(&PREPARE, [client, call, write.key, write.value])
             }
-            Message::Vote(t, true) => MessageSummary::new(&VOTE_YES, numbers(t)),
-            Message::Vote(t, false) => MessageSummary::new(&VOTE_NO, numbers(t)),
-            Message::Outcome(t, true) => MessageSummary::new(&COMMIT, numbers(t)),
-            Message::Outcome(t, false) => MessageSummary::new(&ABORT, numbers(t)),
-            Message::Ack(t) => MessageSummary::new(&ACK, numbers(t)),
-            Message::DecisionRequest(t) => MessageSummary::new(&DECISION_REQUEST, numbers(t)),
-            Message::Uncertain(t) => MessageSummary::new(&UNCERTAIN, numbers(t)),
+            Message::Vote(t, true) => MessageSummary::new(&VOTE_YES, transaction_fields(t)),
+            Message::Vote(t, false) => MessageSummary::new(&VOTE_NO, transaction_fields(t)),
+            Message::Outcome(t, true) => MessageSummary::new(&COMMIT, transaction_fields(t)),
+            Message::Outcome(t, false) => MessageSummary::new(&ABORT, transaction_fields(t)),
+            Message::Ack(t) => MessageSummary::new(&ACK, transaction_fields(t)),
+            Message::DecisionRequest(t) => {
+                MessageSummary::new(&DECISION_REQUEST, transaction_fields(t))
+            }
+            Message::Uncertain(t) => MessageSummary::new(&UNCERTAIN, transaction_fields(t)),
         }
     }
 }
 
 /// Returns the fields that identify a transaction: client, request serial and attempt.
-const fn numbers(transaction: CallId) -> [u64; 4] {
+const fn transaction_fields(transaction: CallId) -> [u64; 4] {
     let client = transaction.key() >> 32;
     [client, transaction.serial as u64, transaction.attempt as u64, 0]
 }

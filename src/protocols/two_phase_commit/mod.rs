@@ -189,11 +189,15 @@ pub static ENTRY: Entry = Entry {
 };
 
 /// Checks that the address in setting `field` is one of the cluster's `nodes` nodes.
-pub(super) fn one_of(field: &'static str, who: Address, nodes: u16) -> Result<(), Wrong> {
-    if who.node().is_some_and(|node| (1..=nodes).contains(&node)) {
+pub(super) fn require_cluster_node(
+    field: &'static str,
+    address: Address,
+    nodes: u16,
+) -> Result<(), Wrong> {
+    if address.node().is_some_and(|node| (1..=nodes).contains(&node)) {
         return Ok(());
     }
-    let message = format!("`{who}` isn't a node of this cluster");
+    let message = format!("`{address}` isn't a node of this cluster");
     Err(Wrong { field, message, expected: format!("a node from n1 to n{nodes}") })
 }
 
@@ -203,9 +207,9 @@ impl TwoPhaseCommitSpec {
     /// # Errors
     /// Fails if a setting names a node outside the cluster, or if a value is out of range.
     pub fn check(&self, nodes: u16) -> Result<(), Wrong> {
-        one_of("coordinator", self.coordinator, nodes)?;
-        if let Some(who) = self.heuristic_by {
-            one_of("heuristic_by", who, nodes)?;
+        require_cluster_node("coordinator", self.coordinator, nodes)?;
+        if let Some(address) = self.heuristic_by {
+            require_cluster_node("heuristic_by", address, nodes)?;
         }
         super::timers("vote_timeout", &self.vote_timeout)?;
         super::timers("decision_timeout", &self.decision_timeout)?;
@@ -312,7 +316,7 @@ impl TwoPhaseCommit {
         TwoPhaseCommit { nodes, spec }
     }
 
-    fn coordinates(&self, node: u16) -> bool {
+    fn is_coordinator(&self, node: u16) -> bool {
         self.spec.coordinator == Address::Node(node)
     }
 
@@ -322,7 +326,7 @@ impl TwoPhaseCommit {
     }
 
     /// Returns the number of participants.
-    fn count(&self) -> u16 {
+    fn participant_count(&self) -> u16 {
         self.nodes.saturating_sub(1)
     }
 }
@@ -330,14 +334,14 @@ impl TwoPhaseCommit {
 impl Step<'_> {
     fn deliver(&mut self, from: Address, msg: Message) {
         let Some(node) = from.node().filter(|node| *node <= self.p.nodes) else { return };
-        let coordinates = self.p.coordinates(self.s.me);
+        let coordinates = self.p.is_coordinator(self.s.me);
         match msg {
-            Message::Prepare(t, write) if !coordinates && self.p.coordinates(node) => {
-                self.prepare_asked(t, write);
+            Message::Prepare(t, write) if !coordinates && self.p.is_coordinator(node) => {
+                self.on_prepare(t, write);
             }
-            Message::Vote(t, yes) if coordinates => self.voted(node, t, yes),
+            Message::Vote(t, yes) if coordinates => self.on_vote(node, t, yes),
             Message::Outcome(t, commit) if !coordinates => self.on_outcome(t, commit, node),
-            Message::Ack(t) if coordinates => self.acknowledged(node, t),
+            Message::Ack(t) if coordinates => self.on_ack(node, t),
             Message::DecisionRequest(t) if coordinates => self.on_decision_request(node, t),
             Message::DecisionRequest(t) if self.p.spec.cooperative => {
                 self.on_peer_decision_request(node, t);
@@ -347,8 +351,8 @@ impl Step<'_> {
     }
 
     fn request(&mut self, call: CallId, op: Op) {
-        if self.p.coordinates(self.s.me) {
-            return self.called(call, op);
+        if self.p.is_coordinator(self.s.me) {
+            return self.on_client_request(call, op);
         }
         match op {
             Op::Read { key } => self.s.locks.read(call, key, &self.s.records.store, self.out),
@@ -384,14 +388,14 @@ impl Protocol for TwoPhaseCommit {
             suspected: BTreeSet::new(),
             unsaid: Unsaid::default(),
         };
-        let coordinates = self.coordinates(me);
+        let coordinates = self.is_coordinator(me);
         let role = if coordinates { Role::Coordinator } else { Role::Participant };
         out.note(ProtocolEvent::Role { role, epoch: 0 });
         let mut step = Step { p: self, s: &mut state, out };
         if coordinates {
-            step.coordinator_recovers();
+            step.recover_coordinator();
         } else {
-            step.participant_recovers();
+            step.recover_participant();
         }
         state
     }
@@ -400,9 +404,9 @@ impl Protocol for TwoPhaseCommit {
         let mut step = Step { p: self, s: state, out };
         match event {
             Event::Deliver { from, msg } => step.deliver(from, msg),
-            Event::Timeout(Timer::Votes(t)) => step.votes_missing(t),
-            Event::Timeout(Timer::Acks(t)) => step.acks_missing(t),
-            Event::Timeout(Timer::Decision(t)) => step.still_in_doubt(t),
+            Event::Timeout(Timer::Votes(t)) => step.on_vote_timeout(t),
+            Event::Timeout(Timer::Acks(t)) => step.on_ack_timeout(t),
+            Event::Timeout(Timer::Decision(t)) => step.on_decision_timeout(t),
             Event::Request { call, op } => step.request(call, op),
             Event::Saved(write_id) => step.s.unsaid.say(write_id, step.out),
         }
@@ -425,11 +429,11 @@ impl Protocol for TwoPhaseCommit {
     }
 
     fn glance(&self, state: &State) -> NodeStatus {
-        self.in_brief(state)
+        self.status_summary(state)
     }
 
     fn report(&self, state: &State, rows: usize) -> Report {
-        self.in_full(state, rows)
+        self.full_report(state, rows)
     }
 
     fn describe(msg: &Message) -> MessageSummary {
@@ -461,7 +465,7 @@ impl Protocol for TwoPhaseCommit {
         _: Address,
         signer: &ByzantineSigner,
     ) -> Option<Message> {
-        byzantine::forge(msg, signer, self.coordinates(signer.me().node()?))
+        byzantine::forge(msg, signer, self.is_coordinator(signer.me().node()?))
     }
 
     fn flip(mut what: Flip<'_, Self>, bit: u64) -> bool {

@@ -8,7 +8,7 @@ use crate::sim::{Address, CallId, ProtocolEvent};
 impl Step<'_> {
     /// Handles `Prepare`. The vote is persisted before it is sent: YES is binding, and a
     /// participant that voted NO must not vote YES on a duplicate `Prepare`.
-    pub(super) fn prepare_asked(&mut self, t: CallId, write: Write) {
+    pub(super) fn on_prepare(&mut self, t: CallId, write: Write) {
         let coordinator = self.p.spec.coordinator;
         if self.s.records.prepared.contains_key(&t) {
             return self.out.send(coordinator, Message::Vote(t, true));
@@ -61,11 +61,11 @@ impl Step<'_> {
 
     /// Handles an outcome from the coordinator or from a peer.
     pub(super) fn on_outcome(&mut self, t: CallId, commit: bool, from: u16) {
-        if !self.p.coordinates(from) && !self.p.spec.cooperative {
+        if !self.p.is_coordinator(from) && !self.p.spec.cooperative {
             return;
         }
         if self.s.records.prepared.contains_key(&t) {
-            self.settle(t, commit);
+            self.apply_outcome(t, commit);
         } else {
             let known = self.s.records.outcomes.of(t);
             if matches!((known, commit), (Known::Aborted, true) | (Known::Committed, false)) {
@@ -78,12 +78,12 @@ impl Step<'_> {
             }
         }
         // Acknowledge duplicates too, since the first acknowledgement may have been lost.
-        if commit && self.p.spec.acks && self.p.coordinates(from) {
+        if commit && self.p.spec.acks && self.p.is_coordinator(from) {
             self.out.send(self.p.spec.coordinator, Message::Ack(t));
         }
     }
 
-    fn settle(&mut self, t: CallId, commit: bool) {
+    fn apply_outcome(&mut self, t: CallId, commit: bool) {
         let once = self.p.spec.idempotency;
         let change = Change::Settle(t, commit, once);
         let written = self.s.records.take(&change);
@@ -98,22 +98,22 @@ impl Step<'_> {
 
     /// Handles a decision timeout by asking the coordinator and, with cooperative termination, the
     /// peers. Commits instead if a heuristic decision is due.
-    pub(super) fn still_in_doubt(&mut self, t: CallId) {
+    pub(super) fn on_decision_timeout(&mut self, t: CallId) {
         if !self.s.records.prepared.contains_key(&t) {
             return;
         }
         let asked = self.s.asked.entry(t).or_insert(0);
         *asked = asked.saturating_add(1);
         let spec = &self.p.spec;
-        let mine = spec.heuristic_by.is_none_or(|who| who == Address::Node(self.s.me));
+        let mine = spec.heuristic_by.is_none_or(|node| node == Address::Node(self.s.me));
         if spec.heuristic && mine && *asked > spec.heuristic_asks {
             self.out.note(ProtocolEvent::Other("commits heuristically", [t.key(), 0]));
-            return self.settle(t, true);
+            return self.apply_outcome(t, true);
         }
-        self.ask(t);
+        self.request_decision(t);
     }
 
-    fn ask(&mut self, t: CallId) {
+    fn request_decision(&mut self, t: CallId) {
         self.out.send(self.p.spec.coordinator, Message::DecisionRequest(t));
         if self.p.spec.cooperative {
             let me = self.s.me;
@@ -144,11 +144,11 @@ impl Step<'_> {
     }
 
     /// After a restart, immediately asks for the outcome of each prepared transaction in the log.
-    pub(super) fn participant_recovers(&mut self) {
-        let doubts: Vec<CallId> = self.s.records.prepared.keys().copied().collect();
-        for t in doubts {
+    pub(super) fn recover_participant(&mut self) {
+        let in_doubt: Vec<CallId> = self.s.records.prepared.keys().copied().collect();
+        for t in in_doubt {
             self.out.note(ProtocolEvent::TransactionVoted { transaction: t, yes: true });
-            self.ask(t);
+            self.request_decision(t);
         }
     }
 }

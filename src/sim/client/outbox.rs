@@ -40,7 +40,7 @@ pub enum ClientEffect {
 #[derive(Clone, Debug)]
 pub struct ClientOutbox {
     now: Instant,
-    chance: KeyedRng,
+    rng: KeyedRng,
     identity: Identity,
     drawn: u64,
     effects: Vec<ClientEffect>,
@@ -50,14 +50,7 @@ pub struct ClientOutbox {
 impl ClientOutbox {
     /// Creates an empty outbox for handling the event identified by `identity`.
     pub fn new(now: Instant, rng: KeyedRng, identity: Identity) -> ClientOutbox {
-        ClientOutbox {
-            now,
-            chance: rng,
-            identity,
-            drawn: 0,
-            effects: Vec::new(),
-            traced: Vec::new(),
-        }
+        ClientOutbox { now, rng: rng, identity, drawn: 0, effects: Vec::new(), traced: Vec::new() }
     }
 
     /// Resets the outbox for handling the next event, keeping its allocation.
@@ -74,7 +67,7 @@ impl ClientOutbox {
     /// Returns a deterministic random number in `range`, derived from the event being handled.
     pub fn draw(&mut self, range: &RangeInclusive<u64>) -> u64 {
         self.drawn += 1;
-        self.chance.number(self.identity.child(u64::MAX - self.drawn), Purpose::Own, range)
+        self.rng.number(self.identity.child(u64::MAX - self.drawn), Purpose::Own, range)
     }
 
     /// Sends a request.

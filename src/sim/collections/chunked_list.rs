@@ -14,25 +14,25 @@ const CHUNK: usize = 32;
 
 /// A list that is cheap to clone. Equality depends only on the items, not on how they are chunked.
 #[derive(Clone)]
-pub struct Chunks<T: Clone> {
+pub struct ChunkedList<T: Clone> {
     shared: Vector<Arc<[T]>>,
     /// Number of items already popped from the front of the first chunk.
-    gone: usize,
+    popped: usize,
     /// Number of items in the shared chunks, which is also the index of the first item in the
     /// unshared tail.
-    before: usize,
-    end: Vec<T>,
+    shared_len: usize,
+    tail: Vec<T>,
 }
 
-impl<T: Clone> Default for Chunks<T> {
+impl<T: Clone> Default for ChunkedList<T> {
     fn default() -> Self {
-        Chunks { shared: Vector::new(), gone: 0, before: 0, end: Vec::new() }
+        ChunkedList { shared: Vector::new(), popped: 0, shared_len: 0, tail: Vec::new() }
     }
 }
 
-impl<T: Clone> Chunks<T> {
+impl<T: Clone> ChunkedList<T> {
     pub fn len(&self) -> usize {
-        self.before + self.end.len()
+        self.shared_len + self.tail.len()
     }
 
     pub fn is_empty(&self) -> bool {
@@ -40,19 +40,21 @@ impl<T: Clone> Chunks<T> {
     }
 
     #[inline]
-    pub fn get(&self, place: usize) -> Option<&T> {
-        match place.checked_sub(self.before) {
-            Some(place) => self.end.get(place),
-            None => Some(&self.shared[(place + self.gone) / CHUNK][(place + self.gone) % CHUNK]),
+    pub fn get(&self, index: usize) -> Option<&T> {
+        match index.checked_sub(self.shared_len) {
+            Some(index) => self.tail.get(index),
+            None => {
+                Some(&self.shared[(index + self.popped) / CHUNK][(index + self.popped) % CHUNK])
+            }
         }
     }
 
-    pub fn get_mut(&mut self, place: usize) -> Option<&mut T> {
-        if let Some(place) = place.checked_sub(self.before) {
-            return self.end.get_mut(place);
+    pub fn get_mut(&mut self, index: usize) -> Option<&mut T> {
+        if let Some(index) = index.checked_sub(self.shared_len) {
+            return self.tail.get_mut(index);
         }
-        let place = place + self.gone;
-        Some(&mut Arc::make_mut(&mut self.shared[place / CHUNK])[place % CHUNK])
+        let index = index + self.popped;
+        Some(&mut Arc::make_mut(&mut self.shared[index / CHUNK])[index % CHUNK])
     }
 
     #[inline]
@@ -62,42 +64,42 @@ impl<T: Clone> Chunks<T> {
 
     #[inline]
     pub fn push(&mut self, item: T) {
-        if self.end.len() >= 2 * CHUNK {
+        if self.tail.len() >= 2 * CHUNK {
             self.share();
         }
-        self.end.push(item);
+        self.tail.push(item);
     }
 
     /// Inserts an item at `index`. The cost grows with the number of items after it.
-    pub fn insert(&mut self, place: usize, item: T) {
-        if place == self.len() {
+    pub fn insert(&mut self, index: usize, item: T) {
+        if index == self.len() {
             return self.push(item);
         }
-        self.own_from(place);
-        self.end.insert(place - self.before, item);
-        if self.end.len() > 2 * CHUNK {
+        self.unshare_from(index);
+        self.tail.insert(index - self.shared_len, item);
+        if self.tail.len() > 2 * CHUNK {
             self.share();
         }
     }
 
     pub fn truncate(&mut self, len: usize) {
-        if len < self.before {
-            self.shared.truncate((len + self.gone) / CHUNK + 1);
-            self.before = self.shared.len() * CHUNK - self.gone;
-            self.end.clear();
-            self.own_from(len);
+        if len < self.shared_len {
+            self.shared.truncate((len + self.popped) / CHUNK + 1);
+            self.shared_len = self.shared.len() * CHUNK - self.popped;
+            self.tail.clear();
+            self.unshare_from(len);
         }
-        self.end.truncate(len - self.before);
+        self.tail.truncate(len - self.shared_len);
     }
 
     pub fn pop_front(&mut self) -> Option<T> {
         let first = self.get(0)?.clone();
-        if self.before == 0 {
-            self.end.remove(0);
+        if self.shared_len == 0 {
+            self.tail.remove(0);
             return Some(first);
         }
-        (self.gone, self.before) = ((self.gone + 1) % CHUNK, self.before - 1);
-        if self.gone == 0 {
+        (self.popped, self.shared_len) = ((self.popped + 1) % CHUNK, self.shared_len - 1);
+        if self.popped == 0 {
             self.shared.pop_front();
         }
         Some(first)
@@ -111,8 +113,8 @@ impl<T: Clone> Chunks<T> {
         if self.last().is_none_or(|last| of(last) < key) {
             return Err(high);
         }
-        if self.end.first().is_some_and(|first| of(first) <= key) {
-            low = self.before;
+        if self.tail.first().is_some_and(|first| of(first) <= key) {
+            low = self.shared_len;
         }
         while low < high {
             let middle = low + (high - low) / 2;
@@ -123,71 +125,71 @@ impl<T: Clone> Chunks<T> {
 
     pub fn iter(&self) -> impl Iterator<Item = &T> {
         let shared = self.shared.iter().flat_map(|chunk| chunk.iter());
-        shared.skip(self.gone).chain(&self.end)
+        shared.skip(self.popped).chain(&self.tail)
     }
 
     /// Iterates mutably over the items. Afterwards none of them is shared with a clone.
     pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut T> {
-        self.own_from(0);
-        self.end.iter_mut()
+        self.unshare_from(0);
+        self.tail.iter_mut()
     }
 
     /// Moves the older items of the unshared tail into chunks that clones can share.
     fn share(&mut self) {
-        let count = (self.end.len() / CHUNK - 1) * CHUNK;
-        for chunk in self.end[..count].chunks(CHUNK) {
+        let count = (self.tail.len() / CHUNK - 1) * CHUNK;
+        for chunk in self.tail[..count].chunks(CHUNK) {
             self.shared.push_back(chunk.into());
         }
-        self.end.drain(..count);
-        self.before += count;
+        self.tail.drain(..count);
+        self.shared_len += count;
     }
 
     /// Copies shared chunks into the unshared tail, so that all items from `index` on can be
     /// modified in place.
-    fn own_from(&mut self, place: usize) {
-        if place >= self.before {
+    fn unshare_from(&mut self, index: usize) {
+        if index >= self.shared_len {
             return;
         }
-        let owned = self.shared.split_off((place + self.gone) / CHUNK);
-        let gone = if self.shared.is_empty() { std::mem::take(&mut self.gone) } else { 0 };
-        let mut end = Vec::with_capacity(owned.len() * CHUNK + self.end.len() + 1);
+        let owned = self.shared.split_off((index + self.popped) / CHUNK);
+        let gone = if self.shared.is_empty() { std::mem::take(&mut self.popped) } else { 0 };
+        let mut end = Vec::with_capacity(owned.len() * CHUNK + self.tail.len() + 1);
         owned.iter().for_each(|chunk| end.extend_from_slice(chunk));
         end.drain(..gone);
-        self.before -= end.len();
-        end.append(&mut self.end);
-        self.end = end;
+        self.shared_len -= end.len();
+        end.append(&mut self.tail);
+        self.tail = end;
     }
 }
 
-impl<T: Clone> Index<usize> for Chunks<T> {
+impl<T: Clone> Index<usize> for ChunkedList<T> {
     type Output = T;
 
-    fn index(&self, place: usize) -> &T {
-        self.get(place).expect("a place lies within the list")
+    fn index(&self, index: usize) -> &T {
+        self.get(index).expect("a place lies within the list")
     }
 }
 
-impl<T: Clone> IndexMut<usize> for Chunks<T> {
-    fn index_mut(&mut self, place: usize) -> &mut T {
-        self.get_mut(place).expect("a place lies within the list")
+impl<T: Clone> IndexMut<usize> for ChunkedList<T> {
+    fn index_mut(&mut self, index: usize) -> &mut T {
+        self.get_mut(index).expect("a place lies within the list")
     }
 }
 
-impl<T: Clone + PartialEq> PartialEq for Chunks<T> {
+impl<T: Clone + PartialEq> PartialEq for ChunkedList<T> {
     fn eq(&self, other: &Self) -> bool {
         self.len() == other.len() && self.iter().eq(other.iter())
     }
 }
 
-impl<T: Clone + Eq> Eq for Chunks<T> {}
+impl<T: Clone + Eq> Eq for ChunkedList<T> {}
 
-impl<T: Clone + Ord> PartialOrd for Chunks<T> {
+impl<T: Clone + Ord> PartialOrd for ChunkedList<T> {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl<T: Clone + Ord> Ord for Chunks<T> {
+impl<T: Clone + Ord> Ord for ChunkedList<T> {
     fn cmp(&self, other: &Self) -> Ordering {
         self.iter().cmp(other.iter())
     }
@@ -195,14 +197,14 @@ impl<T: Clone + Ord> Ord for Chunks<T> {
 
 /// Hashes only the length and the items. Digests of stored data appear in trace records, so
 /// changing the hash input would change recorded runs.
-impl<T: Clone + Hash> Hash for Chunks<T> {
+impl<T: Clone + Hash> Hash for ChunkedList<T> {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.len().hash(state);
         self.iter().for_each(|item| item.hash(state));
     }
 }
 
-impl<T: Clone + Debug> Debug for Chunks<T> {
+impl<T: Clone + Debug> Debug for ChunkedList<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_list().entries(self.iter()).finish()
     }
@@ -224,7 +226,7 @@ mod tests {
         fn behaves_like_a_vec_and_clones_are_unaffected(
             changes in prop::collection::vec((0..7_u8, 0..1_000_usize), 0..60),
         ) {
-            let (mut chunks, mut plain) = (Chunks::default(), Vec::new());
+            let (mut chunks, mut plain) = (ChunkedList::default(), Vec::new());
             let mut copies = Vec::new();
             for (change, number) in changes {
                 copies.push((chunks.clone(), plain.clone()));
@@ -261,7 +263,7 @@ mod tests {
 
     #[test]
     fn search_matches_binary_search() {
-        let mut chunks = Chunks::default();
+        let mut chunks = ChunkedList::default();
         (0..200).for_each(|item| chunks.push(2 * item + 1));
         (0..5).for_each(|_| _ = chunks.pop_front());
         let plain: Vec<u32> = chunks.iter().copied().collect();

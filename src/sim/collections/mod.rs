@@ -11,7 +11,7 @@ mod hash_table;
 mod slab;
 mod snapshot_map;
 
-pub use chunked_list::Chunks;
+pub use chunked_list::ChunkedList;
 pub use hash_table::Table;
-pub use slab::Slots;
-pub use snapshot_map::Memo;
+pub use slab::Slab;
+pub use snapshot_map::SnapshotMap;

@@ -8,58 +8,58 @@ use std::ops::{Index, IndexMut};
 /// A slab: stores values in a vector and identifies them by index. The most recently freed index is
 /// reused first.
 #[derive(Clone, Debug)]
-pub struct Slots<T> {
-    places: Vec<Option<T>>,
+pub struct Slab<T> {
+    entries: Vec<Option<T>>,
     free: Vec<u32>,
 }
 
-impl<T> Slots<T> {
+impl<T> Slab<T> {
     pub const fn new() -> Self {
-        Slots { places: Vec::new(), free: Vec::new() }
+        Slab { entries: Vec::new(), free: Vec::new() }
     }
 
     pub fn len(&self) -> usize {
-        self.places.len() - self.free.len()
+        self.entries.len() - self.free.len()
     }
 
     /// Returns the largest number of items that were ever stored at once.
     pub(crate) fn peak(&self) -> usize {
-        self.places.len()
+        self.entries.len()
     }
 
     /// Stores a value and returns its index.
     #[inline(always)]
-    pub fn insert(&mut self, thing: T) -> u32 {
+    pub fn insert(&mut self, value: T) -> u32 {
         let slot = self.free.pop().unwrap_or_else(|| self.grow());
         // The replaced value is always `None` for a free slot, so forgetting it leaks nothing and
         // skips the drop check.
-        std::mem::forget(self.places[slot as usize].replace(thing));
+        std::mem::forget(self.entries[slot as usize].replace(value));
         slot
     }
 
     #[cold]
     fn grow(&mut self) -> u32 {
-        self.places.push(None);
-        self.places.len() as u32 - 1
+        self.entries.push(None);
+        self.entries.len() as u32 - 1
     }
 
     #[inline(always)]
     pub fn remove(&mut self, slot: u32) -> T {
         self.free.push(slot);
-        self.places[slot as usize].take().expect("a number is given back once")
+        self.entries[slot as usize].take().expect("a number is given back once")
     }
 }
 
-impl<T> Index<u32> for Slots<T> {
+impl<T> Index<u32> for Slab<T> {
     type Output = T;
 
     fn index(&self, slot: u32) -> &T {
-        self.places[slot as usize].as_ref().expect("a number is not used once it is given back")
+        self.entries[slot as usize].as_ref().expect("a number is not used once it is given back")
     }
 }
 
-impl<T> IndexMut<u32> for Slots<T> {
+impl<T> IndexMut<u32> for Slab<T> {
     fn index_mut(&mut self, slot: u32) -> &mut T {
-        self.places[slot as usize].as_mut().expect("a number is not used once it is given back")
+        self.entries[slot as usize].as_mut().expect("a number is not used once it is given back")
     }
 }

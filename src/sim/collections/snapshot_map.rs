@@ -13,19 +13,19 @@ const RECENT_MAX: usize = 1_792;
 /// An insert-only map that is cheap to clone, because clones share all but the recently updated
 /// entries.
 #[derive(Clone, Debug)]
-pub struct Memo<K: Ord, V> {
+pub struct SnapshotMap<K: Ord, V> {
     /// Entries recently accessed through `get_or`. They take precedence over those in `shared`.
     recent: Table<K, V>,
     shared: OrdMap<K, V>,
 }
 
-impl<K: Ord, V> Default for Memo<K, V> {
+impl<K: Ord, V> Default for SnapshotMap<K, V> {
     fn default() -> Self {
-        Memo { recent: Table::default(), shared: OrdMap::new() }
+        SnapshotMap { recent: Table::default(), shared: OrdMap::new() }
     }
 }
 
-impl<K: Copy + Ord + Hash, V: Clone> Memo<K, V> {
+impl<K: Copy + Ord + Hash, V: Clone> SnapshotMap<K, V> {
     pub fn get(&self, key: K) -> Option<&V> {
         self.recent.get(key).or_else(|| self.shared.get(&key))
     }
@@ -45,7 +45,7 @@ mod tests {
 
     #[test]
     fn updating_shared_entries_does_not_affect_clones() {
-        let mut memo = Memo::default();
+        let mut memo = SnapshotMap::default();
         let keys = 0..3 * RECENT_MAX;
         keys.clone().for_each(|key| _ = memo.get_or(key, || key));
         let copy = memo.clone();

@@ -81,11 +81,11 @@ impl Choice {
 
 /// An injected fault that is waiting for its trigger.
 #[derive(Clone, Debug)]
-pub(crate) struct Awaited {
+pub(crate) struct AwaitingTrigger {
     pub fault: FaultId,
     pub injected: EventId,
     /// The trigger event and the number of occurrences remaining.
-    pub left: Trigger,
+    pub remaining: Trigger,
     pub plan: Plan,
 }
 
@@ -113,10 +113,10 @@ impl Kernel {
     /// Counts a protocol event from node `me` (such as a vote or a commit) towards the faults that
     /// are waiting for such an event.
     pub(crate) fn check_node_triggers(&mut self, me: Address, note: &ProtocolEvent) {
-        if self.awaited.is_empty() {
+        if self.awaiting_trigger.is_empty() {
             return;
         }
-        let leads = || self.leader().is_none_or(|leader| leader == self.public(me));
+        let leads = || self.leader().is_none_or(|leader| leader == self.public_address(me));
         let occasion = match note {
             ProtocolEvent::Voted { candidate, .. } if *candidate != me => TriggerEvent::Votes,
             ProtocolEvent::TransactionVoted { yes: true, .. } => TriggerEvent::Votes,
@@ -151,13 +151,14 @@ impl Kernel {
     /// Counts one occurrence of a trigger event. Faults whose count is reached start after the
     /// events already queued for this instant.
     pub(crate) fn count_trigger(&mut self, occasion: TriggerEvent) {
-        for awaited in &mut self.awaited {
-            if awaited.left.occasion == occasion {
-                awaited.left.times = awaited.left.times.saturating_sub(1);
+        for awaited in &mut self.awaiting_trigger {
+            if awaited.remaining.occasion == occasion {
+                awaited.remaining.times = awaited.remaining.times.saturating_sub(1);
             }
         }
-        for awaited in self.awaited.extract_if(.., |awaited| awaited.left.times == 0) {
-            let Awaited { fault, injected, plan, .. } = awaited;
+        for awaited in self.awaiting_trigger.extract_if(.., |awaited| awaited.remaining.times == 0)
+        {
+            let AwaitingTrigger { fault, injected, plan, .. } = awaited;
             let pending = Pending::Begin { fault, injected, plan: Box::new(plan) };
             self.queue.push(self.now, pending);
         }
@@ -165,18 +166,19 @@ impl Kernel {
 
     /// Returns the nodes that `choice` currently describes, skipping crashed ones. Returns `None`
     /// if there is no leader or no node matches.
-    pub(crate) fn choose(&self, choice: Choice) -> Option<Vec<Address>> {
+    pub(crate) fn resolve_choice(&self, choice: Choice) -> Option<Vec<Address>> {
         let leader = self.leader()?;
         let up = (1..=self.size as u16).map(Address::Node);
-        let up =
-            up.filter(|who| self.nodes[who.index()].life != ProcessState::Down && *who != leader);
+        let up = up.filter(|node| {
+            self.nodes[node.index()].process_state != ProcessState::Down && *node != leader
+        });
         let chosen: Vec<Address> = match choice {
             Choice::LeaderAnd(others) => {
                 std::iter::once(leader).chain(up.take(usize::from(others))).collect()
             }
             Choice::Followers(count) => up.take(usize::from(count)).collect(),
             Choice::Voters(count) => {
-                let voted = |who: &Address| match self.nodes[who.index()].voted {
+                let voted = |node: &Address| match self.nodes[node.index()].voted {
                     Some(Vote::For(candidate)) => candidate == leader,
                     Some(Vote::Yes) => true,
                     None => false,

@@ -5,10 +5,10 @@ use std::ops::RangeInclusive;
 
 use super::Kernel;
 use super::host::{HostEffect, TimerKey};
-use super::schedule::pending_event::{Envelope, Load, Pending};
+use super::schedule::pending_event::{Envelope, Payload, Pending};
 use crate::sim::address::Address;
 use crate::sim::client::{CallId, ClientEffect, ClientTimer, HealthMessage, Outcome};
-use crate::sim::model::node::Armed;
+use crate::sim::model::node::ArmedTimer;
 use crate::sim::protocol::events::ProtocolEvent;
 use crate::sim::rng::{Identity, Purpose};
 use crate::sim::time::Span;
@@ -16,7 +16,7 @@ use crate::sim::trace::{CausalParent, Causes, EventId, EventKind, TraceSink};
 
 impl Kernel {
     /// Applies, in order, the effects that node `me` produced while it handled the last event.
-    pub(super) fn carry_out(
+    pub(super) fn apply_node_effects(
         &mut self,
         me: Address,
         cause: EventId,
@@ -24,16 +24,18 @@ impl Kernel {
         identity: Identity,
         sink: &mut TraceSink,
     ) {
-        let mut wants = std::mem::take(&mut self.wants);
-        for (place, want) in wants.iter().enumerate() {
+        let mut effects = std::mem::take(&mut self.effects);
+        for (place, effect) in effects.iter().enumerate() {
             let child = || identity.child(place as u64);
-            match *want {
-                HostEffect::Send { to, handle } => self.say(me, to, handle, child(), cause, sink),
+            match *effect {
+                HostEffect::Send { to, handle } => {
+                    self.send_protocol_message(me, to, handle, child(), cause, sink)
+                }
                 HostEffect::Answer { call, outcome } => {
-                    self.answer(me, (call, outcome), child(), cause, sink);
+                    self.send_response(me, (call, outcome), child(), cause, sink);
                 }
                 HostEffect::Save if self.crash_if_disk_full(me, cause, sink) => {
-                    wants[place..].iter().for_each(|want| self.discard_effect(want));
+                    effects[place..].iter().for_each(|effect| self.discard_effect(effect));
                     break;
                 }
                 HostEffect::Save => self.save(me, child(), cause, sink),
@@ -42,18 +44,18 @@ impl Kernel {
                 }
                 HostEffect::Disarm(timer) => {
                     self.program.disarm(me.index(), timer);
-                    self.program.forget(timer);
+                    self.program.release_timer_key(timer);
                 }
-                HostEffect::Note(ref note) => self.note(me, note, cause, sink),
+                HostEffect::Note(ref note) => self.record_protocol_event(me, note, cause, sink),
                 HostEffect::Trace(event) => self.trace_call(me, event, cause, sink),
             }
         }
-        wants.clear();
-        self.wants = wants;
+        effects.clear();
+        self.effects = effects;
     }
 
     /// Sends a response to a client, after any active faults have altered it.
-    fn answer(
+    fn send_response(
         &mut self,
         me: Address,
         (call, outcome): (CallId, Outcome),
@@ -61,31 +63,37 @@ impl Kernel {
         cause: EventId,
         sink: &mut TraceSink,
     ) {
-        self.tally_answer(me, outcome);
-        let (outcome, bent) = self.forge_response(me, call, outcome);
+        self.count_response(me, outcome);
+        let (outcome, forged_by) = self.forge_response(me, call, outcome);
         let (outcome, stale) = self.answer_from_cache(me, call, outcome);
         let (outcome, corrupted_by) = self.corrupt_response(me, outcome, identity);
-        let envelope = Envelope::new(me, call.client, Load::Answer(call, outcome), identity);
-        self.send(envelope, (cause, bent.or(stale).or(corrupted_by)), sink);
+        let envelope = Envelope::new(me, call.client, Payload::Response(call, outcome), identity);
+        self.send(envelope, (cause, forged_by.or(stale).or(corrupted_by)), sink);
     }
 
-    fn note(&mut self, me: Address, note: &ProtocolEvent, cause: EventId, sink: &mut TraceSink) {
+    fn record_protocol_event(
+        &mut self,
+        me: Address,
+        note: &ProtocolEvent,
+        cause: EventId,
+        sink: &mut TraceSink,
+    ) {
         let leads = matches!(note, ProtocolEvent::Role { role, .. } if role.leads());
         let leads = leads && me.index() < self.size;
-        let (tainted, misread) = (self.nodes[me.index()].tainted, self.misread);
+        let (tainted, misread) = (self.nodes[me.index()].tainted, self.influencing_fault);
         self.check_node_triggers(me, note);
         self.nodes[me.index()].voted = note.vote().or(self.nodes[me.index()].voted);
-        let lacked = self.degradation_causes(me, note, sink);
+        let degraded_by = self.degradation_causes(me, note, sink);
         // If a fault has overridden this node's protocol settings, list it as a cause of any role
         // change, since the override may have led to it.
-        let turns = &self.nodes[me.index()].holds.turns;
-        let turned = turns.last().map(|hold| hold.pulled);
-        let turned = turned.filter(|_| matches!(note, ProtocolEvent::Role { .. }));
+        let overrides = &self.nodes[me.index()].faults.switch_overrides;
+        let overridden_by = overrides.last().map(|active| active.applied);
+        let overridden_by = overridden_by.filter(|_| matches!(note, ProtocolEvent::Role { .. }));
         let because = || {
             let mut causes = Causes::from_slice(&[CausalParent::Of(cause)]);
             causes.extend(tainted.or(misread).map(CausalParent::Of));
-            causes.extend(turned.map(CausalParent::Of));
-            causes.extend(lacked);
+            causes.extend(overridden_by.map(CausalParent::Of));
+            causes.extend(degraded_by);
             causes
         };
         let id = self.emit(sink, Some(me), because, EventKind::Noted(note.clone()));
@@ -96,17 +104,18 @@ impl Kernel {
             }
         }
         if leads {
-            for waiting in std::mem::take(&mut self.waiting) {
-                let (fault, injected, primitive) = (waiting.fault, waiting.injected, waiting.lever);
-                self.queue.push(self.now, Pending::Pull { fault, injected, lever: primitive });
+            for waiting in std::mem::take(&mut self.awaiting_leader) {
+                let (fault, injected, primitive) =
+                    (waiting.fault, waiting.injected, waiting.primitive);
+                self.queue.push(self.now, Pending::ApplyPrimitive { fault, injected, primitive });
             }
         }
     }
 
     fn save(&mut self, me: Address, identity: Identity, cause: EventId, sink: &mut TraceSink) {
-        let wait = self.disk.sync.draw(self.chance, identity, Purpose::Sync);
+        let wait = self.disk.sync.draw(self.rng, identity, Purpose::Sync);
         let node = &mut self.nodes[me.index()];
-        let wait = node.holds.write(wait);
+        let wait = node.faults.write_latency(wait);
         let write_id = self.program.write(me.index());
         node.written = write_id;
         node.sync_due = node.sync_due.max(self.now + wait);
@@ -126,12 +135,13 @@ impl Kernel {
         identity: Identity,
         (cause, trigger): (EventId, Option<Address>),
     ) {
-        let wait = self.scale_timer(me, self.chance.span(identity, Purpose::Timer, wait));
+        let wait = self.scale_timer(me, self.rng.span(identity, Purpose::Timer, wait));
         let (wait, delayed) = self.extend_work_timer(me, timer, wait);
         let node = &mut self.nodes[me.index()];
         let due = self.now + node.clock.stretch(wait);
         let by = CausalParent::Of(cause);
-        let armed = Armed { due, identity, since: self.now, by, trigger, delayed, queued: due };
+        let armed =
+            ArmedTimer { due, identity, since: self.now, by, trigger, delayed, queued: due };
         if self.program.arm(me.index(), timer, &armed) {
             self.queue.push(due, Pending::Timer { node: me, timer });
         }
@@ -154,14 +164,14 @@ impl Kernel {
                 ClientEffect::Call { to, call, op } => {
                     called = Some(to);
                     let Some(route) = self.route(me, to) else { continue };
-                    let envelope = Envelope::new(me, route.to, Load::Call(call, op), child);
+                    let envelope = Envelope::new(me, route.to, Payload::Request(call, op), child);
                     self.transmit(envelope, &because, sink);
                 }
                 ClientEffect::Say { to, aside } => {
                     if let HealthMessage::Ping(_) = aside {
                         called = Some(to);
                     }
-                    let envelope = Envelope::new(me, to, Load::Aside(aside), child);
+                    let envelope = Envelope::new(me, to, Payload::Health(aside), child);
                     self.transmit(envelope, &because, sink);
                 }
                 ClientEffect::Arm(timer, ref wait) => {
@@ -195,8 +205,8 @@ impl Kernel {
         identity: Identity,
         (cause, called): (EventId, Option<Address>),
     ) {
-        let due = self.now + self.chance.span(identity, Purpose::Timer, wait);
-        let armed = Armed {
+        let due = self.now + self.rng.span(identity, Purpose::Timer, wait);
+        let armed = ArmedTimer {
             due,
             identity,
             since: self.now,

@@ -8,10 +8,10 @@
 
 use super::Kernel;
 use super::host::TimerKey;
-use super::schedule::pending_event::{Envelope, Load};
+use super::schedule::pending_event::{Envelope, Payload};
 use crate::sim::address::Address;
 use crate::sim::client::ClientTimer;
-use crate::sim::model::node::{Armed, LOSSES_MAX, MissedMessage};
+use crate::sim::model::node::{ArmedTimer, LOSSES_MAX, MissedMessage};
 use crate::sim::time::Instant;
 use crate::sim::trace::{
     CausalParent, Causes, DropReason, EventId, EventKind, Record, TraceLevel, TraceSink,
@@ -44,7 +44,7 @@ impl EventKind {
 }
 
 impl TraceSink {
-    fn takes(&self, what: &EventKind) -> bool {
+    fn retains(&self, what: &EventKind) -> bool {
         match self.keep {
             TraceLevel::Everything => true,
             TraceLevel::Milestones => what.is_milestone(),
@@ -75,9 +75,9 @@ impl Kernel {
         what: EventKind,
     ) -> EventId {
         let id = self.skip_record();
-        if sink.takes(&what) {
+        if sink.retains(&what) {
             let because = if keeps_messages(sink) { because() } else { Causes::new() };
-            let who = who.map(|who| self.public(who));
+            let who = who.map(|who| self.public_address(who));
             sink.put(self.now, id, who, because, what);
         }
         id
@@ -93,18 +93,18 @@ impl Kernel {
 
     /// Drops a message: records the drop in the trace and frees the payload. Both endpoints
     /// remember the loss, so that it can be listed as a cause of their later timeouts.
-    pub(super) fn withhold(
+    pub(super) fn drop_message(
         &mut self,
         envelope: &Envelope,
         why: DropReason,
         primitive: Option<EventId>,
         sink: &mut TraceSink,
     ) -> EventId {
-        let Envelope { from, to, load, sent, .. } = *envelope;
-        if matches!(load, Load::Peer(_)) {
+        let Envelope { from, to, payload, sent, .. } = *envelope;
+        if matches!(payload, Payload::Peer(_)) {
             for who in [from, to] {
                 if let Some(node) = self.nodes.get_mut(who.index()) {
-                    node.tally.lost += 1;
+                    node.counters.lost += 1;
                 }
             }
         }
@@ -114,36 +114,36 @@ impl Kernel {
                 causes.extend(primitive.map(CausalParent::Of));
                 causes
             };
-            let what = EventKind::Withheld { from, detail: self.describe(load), why };
+            let what = EventKind::Withheld { from, detail: self.describe(payload), why };
             self.emit(sink, Some(to), because, what)
         } else {
             self.skip_record()
         };
-        self.discard_load(load);
-        self.lack(to, id, from);
-        self.lack(from, id, to);
+        self.discard_payload(payload);
+        self.record_missed_message(to, id, from);
+        self.record_missed_message(from, id, to);
         id
     }
 
-    pub(super) fn lack(&mut self, who: Address, id: EventId, peer: Address) {
-        let lack = MissedMessage { at: self.now, id, peer };
+    pub(super) fn record_missed_message(&mut self, who: Address, id: EventId, peer: Address) {
+        let loss = MissedMessage { at: self.now, id, peer };
         let index = self.member_index(who);
-        let lacks = if who.is_node() {
-            &mut self.nodes[index].lacks
+        let losses = if who.is_node() {
+            &mut self.nodes[index].missed_messages
         } else {
-            &mut self.callers[index].lacks
+            &mut self.callers[index].missed_messages
         };
-        if lacks.len() >= LOSSES_MAX {
-            lacks.pop_front();
+        if losses.len() >= LOSSES_MAX {
+            losses.pop_front();
         }
-        lacks.push_back(lack);
+        losses.push_back(loss);
     }
 
     /// Returns the causes of a node's timer firing.
-    pub(super) fn why_fired(
+    pub(super) fn timer_causes(
         &self,
         me: Address,
-        (timer, armed): (TimerKey, &Armed),
+        (timer, armed): (TimerKey, &ArmedTimer),
         awaits: bool,
         sink: &TraceSink,
     ) -> Causes {
@@ -155,16 +155,16 @@ impl Kernel {
         causes.push(armed.by);
         causes.extend(armed.delayed.map(CausalParent::Of));
         // List clock drift as a cause, but not clock jumps, which do not change when a timer fires.
-        let bent = node.holds.drifts.iter().filter(|hold| hold.ppm != 0);
-        causes.extend(bent.map(|hold| CausalParent::Of(hold.pulled)));
+        let drifting = node.faults.drifts.iter().filter(|active| active.ppm != 0);
+        causes.extend(drifting.map(|active| CausalParent::Of(active.applied)));
         causes.extend(self.slow_timers(me));
         if awaits && self.services {
             self.service_timeout_causes(me, (timer, armed), &mut causes);
         } else if awaits {
-            let lacks = node.lacks.iter().rev().filter(|lack| lack.at >= armed.since);
-            let missed = lacks.filter(|lack| armed.trigger.is_none_or(|who| who == lack.peer));
+            let losses = node.missed_messages.iter().rev().filter(|loss| loss.at >= armed.since);
+            let missed = losses.filter(|loss| armed.trigger.is_none_or(|who| who == loss.peer));
             causes
-                .extend(missed.take(MISSING_CAUSES_MAX).map(|lack| CausalParent::LackOf(lack.id)));
+                .extend(missed.take(MISSING_CAUSES_MAX).map(|loss| CausalParent::LackOf(loss.id)));
             self.blame_stopped(me, armed.trigger, &mut causes);
         }
         causes
@@ -172,10 +172,10 @@ impl Kernel {
 
     /// Returns the causes of a client's timer firing, including messages missed by the client and
     /// by the node that it contacted.
-    pub(super) fn why_client_fired(
+    pub(super) fn client_timer_causes(
         &self,
         me: Address,
-        armed: &Armed,
+        armed: &ArmedTimer,
         timer: ClientTimer,
         sink: &TraceSink,
     ) -> Causes {
@@ -187,21 +187,21 @@ impl Kernel {
         causes.push(armed.by);
         if extra {
             let surges = &self.callers[self.member_index(me)].surges;
-            causes.extend(surges.iter().map(|hold| CausalParent::Of(hold.pulled)));
+            causes.extend(surges.iter().map(|active| CausalParent::Of(active.applied)));
         }
         if awaits {
-            let own = self.callers[self.member_index(me)].lacks.iter().rev();
+            let own = self.callers[self.member_index(me)].missed_messages.iter().rev();
             // A monitor's health probe goes to a single node, so only messages lost to or from that
             // node can explain its timeout.
             let probed = armed.trigger.filter(|_| matches!(me, Address::Monitor(_)));
-            let own = own.filter(|lack| probed.is_none_or(|node| node == lack.peer));
-            let own = own.filter(|lack| lack.at >= armed.since).take(MISSING_CAUSES_MAX);
-            causes.extend(own.map(|lack| CausalParent::LackOf(lack.id)));
+            let own = own.filter(|loss| probed.is_none_or(|node| node == loss.peer));
+            let own = own.filter(|loss| loss.at >= armed.since).take(MISSING_CAUSES_MAX);
+            causes.extend(own.map(|loss| CausalParent::LackOf(loss.id)));
             let called = armed.trigger.filter(|who| who.is_node());
             if let Some(node) = called.map(|who| &self.nodes[who.index()]) {
-                let its = node.lacks.iter().rev().filter(|lack| lack.at >= armed.since);
+                let its = node.missed_messages.iter().rev().filter(|loss| loss.at >= armed.since);
                 causes
-                    .extend(its.take(MISSING_CAUSES_MAX).map(|lack| CausalParent::LackOf(lack.id)));
+                    .extend(its.take(MISSING_CAUSES_MAX).map(|loss| CausalParent::LackOf(loss.id)));
             }
             let ahead = called.and_then(|who| self.waits_behind(who));
             causes.extend(ahead.map(CausalParent::LackOf));

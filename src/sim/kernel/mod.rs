@@ -18,8 +18,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use faults::byzantine::SecondInstance;
-use faults::corruption::Guards;
-use faults::rollout::Changed;
+use faults::corruption::Safeguards;
+use faults::rollout::ChangedNode;
 use host::client_host::ClientHost;
 use host::{HostEffect, HostEvent, Program, StepContext};
 use schedule::event_queue::Queue;
@@ -29,7 +29,7 @@ use super::address::Address;
 use super::client::{ClientEvent, ClientOutbox};
 use super::dyn_world::Sim;
 use super::injection::fault_primitive::{FaultId, FaultPrimitive, Input};
-use super::injection::trigger::Awaited;
+use super::injection::trigger::AwaitingTrigger;
 use super::model::disk::DiskSpec;
 use super::model::network::{Network, Overlays};
 use super::model::node::Node;
@@ -41,7 +41,7 @@ use super::time::{Instant, Span};
 use super::trace::{Causes, EventId, EventKind, TraceSink};
 
 /// The type-erased form of a `Setup`, from which a kernel is built.
-pub(super) struct Parts {
+pub(super) struct KernelSetup {
     pub program: Box<dyn Program>,
     pub services: bool,
     pub size: usize,
@@ -56,10 +56,10 @@ pub(super) struct Parts {
 
 /// A fault primitive that targets the leader and is deferred until there is one.
 #[derive(Clone, Debug)]
-pub(super) struct Waiting {
+pub(super) struct AwaitingLeader {
     pub fault: FaultId,
     pub injected: EventId,
-    pub lever: Arc<FaultPrimitive>,
+    pub primitive: Arc<FaultPrimitive>,
 }
 
 /// A fault that has been injected and not yet healed.
@@ -68,14 +68,14 @@ pub(super) struct Injected {
     pub record: EventId,
     /// How long the fault lasts, counted from when its first primitive is applied. Reset to `None`
     /// at that point, when the healing is scheduled.
-    pub holds_for: Option<Span>,
+    pub duration: Option<Span>,
     /// Further primitives, each with its delay after the fault's first applied primitive. Emptied
     /// when they are scheduled.
-    pub then: Vec<(Span, FaultPrimitive)>,
+    pub follow_ups: Vec<(Span, FaultPrimitive)>,
     /// If the fault is a staged rollout, how long each change is observed for unhealthy nodes.
     pub guard: Option<Span>,
     /// The nodes that the fault has changed so far. Tracked only for a staged rollout.
-    pub changed: Vec<Changed>,
+    pub changed: Vec<ChangedNode>,
 }
 
 /// The state of a simulated world, independent of the protocol.
@@ -84,13 +84,13 @@ pub(super) struct Kernel {
     pub program: Box<dyn Program>,
     /// Whether the nodes are instances in a service graph, rather than replicas of one protocol.
     pub services: bool,
-    pub chance: KeyedRng,
+    pub rng: KeyedRng,
     pub topology: Topology,
     pub network: Network,
     pub disk: DiskSpec,
     pub service: Service,
     /// Whether staged rollouts check node health and roll back automatically.
-    pub watches: bool,
+    pub checks_rollouts: bool,
     pub now: Instant,
     pub events: u64,
     pub records: u32,
@@ -105,41 +105,41 @@ pub(super) struct Kernel {
     /// Number of nodes in the cluster, not counting the second instances of equivocating nodes.
     pub size: usize,
     pub second_instances: Vec<SecondInstance>,
-    pub guards: Guards,
+    pub guards: Safeguards,
     /// The clients, followed by the monitors.
     pub callers: Vec<ClientHost>,
     pub clients: u16,
-    pub overlays: Overlays,
+    pub link_faults: Overlays,
     /// Faults that have been injected and not yet healed.
     pub faults: BTreeMap<FaultId, Injected>,
-    pub waiting: Vec<Waiting>,
+    pub awaiting_leader: Vec<AwaitingLeader>,
     /// Injected faults that start only when a trigger event, such as an election, occurs.
-    pub awaited: Vec<Awaited>,
+    pub awaiting_trigger: Vec<AwaitingTrigger>,
     /// Indexes of the nodes that are stopped or degraded, cached to avoid a scan when finding the
     /// causes of a timeout.
     pub stopped: Vec<u16>,
     /// Reusable buffer for the effects that a node produces while it handles one event.
-    pub wants: Vec<HostEffect>,
+    pub effects: Vec<HostEffect>,
     /// The trace record of the clock fault or software bug that influenced the event being handled,
     /// if any. It is listed as a cause of the resulting effects.
-    pub misread: Option<EventId>,
+    pub influencing_fault: Option<EventId>,
     pub client_outbox: ClientOutbox,
 }
 
 impl Kernel {
     /// Starts the nodes, then the clients and monitors, at time zero.
-    pub fn new(parts: Parts, sink: &mut TraceSink) -> Kernel {
+    pub fn new(parts: KernelSetup, sink: &mut TraceSink) -> Kernel {
         let rng = KeyedRng::new(parts.seed);
         let mut kernel = Kernel {
             program: parts.program,
             services: parts.services,
-            chance: rng,
+            rng: rng,
             nodes: vec![Node::new(parts.disk.mood); parts.size],
             topology: parts.topology,
             network: parts.network,
             disk: parts.disk,
             service: parts.service,
-            watches: true,
+            checks_rollouts: true,
             now: Instant::ZERO,
             events: 0,
             records: 0,
@@ -148,16 +148,16 @@ impl Kernel {
             queue: Queue::new(),
             size: parts.size,
             second_instances: Vec::new(),
-            guards: Guards::default(),
+            guards: Safeguards::default(),
             callers: parts.callers,
             clients: parts.clients,
-            overlays: Overlays::default(),
+            link_faults: Overlays::default(),
             faults: BTreeMap::new(),
-            waiting: Vec::new(),
-            awaited: Vec::new(),
+            awaiting_leader: Vec::new(),
+            awaiting_trigger: Vec::new(),
             stopped: Vec::new(),
-            wants: Vec::new(),
-            misread: None,
+            effects: Vec::new(),
+            influencing_fault: None,
             client_outbox: ClientOutbox::new(Instant::ZERO, rng, Identity(0)),
         };
         for k in 1..=kernel.size as u16 {
@@ -185,7 +185,14 @@ impl Kernel {
         let own = &self.nodes[me.index()].clock;
         let (clock, monotonic) = (own.read(self.now), own.monotonic(self.now));
         let has_bug = self.services && self.bug(me).is_some();
-        StepContext { body: me.index(), name: self.public(me), clock, monotonic, identity, has_bug }
+        StepContext {
+            instance: me.index(),
+            address: self.public_address(me),
+            clock,
+            monotonic,
+            identity,
+            has_bug,
+        }
     }
 
     pub(super) fn start_node(&mut self, me: Address, because: Causes, sink: &mut TraceSink) {
@@ -193,8 +200,8 @@ impl Kernel {
         let incarnation = u64::from(self.nodes[me.index()].incarnation);
         let identity = Identity(mix(me.index() as u64 + 1)).child(incarnation);
         let at = self.step_context(me, identity);
-        self.program.boot(&at, &mut self.wants);
-        self.carry_out(me, id, None, identity, sink);
+        self.program.boot(&at, &mut self.effects);
+        self.apply_node_effects(me, id, None, identity, sink);
     }
 
     fn start_client(&mut self, me: Address, sink: &mut TraceSink) {
@@ -212,25 +219,26 @@ impl Kernel {
     pub(super) fn step_node(
         &mut self,
         me: Address,
-        told: &HostEvent,
+        event: &HostEvent,
         cause: (EventId, Identity),
         trigger: Option<Address>,
         sink: &mut TraceSink,
     ) {
         let at = self.step_context(me, cause.1);
-        let stepped = self.program.step(&at, told, &mut self.wants);
-        if !self.wants.is_empty() {
+        let stepped = self.program.step(&at, event, &mut self.effects);
+        if !self.effects.is_empty() {
             if stepped.read_clock {
-                self.misread = self.nodes[me.index()].holds.drifts.last().map(|hold| hold.pulled);
+                self.influencing_fault =
+                    self.nodes[me.index()].faults.drifts.last().map(|active| active.applied);
             }
             if stepped.hit_bug {
-                self.misread = self.bug(me).map(|hold| hold.pulled);
+                self.influencing_fault = self.bug(me).map(|active| active.applied);
             }
-            self.carry_out(me, cause.0, trigger, cause.1, sink);
-            self.misread = None;
+            self.apply_node_effects(me, cause.0, trigger, cause.1, sink);
+            self.influencing_fault = None;
         }
-        self.update_digest(stepped.bits[0]);
-        self.update_digest(stepped.bits[1]);
+        self.update_digest(stepped.state_summary[0]);
+        self.update_digest(stepped.state_summary[1]);
     }
 
     pub(super) fn step_client(
@@ -282,7 +290,7 @@ impl Sim for Kernel {
         match input {
             Input::Inject(fault, plan) => self.inject(*fault, plan, sink),
             Input::Heal(fault) => self.heal(*fault, sink),
-            Input::Set { switch, on } => self.switch(switch, *on, sink),
+            Input::Set { switch, on } => self.set_switch(switch, *on, sink),
         }
     }
 
@@ -312,7 +320,7 @@ impl Sim for Kernel {
 
     fn pressure(&self, who: Address) -> Option<Utilisation> {
         self.nodes.get(who.index()).filter(|_| who.is_node())?;
-        self.program.pressure(who.index())
+        self.program.utilisation(who.index())
     }
 
     fn fork(&self) -> Box<dyn Sim> {
@@ -321,9 +329,9 @@ impl Sim for Kernel {
     }
 
     fn reseed(&mut self, salt: u64) {
-        self.chance = KeyedRng::new(mix(self.chance.seed() ^ mix(salt)));
-        self.program.reseed(self.chance);
-        self.client_outbox = ClientOutbox::new(Instant::ZERO, self.chance, Identity(0));
+        self.rng = KeyedRng::new(mix(self.rng.seed() ^ mix(salt)));
+        self.program.reseed(self.rng);
+        self.client_outbox = ClientOutbox::new(Instant::ZERO, self.rng, Identity(0));
     }
 
     fn digest(&self) -> u64 {

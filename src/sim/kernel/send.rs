@@ -5,11 +5,11 @@ use smallvec::SmallVec;
 
 use super::Kernel;
 use super::host::MessageHandle;
-use super::schedule::pending_event::{Envelope, Load, Pending};
+use super::schedule::pending_event::{Envelope, Payload, Pending};
 use crate::sim::address::Address;
 use crate::sim::client::HealthMessage;
 use crate::sim::injection::fault_primitive::Direction;
-use crate::sim::model::node::Held;
+use crate::sim::model::node::HeldMessage;
 use crate::sim::rng::{Identity, Purpose};
 use crate::sim::time::{Instant, Span};
 use crate::sim::trace::{CausalParent, Causes, DropReason, EventId, EventKind, TraceSink};
@@ -30,7 +30,7 @@ const fn in_flight_max(nodes: usize) -> usize {
 impl Kernel {
     /// Sends a protocol message from a node.
     #[inline]
-    pub(crate) fn say(
+    pub(crate) fn send_protocol_message(
         &mut self,
         me: Address,
         to: Address,
@@ -40,13 +40,13 @@ impl Kernel {
         sink: &mut TraceSink,
     ) {
         let node = &self.nodes[me.index()];
-        let is_honest = node.holds.lies.is_empty() && node.holds.flips.is_empty();
+        let is_honest = node.faults.byzantine_faults.is_empty() && node.faults.flips.is_empty();
         if to.is_node() && is_honest && node.synced == node.written && self.can_use_fast_path(sink)
         {
             // Fast path for the common case: no fault alters the message and no write is pending.
-            let mut envelope = Envelope::new(me, to, Load::Peer(handle), identity);
+            let mut envelope = Envelope::new(me, to, Payload::Peer(handle), identity);
             envelope.sent = self.skip_record();
-            return self.launch(envelope, sink);
+            return self.schedule_delivery(envelope, sink);
         }
         self.send_with_faults(me, to, handle, identity, cause, sink);
     }
@@ -68,21 +68,26 @@ impl Kernel {
         sink: &mut TraceSink,
     ) {
         if !to.is_node() {
-            let Some(health_message) = self.program.aside(handle) else { return };
-            let envelope = Envelope::new(me, to, Load::Aside(health_message), identity);
+            let Some(health_message) = self.program.take_health_message(handle) else { return };
+            let envelope = Envelope::new(me, to, Payload::Health(health_message), identity);
             return self.send(envelope, (cause, None), sink);
         }
         let node = &self.nodes[me.index()];
-        if node.holds.lies.is_empty() && node.holds.flips.is_empty() {
-            let envelope = Envelope::new(me, to, Load::Peer(handle), identity);
+        if node.faults.byzantine_faults.is_empty() && node.faults.flips.is_empty() {
+            let envelope = Envelope::new(me, to, Payload::Peer(handle), identity);
             return self.send(envelope, (cause, None), sink);
         }
-        let bent = self.tell(me, to, handle);
+        let altered_by = self.forge_message(me, to, handle);
         self.replay(me, to, handle, identity, cause, sink);
         let corrupted_by = self.corrupt_message(me, handle, identity);
-        let primitive = bent.or(corrupted_by.map(|(primitive, _)| primitive));
-        let broken = corrupted_by.filter(|(_, tells)| *tells).map(|(primitive, _)| primitive);
-        let envelope = Envelope { broken, ..Envelope::new(me, to, Load::Peer(handle), identity) };
+        let primitive = altered_by.or(corrupted_by.map(|(primitive, _)| primitive));
+        let broken = corrupted_by
+            .filter(|(_, is_detectable)| *is_detectable)
+            .map(|(primitive, _)| primitive);
+        let envelope = Envelope {
+            corrupted_by: broken,
+            ..Envelope::new(me, to, Payload::Peer(handle), identity)
+        };
         self.send(envelope, (cause, primitive), sink);
     }
 
@@ -93,19 +98,23 @@ impl Kernel {
         because: (EventId, Option<EventId>),
         sink: &mut TraceSink,
     ) {
-        let body = envelope.from.index();
-        let node = &self.nodes[body];
-        let mut freed = None;
-        if node.synced < node.written && !self.program.speaks_first(body) {
-            freed = node.holds.early.first().map(|hold| hold.pulled);
-            let late = node.holds.writes.last().map(|hold| hold.pulled);
-            if freed.is_none() && !(late.is_some() && self.is_liveness_probe(&envelope)) {
+        let instance = envelope.from.index();
+        let node = &self.nodes[instance];
+        let mut released_by = None;
+        if node.synced < node.written && !self.program.replies_before_fsync(instance) {
+            released_by = node.faults.early.first().map(|active| active.applied);
+            let late = node.faults.writes.last().map(|active| active.applied);
+            if released_by.is_none() && !(late.is_some() && self.is_liveness_probe(&envelope)) {
                 let after = node.written;
                 let because = (because.0, because.1.or(late));
-                return self.nodes[body].held.push_back(Held { after, because, letter: envelope });
+                return self.nodes[instance].held.push_back(HeldMessage {
+                    after,
+                    because,
+                    envelope: envelope,
+                });
             }
         }
-        self.route_and_transmit(envelope, because, freed, sink);
+        self.route_and_transmit(envelope, because, released_by, sink);
     }
 
     /// Routes and transmits a message. `released_by` is recorded as one of its causes: the disk
@@ -114,22 +123,22 @@ impl Kernel {
     fn route_and_transmit(
         &mut self,
         mut envelope: Envelope,
-        (cause, bent): (EventId, Option<EventId>),
-        freed: Option<EventId>,
+        (cause, altered_by): (EventId, Option<EventId>),
+        released_by: Option<EventId>,
         sink: &mut TraceSink,
     ) {
         if self.can_use_fast_path(sink) {
             envelope.sent = self.skip_record();
-            return self.launch(envelope, sink);
+            return self.schedule_delivery(envelope, sink);
         }
         let Some(route) = self.route(envelope.from, envelope.to) else {
-            return self.discard_load(envelope.load);
+            return self.discard_payload(envelope.payload);
         };
         envelope.to = route.to;
         let from = &self.nodes[envelope.from.index()];
-        let (bent, corrupted_by) = (bent.or(route.lever), from.tainted);
+        let (altered_by, corrupted_by) = (altered_by.or(route.equivocation), from.tainted);
         let slow = from.stopped.filter(|_| self.services).map(|(_, id)| id);
-        let others = [freed, bent, corrupted_by.or(self.misread), slow];
+        let others = [released_by, altered_by, corrupted_by.or(self.influencing_fault), slow];
         // List a service's ongoing degradations, such as a full queue, as causes of every message
         // that it sends.
         let mut degradations = SmallVec::<[EventId; 2]>::new();
@@ -146,12 +155,17 @@ impl Kernel {
 
     /// Sends the messages that were waiting for disk writes that are now durable. `synced` is the
     /// trace event that completed those writes.
-    pub(crate) fn release(&mut self, me: Address, synced: EventId, sink: &mut TraceSink) {
+    pub(crate) fn send_held_messages(
+        &mut self,
+        me: Address,
+        synced: EventId,
+        sink: &mut TraceSink,
+    ) {
         loop {
             let node = &mut self.nodes[me.index()];
             let ready = node.synced;
             let Some(held) = node.held.pop_front_if(|held| held.after <= ready) else { return };
-            self.route_and_transmit(held.letter, held.because, Some(synced), sink);
+            self.route_and_transmit(held.envelope, held.because, Some(synced), sink);
         }
     }
 
@@ -164,7 +178,7 @@ impl Kernel {
         sink: &mut TraceSink,
     ) {
         let pong =
-            Envelope::new(me, to, Load::Aside(HealthMessage::Pong(serial)), identity.child(0));
+            Envelope::new(me, to, Payload::Health(HealthMessage::Pong(serial)), identity.child(0));
         self.transmit(pong, &|| Causes::from_slice(&[CausalParent::Of(cause)]), sink);
     }
 
@@ -176,21 +190,21 @@ impl Kernel {
         because: &dyn Fn() -> Causes,
         sink: &mut TraceSink,
     ) {
-        let (from, to) = (self.public(envelope.from), self.public(envelope.to));
+        let (from, to) = (self.public_address(envelope.from), self.public_address(envelope.to));
         envelope.from = from;
         envelope.sent = if super::causality::keeps_messages(sink) {
-            let what = EventKind::Sent { to, detail: self.describe(envelope.load) };
+            let what = EventKind::Sent { to, detail: self.describe(envelope.payload) };
             self.emit(sink, Some(from), because, what)
         } else {
             self.skip_record()
         };
-        self.launch(envelope, sink);
+        self.schedule_delivery(envelope, sink);
     }
 
     /// Schedules the delivery of a message whose send has been recorded, or drops it.
     #[inline(always)]
-    fn launch(&mut self, mut envelope: Envelope, sink: &mut TraceSink) {
-        let (from, to) = (envelope.from, self.public(envelope.to));
+    fn schedule_delivery(&mut self, mut envelope: Envelope, sink: &mut TraceSink) {
+        let (from, to) = (envelope.from, self.public_address(envelope.to));
         envelope.sent_at = self.now;
         let travel = if self.queue.len() < in_flight_max(self.size) {
             self.decide_delivery(from, to, envelope.identity)
@@ -201,22 +215,22 @@ impl Kernel {
             DeliveryOutcome::Lost(why, primitive) => {
                 // The clone is an optimization: borrowing `envelope` itself would force it onto the
                 // stack even in the common case, in which the message is delivered.
-                self.withhold(&envelope.clone(), why, primitive, sink);
+                self.drop_message(&envelope.clone(), why, primitive, sink);
             }
             DeliveryOutcome::Arrives { at, again, delayed } => {
                 envelope.delayed = delayed;
                 if let Some(again) = again {
-                    let (load, identity) =
-                        (self.copy_load(envelope.load), envelope.identity.twin());
-                    let copy = Envelope { load, identity, ..envelope };
+                    let (payload, identity) =
+                        (self.copy_payload(envelope.payload), envelope.identity.twin());
+                    let copy = Envelope { payload, identity, ..envelope };
                     self.queue.push(again, Pending::Deliver(copy));
                 }
                 self.queue.push(at, Pending::Deliver(envelope));
                 // A delay can make a monitor's probe time out just as a loss can, so record the
                 // delay as a possible cause of the monitor's timeouts.
                 for (who, peer) in [(from, to), (to, from)] {
-                    if let (Address::Monitor(_), Some(pulled)) = (who, delayed) {
-                        self.lack(who, pulled, peer);
+                    if let (Address::Monitor(_), Some(applied)) = (who, delayed) {
+                        self.record_missed_message(who, applied, peer);
                     }
                 }
             }
@@ -227,48 +241,48 @@ impl Kernel {
     /// network, then link faults.
     #[inline(always)]
     fn decide_delivery(&self, from: Address, to: Address, identity: Identity) -> DeliveryOutcome {
-        let chance = self.chance;
+        let rng = self.rng;
         if from.is_node() {
-            let holds = &self.nodes[from.index()].holds;
-            let taken =
-                holds.omits(Direction::Send, identity, chance).or_else(|| holds.silences(to));
-            if let Some((fault, pulled)) = taken {
-                return DeliveryOutcome::Lost(DropReason::Fault(fault), Some(pulled));
+            let holds = &self.nodes[from.index()].faults;
+            let dropped_by =
+                holds.omits(Direction::Send, identity, rng).or_else(|| holds.withholds_from(to));
+            if let Some((fault, applied)) = dropped_by {
+                return DeliveryOutcome::Lost(DropReason::Fault(fault), Some(applied));
             }
         }
-        if chance.hits(identity, Purpose::Loss, self.network.loss) {
+        if rng.hits(identity, Purpose::Loss, self.network.loss) {
             return DeliveryOutcome::Lost(DropReason::Network, None);
         }
         let base = self.network.between(&self.topology, from, to);
-        let mut wait = base.draw(chance, identity, Purpose::Latency);
-        let mut twice = chance.hits(identity, Purpose::Duplicate, self.network.duplicate);
-        let mut late = chance.hits(identity, Purpose::Reorder, self.network.reorder);
+        let mut wait = base.draw(rng, identity, Purpose::Latency);
+        let mut twice = rng.hits(identity, Purpose::Duplicate, self.network.duplicate);
+        let mut late = rng.hits(identity, Purpose::Reorder, self.network.reorder);
         let mut delayed = None;
-        if !self.overlays.is_empty() {
-            for overlay in self.overlays.on(from, to) {
+        if !self.link_faults.is_empty() {
+            for overlay in self.link_faults.on(from, to) {
                 let purpose = Purpose::Fault(overlay.fault.0);
-                if chance.hits(identity, purpose, overlay.fate.loss) {
+                if rng.hits(identity, purpose, overlay.fate.loss) {
                     return DeliveryOutcome::Lost(
                         DropReason::Fault(overlay.fault),
                         Some(overlay.pulled),
                     );
                 }
                 if let Some(delay) = &overlay.fate.delay {
-                    wait = wait + delay.draw(chance, identity, purpose);
+                    wait = wait + delay.draw(rng, identity, purpose);
                     delayed = Some(overlay.pulled);
                 }
-                twice |= chance.hits(identity.child(2), purpose, overlay.fate.duplicate);
-                if chance.hits(identity.child(3), purpose, overlay.fate.reorder) {
+                twice |= rng.hits(identity.child(2), purpose, overlay.fate.duplicate);
+                if rng.hits(identity.child(3), purpose, overlay.fate.reorder) {
                     (late, delayed) = (true, Some(overlay.pulled));
                 }
             }
         }
         if late {
             let most = Span(base.longest().0 * REORDER_LATENCIES);
-            wait = wait + chance.span(identity.child(4), Purpose::Reorder, &(Span(1)..=most));
+            wait = wait + rng.span(identity.child(4), Purpose::Reorder, &(Span(1)..=most));
         }
         let again = twice.then(|| {
-            let extra = base.draw(chance, identity.child(1), Purpose::Latency);
+            let extra = base.draw(rng, identity.child(1), Purpose::Latency);
             self.now + wait + extra
         });
         DeliveryOutcome::Arrives { at: self.now + wait, again, delayed }

@@ -15,7 +15,7 @@ use crate::sim::MessageClass;
 use crate::sim::address::Address;
 use crate::sim::client::{ClientReport, Outcome};
 use crate::sim::display_names::DISCONNECTED;
-use crate::sim::model::node::Armed;
+use crate::sim::model::node::ArmedTimer;
 use crate::sim::protocol::events::ProtocolEvent;
 use crate::sim::protocol::service_events::{CallEvent, InstanceEvent};
 use crate::sim::rng::{Identity, mix};
@@ -39,13 +39,13 @@ enum Degradation {
     /// The instance is starting.
     Starting,
     /// The service has stopped calling this dependency.
-    Without(Address),
+    DependencySuspected(Address),
 }
 
 impl Degradation {
     /// Returns the degradation that a protocol event reports, and whether it begins (`true`) or
     /// ends.
-    const fn of(note: &ProtocolEvent) -> Option<(Degradation, bool)> {
+    const fn from_event(note: &ProtocolEvent) -> Option<(Degradation, bool)> {
         Some(match note {
             ProtocolEvent::Overloaded { .. } | ProtocolEvent::Taken { .. } => {
                 (Degradation::Full, true)
@@ -57,8 +57,8 @@ impl Degradation {
             ProtocolEvent::Instance(InstanceEvent::Started | InstanceEvent::Standby) => {
                 (Degradation::Starting, false)
             }
-            ProtocolEvent::Suspects(target) => (Degradation::Without(*target), true),
-            ProtocolEvent::Trusts(target) => (Degradation::Without(*target), false),
+            ProtocolEvent::Suspects(target) => (Degradation::DependencySuspected(*target), true),
+            ProtocolEvent::Trusts(target) => (Degradation::DependencySuspected(*target), false),
             _ => return None,
         })
     }
@@ -77,8 +77,10 @@ impl Degradations {
 
     /// Returns the event that took the service's network links down, if they are down.
     fn disconnected(&self) -> Option<EventId> {
-        let found =
-            self.0.iter().find(|(strain, ..)| *strain == Degradation::Impaired(DISCONNECTED));
+        let found = self
+            .0
+            .iter()
+            .find(|(degradation, ..)| *degradation == Degradation::Impaired(DISCONNECTED));
         found.map(|(_, _, id)| *id)
     }
 
@@ -97,10 +99,10 @@ impl Kernel {
         timer: TimerKey,
         wait: Span,
     ) -> (Span, Option<EventId>) {
-        let holds = &self.nodes[me.index()].holds;
-        match holds.services.last() {
-            Some(slow) if self.services && self.program.works(timer) => {
-                (holds.slow(wait), Some(slow.pulled))
+        let holds = &self.nodes[me.index()].faults;
+        match holds.slowdowns.last() {
+            Some(slow) if self.services && self.program.is_work_timer(timer) => {
+                (holds.processing_time(wait), Some(slow.applied))
             }
             _ => (wait, None),
         }
@@ -116,11 +118,11 @@ impl Kernel {
         sink: &TraceSink,
     ) -> Causes {
         let mut causes = Causes::new();
-        let begins = self.services && matches!(Degradation::of(note), Some((_, true)));
+        let begins = self.services && matches!(Degradation::from_event(note), Some((_, true)));
         if begins && super::causality::keeps_messages(sink) {
             let own = self.nodes[me.index()].stopped;
             causes.extend(own.map(|(_, id)| CausalParent::Of(id)));
-            self.blame(me, me, &mut causes);
+            self.blame_dependencies(me, me, &mut causes);
         }
         causes
     }
@@ -149,18 +151,18 @@ impl Kernel {
 
     /// Tracks the start or end of a degradation, so that callers' timeouts can be attributed to it.
     pub(super) fn track_degradation(&mut self, me: Address, note: &ProtocolEvent, id: EventId) {
-        let Some((strain, begins)) = Degradation::of(note) else { return };
+        let Some((degradation, begins)) = Degradation::from_event(note) else { return };
         let node = &mut self.nodes[me.index()];
         let before = node.degradations.oldest();
-        node.degradations.0.retain(|(known, ..)| *known != strain);
+        node.degradations.0.retain(|(existing, ..)| *existing != degradation);
         let has_room = node.degradations.0.len() < DEGRADATIONS_MAX;
-        if begins && (has_room || strain == Degradation::Impaired(DISCONNECTED)) {
-            node.degradations.0.push((strain, self.now, id));
+        if begins && (has_room || degradation == Degradation::Impaired(DISCONNECTED)) {
+            node.degradations.0.push((degradation, self.now, id));
         }
         if node.stopped == before {
             node.stopped = node.degradations.oldest();
         }
-        self.count_stopped();
+        self.refresh_stopped();
     }
 
     /// If the sender or receiver of a message has its network links down, returns the trace event
@@ -169,7 +171,7 @@ impl Kernel {
     pub(super) fn link_down(&self, envelope: &Envelope) -> Option<EventId> {
         let mut ends = [envelope.from, envelope.to].into_iter().filter(|end| end.is_node());
         let since = ends.find_map(|end| self.nodes[end.index()].degradations.disconnected())?;
-        (self.describe(envelope.load).kind.nature != MessageClass::Control).then_some(since)
+        (self.describe(envelope.payload).kind.nature != MessageClass::Control).then_some(since)
     }
 
     /// Handles a repair by the operators: schedules all active faults to heal right after the
@@ -186,30 +188,31 @@ impl Kernel {
     pub(super) fn service_timeout_causes(
         &self,
         me: Address,
-        (timer, armed): (TimerKey, &Armed),
+        (timer, armed): (TimerKey, &ArmedTimer),
         causes: &mut Causes,
     ) {
         let target = self.program.awaited(me.index(), timer).unwrap_or(me);
-        let asks = |who: Address| who == target || self.program.needs(target, who);
+        let is_on_path = |who: Address| who == target || self.program.depends_on(target, who);
         let nodes = self.nodes.iter().take(self.size).zip(1..);
         // For each node on the dependency path, take the latest message dropped during the wait.
-        let lacks = nodes.filter(|(_, k)| Address::Node(*k) == me || asks(Address::Node(*k)));
+        let lacks = nodes.filter(|(_, k)| Address::Node(*k) == me || is_on_path(Address::Node(*k)));
         let newest = lacks.filter_map(|(node, _)| {
-            let mut newest = node.lacks.iter().rev().take_while(|lack| lack.at >= armed.since);
-            newest.find(|lack| asks(lack.peer)).map(|lack| lack.id)
+            let mut newest =
+                node.missed_messages.iter().rev().take_while(|loss| loss.at >= armed.since);
+            newest.find(|loss| is_on_path(loss.peer)).map(|loss| loss.id)
         });
         let mut newest: Vec<EventId> = newest.collect();
         newest.sort_unstable_by_key(|id| std::cmp::Reverse(*id));
         newest.dedup();
         causes.extend(newest.into_iter().take(MISSING_CAUSES_MAX).map(CausalParent::LackOf));
-        self.blame(me, target, causes);
+        self.blame_dependencies(me, target, causes);
     }
 
     /// Adds to `causes` the events that stopped, slowed or saturated `target` and its dependencies.
-    fn blame(&self, me: Address, target: Address, causes: &mut Causes) {
+    fn blame_dependencies(&self, me: Address, target: Address, causes: &mut Causes) {
         let on_the_way = self.stopped.iter().filter(|k| {
             let peer = Address::Node(**k + 1);
-            peer != me && (peer == target || self.program.needs(target, peer))
+            peer != me && (peer == target || self.program.depends_on(target, peer))
         });
         let stopped = on_the_way.filter_map(|k| self.nodes[usize::from(*k)].stopped);
         causes.extend(stopped.take(MISSING_CAUSES_MAX).map(|(_, id)| CausalParent::LackOf(id)));

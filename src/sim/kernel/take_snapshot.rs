@@ -4,14 +4,14 @@ use super::Kernel;
 use super::faults::corruption::{CHECKSUM, SCRUB};
 use super::faults::disk_stall::WATCHDOG;
 use super::faults::rollout::STAGED_ROLLOUT;
-use super::schedule::pending_event::{Load, Pending};
+use super::schedule::pending_event::{Payload, Pending};
 use crate::sim::address::Address;
 use crate::sim::client::{
     ANSWER, CALL, CallId, HealthMessage, JUDGEMENT, Op, Outcome, PING, PONG, REPORT,
 };
 use crate::sim::model::network::Fate;
 use crate::sim::model::node::{Node, ProcessState};
-use crate::sim::model::work_queue::{INBOX_FIRST, Line};
+use crate::sim::model::work_queue::{INBOX_FIRST, Worker};
 use crate::sim::protocol::MessageSummary;
 use crate::sim::snapshot::{
     Flight, Inspection, LinkSnapshot, NodeSnapshot, RunningTimer, WorldSnapshot,
@@ -76,12 +76,12 @@ fn describe_health_message(health_message: HealthMessage) -> MessageSummary {
 
 impl Kernel {
     /// Summarizes a message payload for the trace and the display.
-    pub(crate) fn describe(&self, load: Load) -> MessageSummary {
+    pub(crate) fn describe(&self, load: Payload) -> MessageSummary {
         match load {
-            Load::Peer(handle) => self.program.describe(handle),
-            Load::Call(call, op) => describe_request(call, op),
-            Load::Answer(call, outcome) => describe_response(call, outcome),
-            Load::Aside(health_message) => describe_health_message(health_message),
+            Payload::Peer(handle) => self.program.describe(handle),
+            Payload::Request(call, op) => describe_request(call, op),
+            Payload::Response(call, outcome) => describe_response(call, outcome),
+            Payload::Health(health_message) => describe_health_message(health_message),
         }
     }
 
@@ -100,17 +100,18 @@ impl Kernel {
         }
         switches.extend(self.service.switches());
         if self.faults.values().any(|fault| fault.guard.is_some()) {
-            switches.push((STAGED_ROLLOUT, self.watches));
+            switches.push((STAGED_ROLLOUT, self.checks_rollouts));
         }
-        if self.guards.watchdog || self.nodes.iter().any(|node| !node.holds.writes.is_empty()) {
+        if self.guards.watchdog || self.nodes.iter().any(|node| !node.faults.writes.is_empty()) {
             switches.push((WATCHDOG, self.guards.watchdog));
         }
-        let is_held =
-            |node: &Node| node.life == ProcessState::Paused || !node.holds.services.is_empty();
+        let is_held = |node: &Node| {
+            node.process_state == ProcessState::Paused || !node.faults.slowdowns.is_empty()
+        };
         if self.guards.timers_first || self.nodes.iter().any(is_held) {
             switches.push((INBOX_FIRST, !self.guards.timers_first));
         }
-        let links = self.overlays.list().into_iter().map(|(from, to, overlay)| LinkSnapshot {
+        let links = self.link_faults.list().into_iter().map(|(from, to, overlay)| LinkSnapshot {
             from,
             to,
             fault: overlay.fault,
@@ -130,19 +131,19 @@ impl Kernel {
 
     fn node_snapshot(&self, who: Address) -> NodeSnapshot {
         let node = &self.nodes[who.index()];
-        let mut faults = node.holds.faults();
+        let mut faults = node.faults.faults();
         faults.sort_unstable();
         faults.dedup();
         NodeSnapshot {
             address: who,
-            glance: self.program.glance(who.index()),
-            life: node.life,
-            mood: node.mood,
+            glance: self.program.status(who.index()),
+            life: node.process_state,
+            mood: node.durability,
             unsynced: self.program.disk(who.index()).unstable(self.now),
-            inbox: node.inbox.len() + node.lines.iter().map(Line::len).sum::<usize>(),
+            inbox: node.inbox.len() + node.workers.iter().map(Worker::len).sum::<usize>(),
             clock_offset_us: node.clock.offset_us(self.now),
             clock_drift_ppm: node.clock.drift_ppm(),
-            service: node.holds.slow(Span::ZERO),
+            service: node.faults.processing_time(Span::ZERO),
             faults,
         }
     }
@@ -169,8 +170,8 @@ impl Kernel {
     /// equivocating node appear under the node's own address.
     fn flight(&self, (due, pending): (Instant, &Pending)) -> Option<Flight> {
         let Pending::Deliver(envelope) = pending else { return None };
-        let (from, to) = (self.public(envelope.from), self.public(envelope.to));
-        let detail = self.describe(envelope.load);
+        let (from, to) = (self.public_address(envelope.from), self.public_address(envelope.to));
+        let detail = self.describe(envelope.payload);
         Some(Flight { from, to, detail, sent_at: envelope.sent_at, due, sent: envelope.sent })
     }
 }

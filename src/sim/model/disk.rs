@@ -41,7 +41,7 @@ pub struct Disk<P: Protocol> {
     pub mood: CrashDurability,
     /// An intact copy of the durable state, as a mirror disk would hold, used to repair corruption.
     /// `None` unless a bit has been flipped.
-    sound: Option<P::Stable>,
+    mirror: Option<P::Stable>,
 }
 
 impl<P: Protocol> Clone for Disk<P> {
@@ -52,7 +52,7 @@ impl<P: Protocol> Clone for Disk<P> {
             synced: self.synced,
             cached: self.cached.clone(),
             mood: self.mood,
-            sound: self.sound.clone(),
+            mirror: self.mirror.clone(),
         }
     }
 }
@@ -61,7 +61,7 @@ impl<P: Protocol> Disk<P> {
     /// Creates a disk with the given initial contents.
     pub fn new(stable: Option<P::Stable>, durability: CrashDurability) -> Self {
         let (pending, cached) = (VecDeque::new(), VecDeque::new());
-        Disk { stable, pending, synced: WriteId(0), cached, mood: durability, sound: None }
+        Disk { stable, pending, synced: WriteId(0), cached, mood: durability, mirror: None }
     }
 
     /// Returns the durable state.
@@ -130,7 +130,7 @@ impl<P: Protocol> Disk<P> {
 
     fn persist(&mut self, delta: &P::Delta) {
         P::persist(self.stable.get_or_insert_default(), delta);
-        if let Some(sound) = &mut self.sound {
+        if let Some(sound) = &mut self.mirror {
             P::persist(sound, delta);
         }
     }
@@ -141,19 +141,19 @@ impl<P: Protocol> Disk<P> {
         let before = stable.clone();
         let flipped = P::flip(Flip::Stable(stable), bit);
         if flipped {
-            self.sound.get_or_insert(before);
+            self.mirror.get_or_insert(before);
         }
         flipped
     }
 
     /// Returns whether the durable state passes its checksum.
     pub fn is_sound(&self) -> bool {
-        self.sound.is_none()
+        self.mirror.is_none()
     }
 
     /// Repairs corruption by restoring the mirror's copy.
-    pub fn mend(&mut self) {
-        if let Some(sound) = self.sound.take() {
+    pub fn repair(&mut self) {
+        if let Some(sound) = self.mirror.take() {
             self.stable = Some(sound);
         }
     }
@@ -170,7 +170,7 @@ impl<P: Protocol> Disk<P> {
             CrashDurability::UnsyncedLost => (self.cached.len() + self.pending.len()) as u64,
             CrashDurability::Wiped => {
                 let all = written.0 + u64::from(self.stable.is_some());
-                (self.stable, self.sound) = (None, None);
+                (self.stable, self.mirror) = (None, None);
                 all
             }
         };
@@ -182,7 +182,7 @@ impl<P: Protocol> Disk<P> {
 }
 
 /// The object-safe interface through which the kernel uses a disk.
-pub(crate) trait Drive {
+pub(crate) trait AnyDisk {
     /// Acknowledges all writes up to `up_to`. They become durable immediately, or at the time
     /// `cached` if it is set. Returns the latest acknowledged sequence number, or `None` if there
     /// was no new write.
@@ -196,10 +196,10 @@ pub(crate) trait Drive {
     fn flip_at(&mut self, now: Instant, bit: u64) -> bool;
     fn unstable(&self, now: Instant) -> u64;
     fn is_sound(&self) -> bool;
-    fn mend(&mut self);
+    fn repair(&mut self);
 }
 
-impl<P: Protocol> Drive for Disk<P> {
+impl<P: Protocol> AnyDisk for Disk<P> {
     fn confirm(
         &mut self,
         now: Instant,
@@ -234,7 +234,7 @@ impl<P: Protocol> Drive for Disk<P> {
         Disk::is_sound(self)
     }
 
-    fn mend(&mut self) {
-        Disk::mend(self);
+    fn repair(&mut self) {
+        Disk::repair(self);
     }
 }

@@ -139,17 +139,17 @@ pub struct Overlay {
 
 /// A set of addresses, stored as a bitset for constant-time lookup.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct Group(Arc<[u64]>);
+struct AddressSet(Arc<[u64]>);
 
-impl Group {
-    fn of(members: &[Address]) -> Group {
-        let last = members.iter().map(|who| Group::bit(*who)).max().unwrap_or(0);
+impl AddressSet {
+    fn new(members: &[Address]) -> AddressSet {
+        let last = members.iter().map(|who| AddressSet::bit(*who)).max().unwrap_or(0);
         let mut words = vec![0; last / 64 + 1];
         for who in members {
-            let bit = Group::bit(*who);
+            let bit = AddressSet::bit(*who);
             words[bit / 64] |= 1 << (bit % 64);
         }
-        Group(words.into())
+        AddressSet(words.into())
     }
 
     fn bit(who: Address) -> usize {
@@ -161,8 +161,8 @@ impl Group {
         who.index() * 3 + kind
     }
 
-    fn has(&self, who: Address) -> bool {
-        let bit = Group::bit(who);
+    fn contains(&self, who: Address) -> bool {
+        let bit = AddressSet::bit(who);
         self.0.get(bit / 64).is_some_and(|word| word & 1 << (bit % 64) != 0)
     }
 
@@ -176,15 +176,15 @@ impl Group {
                 _ => Address::Monitor(number),
             }
         });
-        all.filter(|who| self.has(*who))
+        all.filter(|who| self.contains(*who))
     }
 }
 
 /// An impairment of all links from one group to another, except self-links.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct LinkFault {
-    from: Group,
-    to: Group,
+    from: AddressSet,
+    to: AddressSet,
     overlay: Overlay,
 }
 
@@ -203,7 +203,7 @@ impl Overlays {
 
     /// Impairs every directed link from one group to another.
     pub fn hold(&mut self, from: &[Address], to: &[Address], overlay: Overlay) {
-        self.0.push(LinkFault { from: Group::of(from), to: Group::of(to), overlay });
+        self.0.push(LinkFault { from: AddressSet::new(from), to: AddressSet::new(to), overlay });
     }
 
     /// Removes all impairments caused by `fault`.
@@ -213,7 +213,8 @@ impl Overlays {
 
     /// Iterates over the impairments of a directed link, oldest first.
     pub fn on(&self, from: Address, to: Address) -> impl Iterator<Item = &Overlay> {
-        let holds = self.0.iter().filter(move |hold| hold.from.has(from) && hold.to.has(to));
+        let holds =
+            self.0.iter().filter(move |hold| hold.from.contains(from) && hold.to.contains(to));
         holds.map(|hold| &hold.overlay).filter(move |_| from != to)
     }
 

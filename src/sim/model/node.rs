@@ -5,14 +5,14 @@ use std::collections::VecDeque;
 use serde::{Deserialize, Serialize};
 
 use super::clock::Clock;
-use super::work_queue::Line;
+use super::work_queue::Worker;
 #[doc(hidden)]
 pub use crate::compat::types::sim_model_node::*;
 use crate::sim::address::Address;
 use crate::sim::injection::fault_primitive::{FaultId, FaultPrimitive};
 use crate::sim::injection::trigger::Vote;
 use crate::sim::kernel::faults::active::ActiveFaults;
-use crate::sim::kernel::faults::rollout::Tally;
+use crate::sim::kernel::faults::rollout::TrafficCounters;
 use crate::sim::kernel::host::MessageHandle;
 use crate::sim::kernel::schedule::pending_event::{Envelope, Pending};
 use crate::sim::kernel::service_dependencies::Degradations;
@@ -76,7 +76,7 @@ pub(crate) const LOSSES_MAX: usize = 256;
 
 /// An armed timer.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Armed {
+pub(crate) struct ArmedTimer {
     /// When the timer expires, in simulator time rather than on the node's local clock.
     pub due: Instant,
     /// The hash that identifies this timer. Random values for the timer are derived from it.
@@ -96,28 +96,28 @@ pub(crate) struct Armed {
     pub queued: Instant,
 }
 
-impl Armed {
+impl ArmedTimer {
     /// Marks a timer that has expired but is still waiting to be handled by a paused or busy node.
     /// Stored in `queued` in place of a time.
     pub const PARKED: Instant = Instant(u64::MAX);
 
     /// Reschedules the timer. Returns whether its existing queue entry is early enough to be
     /// reused.
-    pub fn move_to(&mut self, armed: &Armed) -> bool {
+    pub fn move_to(&mut self, armed: &ArmedTimer) -> bool {
         let keeps = self.queued <= armed.due && self.queued > armed.since;
-        *self = Armed { queued: if keeps { self.queued } else { armed.due }, ..*armed };
+        *self = ArmedTimer { queued: if keeps { self.queued } else { armed.due }, ..*armed };
         keeps
     }
 }
 
 /// An outgoing message that is waiting for a disk write.
 #[derive(Clone, Debug)]
-pub(crate) struct Held {
+pub(crate) struct HeldMessage {
     /// The disk write that must be durable before the message is sent.
     pub after: WriteId,
     /// The event that caused the send, and the fault event that altered or delayed it, if any.
     pub because: (EventId, Option<EventId>),
-    pub letter: Envelope,
+    pub envelope: Envelope,
 }
 
 /// A lost message or a stopped peer that may explain a timeout at this node.
@@ -136,44 +136,44 @@ pub(crate) struct MissedMessage {
 #[derive(Clone, Debug)]
 pub(crate) struct Node {
     pub clock: Clock,
-    pub life: ProcessState,
+    pub process_state: ProcessState,
     /// Increases with each crash and restart, so that events for an earlier incarnation can be
     /// ignored.
     pub incarnation: u32,
     /// Which disk writes would survive a crash now, given the active faults.
-    pub mood: CrashDurability,
+    pub durability: CrashDurability,
     /// Sequence number of the latest write. `synced` is the latest acknowledged one.
     pub written: WriteId,
     pub synced: WriteId,
-    pub held: VecDeque<Held>,
+    pub held: VecDeque<HeldMessage>,
     /// When the latest write will be durable.
     pub sync_due: Instant,
     /// Write completions held back by a hung disk, in order.
-    pub stuck: Vec<Pending>,
+    pub stalled_writes: Vec<Pending>,
     /// Events that arrived while the node was paused, in order.
     pub inbox: VecDeque<Pending>,
     /// The node's two work queues, used when processing takes time: one for all events, and one for
     /// client requests alone if the bulkhead is enabled.
-    pub lines: [Line; 2],
+    pub workers: [Worker; 2],
     /// Whether the trace already records that the bulkhead protected peer traffic during the
     /// current overload. Prevents repeated reports.
-    pub spared: bool,
-    pub lacks: VecDeque<MissedMessage>,
+    pub bulkhead_reported: bool,
+    pub missed_messages: VecDeque<MissedMessage>,
     /// The faults active on this node.
-    pub holds: ActiveFaults,
+    pub faults: ActiveFaults,
     /// Traffic counters from which a staged rollout judges whether a change has harmed this node.
-    pub tally: Tally,
+    pub counters: TrafficCounters,
     /// When the node stopped or became slow, and the event responsible. The trace cites that event
     /// as a cause when a peer times out waiting for this node.
     pub stopped: Option<(Instant, EventId)>,
     /// Ongoing degradations, such as a full queue, that the node has reported if it is a service.
     pub degradations: Degradations,
     /// The trace event that recorded the loss of disk writes in the last crash. Cleared on restart.
-    pub forgot: Option<EventId>,
+    pub lost_writes: Option<EventId>,
     /// The node's most recent vote.
     pub voted: Option<Vote>,
     /// Recently sent messages, kept while a replay fault is active.
-    pub said: VecDeque<(Address, MessageHandle)>,
+    pub replay_history: VecDeque<(Address, MessageHandle)>,
     /// The fault that corrupted the disk, and the corruption event.
     pub corrupted_by: Option<(FaultId, EventId)>,
     /// The event that corrupted the node's state. It is a cause of everything that the node sends
@@ -181,7 +181,7 @@ pub(crate) struct Node {
     pub tainted: Option<EventId>,
     /// Whether this instance is no longer in use. An equivocating node runs as two instances, and
     /// the second is retired when the equivocation stops.
-    pub gone: bool,
+    pub is_retired: bool,
 }
 
 impl Node {
@@ -189,41 +189,42 @@ impl Node {
     pub fn new(durability: CrashDurability) -> Self {
         Node {
             clock: Clock::default(),
-            life: ProcessState::Up,
+            process_state: ProcessState::Up,
             incarnation: 0,
-            mood: durability,
+            durability: durability,
             written: WriteId(0),
             synced: WriteId(0),
             held: VecDeque::new(),
             sync_due: Instant::ZERO,
-            stuck: Vec::new(),
+            stalled_writes: Vec::new(),
             inbox: VecDeque::new(),
-            lines: Default::default(),
-            spared: false,
-            lacks: VecDeque::new(),
-            holds: ActiveFaults::default(),
-            tally: Tally::default(),
+            workers: Default::default(),
+            bulkhead_reported: false,
+            missed_messages: VecDeque::new(),
+            faults: ActiveFaults::default(),
+            counters: TrafficCounters::default(),
             stopped: None,
             degradations: Degradations::default(),
-            forgot: None,
+            lost_writes: None,
             voted: None,
-            said: VecDeque::new(),
+            replay_history: VecDeque::new(),
             corrupted_by: None,
             tainted: None,
-            gone: false,
+            is_retired: false,
         }
     }
 
     /// Activates a fault primitive that affects only this node.
-    pub fn hold(&mut self, hold: (FaultId, EventId), primitive: &FaultPrimitive, now: Instant) {
-        self.holds.take(hold, primitive);
+    pub fn activate(&mut self, hold: (FaultId, EventId), primitive: &FaultPrimitive, now: Instant) {
+        self.faults.add(hold, primitive);
         match primitive {
             FaultPrimitive::Disk { mood, .. } => {
-                self.mood = self.holds.worst_disk().map_or(*mood, |hold| hold.mood.max(*mood));
+                self.durability =
+                    self.faults.worst_disk().map_or(*mood, |hold| hold.durability.max(*mood));
             }
             FaultPrimitive::Clock { step_us, .. } => {
                 self.clock.step(*step_us);
-                self.settle_clock(now);
+                self.update_drift(now);
             }
             FaultPrimitive::Service { .. } | FaultPrimitive::Write { .. } => {
                 self.stopped.get_or_insert((now, hold.1));
@@ -233,8 +234,8 @@ impl Node {
     }
 
     /// Sets the clock's drift to the total of the active faults.
-    pub fn settle_clock(&mut self, now: Instant) {
-        let ppm = self.holds.drift_ppm();
+    pub fn update_drift(&mut self, now: Instant) {
+        let ppm = self.faults.drift_ppm();
         if ppm != self.clock.drift_ppm() {
             self.clock.drift(now, ppm);
         }

@@ -8,11 +8,11 @@
 
 use std::collections::VecDeque;
 
-use super::node::{Armed, INBOX_MAX, Node, ProcessState};
+use super::node::{ArmedTimer, INBOX_MAX, Node, ProcessState};
 use crate::sim::address::Address;
 use crate::sim::client::Outcome;
 use crate::sim::kernel::Kernel;
-use crate::sim::kernel::schedule::pending_event::{Envelope, Load, Pending};
+use crate::sim::kernel::schedule::pending_event::{Envelope, Payload, Pending};
 use crate::sim::protocol::events::ProtocolEvent;
 use crate::sim::rng::{Identity, mix};
 use crate::sim::time::Span;
@@ -107,26 +107,26 @@ impl Service {
 }
 
 /// Index of the queue for peer messages and timers, and for requests if there is no bulkhead.
-const COMMON: usize = 0;
+const SHARED_QUEUE: usize = 0;
 /// Index of the separate queue that client requests use if the bulkhead is enabled.
-const CALLS: usize = 1;
+const REQUEST_QUEUE: usize = 1;
 
 /// One worker of a node and its queue.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Line {
+pub(crate) struct Worker {
     /// The event being processed.
     current: Option<Pending>,
     /// Waiting events, in arrival order.
     waiting: VecDeque<Pending>,
     /// Whether the event being processed was due to finish while the node was paused. If so, it is
     /// completed when the node resumes.
-    frozen: bool,
+    finished_while_paused: bool,
     /// Whether the queue is overloaded. Set when it overflows, and cleared when it has drained to
     /// half its capacity.
     full: bool,
 }
 
-impl Line {
+impl Worker {
     pub const fn is_idle(&self) -> bool {
         self.current.is_none()
     }
@@ -153,7 +153,7 @@ impl Line {
     }
 
     /// If this worker is processing a message, returns the ID of the trace event that sent it.
-    pub fn works_on(&self) -> Option<EventId> {
+    pub fn current_message(&self) -> Option<EventId> {
         match &self.current {
             Some(Pending::Deliver(envelope)) => Some(envelope.sent),
             _ => None,
@@ -164,13 +164,13 @@ impl Line {
 impl Node {
     /// Returns whether all of the node's workers are idle.
     pub fn is_idle(&self) -> bool {
-        self.lines.iter().all(Line::is_idle)
+        self.workers.iter().all(Worker::is_idle)
     }
 }
 
 impl Kernel {
     fn queue_index(&self, pending: &Pending) -> usize {
-        if pending.is_call() && self.service.bulkhead { CALLS } else { COMMON }
+        if pending.is_call() && self.service.bulkhead { REQUEST_QUEUE } else { SHARED_QUEUE }
     }
 
     fn cost(&self, me: Address, pending: &Pending) -> Span {
@@ -179,7 +179,7 @@ impl Kernel {
             Pending::Deliver(_) => self.service.message,
             _ => Span::ZERO,
         };
-        self.nodes[me.index()].holds.slow(own)
+        self.nodes[me.index()].faults.processing_time(own)
     }
 
     /// Queues an event at a running node. Returns the event if it can be processed immediately.
@@ -192,20 +192,20 @@ impl Kernel {
         if !matches!(pending, Pending::Deliver(_) | Pending::Timer { .. }) {
             return Some(pending); // a disk is not slowed
         }
-        if let Pending::Deliver(Envelope { left_by: Some(_), .. }) = pending {
+        if let Pending::Deliver(Envelope { delayed_in_incarnation: Some(_), .. }) = pending {
             return Some(pending); // Already dequeued once, then delayed by a gray fault.
         }
         let (worker, cost) = (self.queue_index(&pending), self.cost(me, &pending));
         let node = &mut self.nodes[me.index()];
-        let pulled = node.holds.services.last().map(|service| service.pulled);
-        let line = &mut node.lines[worker];
-        if line.is_idle() && cost == Span::ZERO {
+        let slowed_by = node.faults.slowdowns.last().map(|service| service.applied);
+        let queue = &mut node.workers[worker];
+        if queue.is_idle() && cost == Span::ZERO {
             return Some(pending);
         }
-        let late = pulled.or(line.works_on());
+        let late = slowed_by.or(queue.current_message());
         match &mut pending {
             Pending::Deliver(envelope) => {
-                if line.waiting.len() >= self.service.room {
+                if queue.waiting.len() >= self.service.room {
                     self.handle_overflow(me, worker, envelope, sink);
                     return None;
                 }
@@ -214,28 +214,28 @@ impl Kernel {
             Pending::Timer { timer, .. } => {
                 let armed = self.program.armed(me.index(), *timer);
                 let armed = armed.expect("a timer that runs out is armed");
-                (armed.queued, armed.delayed) = (Armed::PARKED, late);
+                (armed.queued, armed.delayed) = (ArmedTimer::PARKED, late);
             }
             _ => {}
         }
-        if line.is_idle() {
-            self.begin(me, worker, pending, cost);
+        if queue.is_idle() {
+            self.begin_work(me, worker, pending, cost);
         } else {
-            line.waiting.push_back(pending);
+            queue.waiting.push_back(pending);
         }
         None
     }
 
-    fn begin(&mut self, me: Address, worker: usize, pending: Pending, cost: Span) {
+    fn begin_work(&mut self, me: Address, worker: usize, pending: Pending, cost: Span) {
         let node = &mut self.nodes[me.index()];
-        node.lines[worker].current = Some(pending);
+        node.workers[worker].current = Some(pending);
         let incarnation = node.incarnation;
-        self.queue.push(self.now + cost, Pending::Turn { node: me, worker, incarnation });
+        self.queue.push(self.now + cost, Pending::WorkDone { node: me, worker, incarnation });
     }
 
     /// Finishes the event that one of a node's workers is processing, and starts the next in its
     /// queue. `worker` is the worker's index.
-    pub(crate) fn turn(
+    pub(crate) fn finish_work(
         &mut self,
         me: Address,
         worker: usize,
@@ -246,12 +246,12 @@ impl Kernel {
         if node.incarnation != incarnation {
             return;
         }
-        if node.life == ProcessState::Paused {
-            node.lines[worker].frozen = true;
+        if node.process_state == ProcessState::Paused {
+            node.workers[worker].finished_while_paused = true;
             return;
         }
-        if let Some(done) = node.lines[worker].current.take()
-            && !self.drops_stale(me, &done)
+        if let Some(done) = node.workers[worker].current.take()
+            && !self.discard_if_stale_timer(me, &done)
         {
             self.process_now(done, sink);
         }
@@ -262,20 +262,20 @@ impl Kernel {
 
     /// Discards a timer that was rescheduled or disarmed while it was queued. Returns whether it
     /// did.
-    fn drops_stale(&mut self, me: Address, pending: &Pending) -> bool {
+    fn discard_if_stale_timer(&mut self, me: Address, pending: &Pending) -> bool {
         let Pending::Timer { timer, .. } = *pending else { return false };
         let armed = self.program.armed(me.index(), timer);
-        let is_stale = armed.is_none_or(|armed| armed.queued != Armed::PARKED);
+        let is_stale = armed.is_none_or(|armed| armed.queued != ArmedTimer::PARKED);
         if is_stale {
-            self.program.forget(timer);
+            self.program.release_timer_key(timer);
         }
         is_stale
     }
 
     fn start_next_queued(&mut self, me: Address, worker: usize, sink: &mut TraceSink) {
         let timers_first = self.guards.timers_first;
-        while let Some(next) = self.nodes[me.index()].lines[worker].next(timers_first) {
-            if self.drops_stale(me, &next) {
+        while let Some(next) = self.nodes[me.index()].workers[worker].next(timers_first) {
+            if self.discard_if_stale_timer(me, &next) {
                 continue;
             }
             if let Pending::Deliver(envelope) = &next
@@ -285,7 +285,7 @@ impl Kernel {
                 continue;
             }
             let cost = self.cost(me, &next);
-            self.begin(me, worker, next, cost);
+            self.begin_work(me, worker, next, cost);
             break;
         }
         self.clear_overload(me, worker, sink);
@@ -293,16 +293,16 @@ impl Kernel {
 
     /// Reports the end of an overload once the queue is at most half full.
     fn clear_overload(&mut self, me: Address, worker: usize, sink: &mut TraceSink) {
-        let line = &mut self.nodes[me.index()].lines[worker];
-        if !line.full || line.waiting.len() * 2 > self.service.room {
+        let queue = &mut self.nodes[me.index()].workers[worker];
+        if !queue.full || queue.waiting.len() * 2 > self.service.room {
             return;
         }
-        line.full = false;
+        queue.full = false;
         let node = &mut self.nodes[me.index()];
-        node.spared = false;
-        if node.life == ProcessState::Up && node.holds.is_prompt() {
+        node.bulkhead_reported = false;
+        if node.process_state == ProcessState::Up && node.faults.is_prompt() {
             node.stopped = None;
-            self.count_stopped();
+            self.refresh_stopped();
         }
         self.emit(sink, Some(me), Causes::new, EventKind::Noted(ProtocolEvent::Relieved));
     }
@@ -310,17 +310,17 @@ impl Kernel {
     /// Returns whether deadline propagation is enabled and a request has outlived its client's
     /// timeout.
     fn is_expired(&self, envelope: &Envelope) -> bool {
-        matches!(envelope.load, Load::Call(..))
+        matches!(envelope.payload, Payload::Request(..))
             && self.service.deadlines
             && self.now.since(envelope.sent_at) >= self.service.patience
     }
 
     fn drop_expired(&mut self, me: Address, call: &Envelope, sink: &mut TraceSink) {
-        let dropped = self.refuse(call, DropReason::Expired, call.delayed, sink);
-        self.contained(me, "deadlines", call.from, dropped, sink);
+        let dropped = self.drop_at_receiver(call, DropReason::Expired, call.delayed, sink);
+        self.record_containment(me, "deadlines", call.from, dropped, sink);
     }
 
-    pub(crate) fn contained(
+    pub(crate) fn record_containment(
         &mut self,
         me: Address,
         by: &'static str,
@@ -341,20 +341,20 @@ impl Kernel {
         envelope: &Envelope,
         sink: &mut TraceSink,
     ) {
-        let Envelope { from, sent, ref load, identity, .. } = *envelope;
-        let call = if let Load::Call(call, _) = load { Some(*call) } else { None };
-        let works_on = self.nodes[me.index()].lines[worker].works_on();
-        if !self.nodes[me.index()].lines[worker].full {
+        let Envelope { from, sent, payload: ref load, identity, .. } = *envelope;
+        let call = if let Payload::Request(call, _) = load { Some(*call) } else { None };
+        let works_on = self.nodes[me.index()].workers[worker].current_message();
+        if !self.nodes[me.index()].workers[worker].full {
             self.overload(me, worker, (sent, works_on), sink);
         }
         let Some(call) = call.filter(|_| self.service.shedding) else {
-            self.refuse(envelope, DropReason::Overflow, works_on, sink);
+            self.drop_at_receiver(envelope, DropReason::Overflow, works_on, sink);
             return;
         };
-        let shed = self.refuse(envelope, DropReason::Shed, works_on, sink);
-        self.contained(me, "load shedding", from, shed, sink);
+        let shed = self.drop_at_receiver(envelope, DropReason::Shed, works_on, sink);
+        self.record_containment(me, "load shedding", from, shed, sink);
         // Send the rejection at once: it does not wait in the queue or for the disk.
-        let answer = Load::Answer(call, Outcome::Busy);
+        let answer = Payload::Response(call, Outcome::Busy);
         let because = || Causes::from_slice(&[CausalParent::Of(shed)]);
         self.transmit(Envelope::new(me, from, answer, identity.child(9)), &because, sink);
     }
@@ -371,14 +371,14 @@ impl Kernel {
             causes.extend(works_on.map(CausalParent::Of));
             causes
         };
-        let waiting = self.nodes[me.index()].lines[worker].waiting.len() as u64;
+        let waiting = self.nodes[me.index()].workers[worker].waiting.len() as u64;
         let what = EventKind::Noted(ProtocolEvent::Overloaded { waiting });
         let id = self.emit(sink, Some(me), because, what);
         let now = self.now;
         let node = &mut self.nodes[me.index()];
-        node.lines[worker].full = true;
+        node.workers[worker].full = true;
         node.stopped.get_or_insert((now, id));
-        self.count_stopped();
+        self.refresh_stopped();
     }
 
     /// Reports that the bulkhead let a peer message through while the request queue was full.
@@ -391,8 +391,9 @@ impl Kernel {
         sink: &mut TraceSink,
     ) {
         let node = &mut self.nodes[me.index()];
-        if node.lines[CALLS].full && !std::mem::replace(&mut node.spared, true) {
-            self.contained(me, "bulkhead", from, id, sink);
+        if node.workers[REQUEST_QUEUE].full && !std::mem::replace(&mut node.bulkhead_reported, true)
+        {
+            self.record_containment(me, "bulkhead", from, id, sink);
         }
     }
 
@@ -400,9 +401,9 @@ impl Kernel {
     pub(crate) fn resume_workers(&mut self, me: Address) {
         let node = &mut self.nodes[me.index()];
         let incarnation = node.incarnation;
-        for (worker, line) in node.lines.iter_mut().enumerate() {
-            if std::mem::take(&mut line.frozen) {
-                self.queue.push(self.now, Pending::Turn { node: me, worker, incarnation });
+        for (worker, queue) in node.workers.iter_mut().enumerate() {
+            if std::mem::take(&mut queue.finished_while_paused) {
+                self.queue.push(self.now, Pending::WorkDone { node: me, worker, incarnation });
             }
         }
     }
@@ -410,7 +411,7 @@ impl Kernel {
     /// Returns the ID of the trace event that sent the message a node is busy with, which is what a
     /// queued request has to wait for.
     pub(crate) fn waits_behind(&self, me: Address) -> Option<EventId> {
-        self.nodes[me.index()].lines.iter().rev().find_map(Line::works_on)
+        self.nodes[me.index()].workers.iter().rev().find_map(Worker::current_message)
     }
 
     /// Dispatches an event to its handler immediately, bypassing the node's work queue.
@@ -424,36 +425,36 @@ impl Kernel {
                 if writer.incarnation != incarnation {
                     return;
                 }
-                if writer.holds.hangs() {
-                    return self.hang(node, pending, (ticket, saved), sink);
+                if writer.faults.hangs() {
+                    return self.stall_write(node, pending, (ticket, saved), sink);
                 }
-                self.synced(node, ticket, (saved, identity), sink);
+                self.complete_sync(node, ticket, (saved, identity), sink);
             }
-            Pending::Watch { node, ticket, incarnation } => {
+            Pending::Watchdog { node, ticket, incarnation } => {
                 self.watch_disk(node, ticket, incarnation, sink);
             }
             Pending::Scrub { node } => {
-                self.count(Identity(mix(node.index() as u64)));
+                self.count_event(Identity(mix(node.index() as u64)));
                 self.scrub(node, sink);
             }
             Pending::Begin { fault, injected, plan } => {
-                self.count(fault.into());
+                self.count_event(fault.into());
                 self.begin_fault((fault, injected), &plan, sink);
             }
-            Pending::Pull { fault, injected, lever } => {
-                self.count(fault.into());
-                self.apply_primitive(fault, injected, &lever, sink);
+            Pending::ApplyPrimitive { fault, injected, primitive } => {
+                self.count_event(fault.into());
+                self.apply_primitive(fault, injected, &primitive, sink);
             }
             Pending::Heal { fault } => {
-                self.count(fault.into());
+                self.count_event(fault.into());
                 self.heal(fault, sink);
             }
             Pending::Restart { node, fault, incarnation } => {
                 self.restart(node, fault, incarnation, sink);
             }
             Pending::KillHung { node, since } => self.kill_hung(node, since, sink),
-            Pending::Judge { fault, injected } => self.judge(fault, injected, sink),
-            Pending::Turn { .. } => {}
+            Pending::CheckRollout { fault, injected } => self.check_rollout(fault, injected, sink),
+            Pending::WorkDone { .. } => {}
         }
     }
 }

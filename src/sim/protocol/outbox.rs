@@ -15,7 +15,7 @@ use super::signatures::Signed;
 use super::{Effect, Protocol, WriteId};
 use crate::sim::address::Address;
 use crate::sim::client::{CallId, Op, Outcome};
-use crate::sim::collections::Slots;
+use crate::sim::collections::Slab;
 use crate::sim::kernel::host::{HostEffect, MessageHandle, StepContext, TimerKey};
 use crate::sim::rng::{Identity, KeyedRng, Purpose};
 use crate::sim::time::{Instant, Span};
@@ -28,18 +28,18 @@ pub struct Outbox<P: Protocol> {
     request: Option<(CallId, Op)>,
     now: Instant,
     monotonic: Instant,
-    chance: KeyedRng,
+    rng: KeyedRng,
     identity: Identity,
     drawn: u64,
-    next_ticket: WriteId,
-    pub(crate) wants: Vec<HostEffect>,
-    pub(crate) messages: Slots<P::Msg>,
-    pub(crate) keys: Slots<P::Timer>,
+    next_write_id: WriteId,
+    pub(crate) effects: Vec<HostEffect>,
+    pub(crate) messages: Slab<P::Msg>,
+    pub(crate) keys: Slab<P::Timer>,
     pub(crate) saves: VecDeque<P::Delta>,
     drained: Vec<Effect<P>>,
     traced: Vec<CallEvent>,
     /// Whether the protocol has read the node's local clock while handling the current event.
-    asked_time: AtomicBool,
+    clock_was_read: AtomicBool,
     /// `None` if the node has no software bug; otherwise whether handling the current event
     /// activated the bug.
     bug: Option<bool>,
@@ -55,23 +55,23 @@ impl<P: Protocol> Outbox<P> {
         identity: Identity,
         last_ticket: WriteId,
     ) -> Self {
-        let next_ticket = WriteId(last_ticket.0 + 1);
+        let next_write_id = WriteId(last_ticket.0 + 1);
         Outbox {
             me,
             request: None,
             now,
             monotonic: now,
-            chance: rng,
+            rng: rng,
             identity,
             drawn: 0,
-            next_ticket,
-            wants: Vec::new(),
-            messages: Slots::new(),
-            keys: Slots::new(),
+            next_write_id,
+            effects: Vec::new(),
+            messages: Slab::new(),
+            keys: Slab::new(),
             saves: VecDeque::new(),
             drained: Vec::new(),
             traced: Vec::new(),
-            asked_time: AtomicBool::new(false),
+            clock_was_read: AtomicBool::new(false),
             bug: None,
         }
     }
@@ -79,12 +79,12 @@ impl<P: Protocol> Outbox<P> {
     /// Resets the outbox for handling the next event, keeping its buffers to avoid allocation.
     #[inline]
     pub(crate) fn reuse(&mut self, at: &StepContext, last_ticket: WriteId) {
-        (self.me, self.request) = (at.name, None);
+        (self.me, self.request) = (at.address, None);
         (self.now, self.monotonic) = (at.clock, at.monotonic);
         (self.identity, self.drawn) = (at.identity, 0);
-        *self.asked_time.get_mut() = false;
+        *self.clock_was_read.get_mut() = false;
         self.bug = at.has_bug.then_some(false);
-        self.next_ticket = WriteId(last_ticket.0 + 1);
+        self.next_write_id = WriteId(last_ticket.0 + 1);
     }
 
     /// Records the client request being handled, so that `signed_request` can return it.
@@ -108,14 +108,14 @@ impl<P: Protocol> Outbox<P> {
 
     /// Returns the node's local time, which a fault may skew.
     pub fn now(&self) -> Instant {
-        self.asked_time.store(true, Ordering::Relaxed);
+        self.clock_was_read.store(true, Ordering::Relaxed);
         self.now
     }
 
     /// Returns whether the protocol read the local clock while handling the current event. If it
     /// did, a clock fault counts as a cause of the resulting effects.
     pub(crate) fn has_read_clock(&self) -> bool {
-        self.asked_time.load(Ordering::Relaxed)
+        self.clock_was_read.load(Ordering::Relaxed)
     }
 
     /// Returns whether the node has a software bug. Call it only if the bug changes the result: the
@@ -138,27 +138,27 @@ impl<P: Protocol> Outbox<P> {
     /// Returns a deterministic random number in `range`, derived from the event being handled.
     pub fn draw(&mut self, range: &RangeInclusive<u64>) -> u64 {
         self.drawn += 1;
-        self.chance.number(self.identity.child(u64::MAX - self.drawn), Purpose::Own, range)
+        self.rng.number(self.identity.child(u64::MAX - self.drawn), Purpose::Own, range)
     }
 
     /// Sends a message.
     #[inline]
     pub fn send(&mut self, to: Address, msg: P::Msg) {
         let handle = MessageHandle(self.messages.insert(msg));
-        self.wants.push(HostEffect::Send { to, handle });
+        self.effects.push(HostEffect::Send { to, handle });
     }
 
     /// Responds to a client request.
     pub fn answer(&mut self, call: CallId, outcome: Outcome) {
-        self.wants.push(HostEffect::Answer { call, outcome });
+        self.effects.push(HostEffect::Answer { call, outcome });
     }
 
     /// Writes to the disk. `Event::Saved` reports the returned ID once the write is durable.
     pub fn save(&mut self, delta: P::Delta) -> WriteId {
-        let write_id = self.next_ticket;
-        self.next_ticket = WriteId(write_id.0 + 1);
+        let write_id = self.next_write_id;
+        self.next_write_id = WriteId(write_id.0 + 1);
         self.saves.push_back(delta);
-        self.wants.push(HostEffect::Save);
+        self.effects.push(HostEffect::Save);
         write_id
     }
 
@@ -166,18 +166,18 @@ impl<P: Protocol> Outbox<P> {
     #[inline]
     pub fn arm(&mut self, timer: P::Timer, wait: RangeInclusive<Span>) {
         let timer = self.key(timer);
-        self.wants.push(HostEffect::Arm { timer, least: *wait.start(), most: *wait.end() });
+        self.effects.push(HostEffect::Arm { timer, least: *wait.start(), most: *wait.end() });
     }
 
     pub fn disarm(&mut self, timer: P::Timer) {
         let timer = self.key(timer);
-        self.wants.push(HostEffect::Disarm(timer));
+        self.effects.push(HostEffect::Disarm(timer));
     }
 
     /// Reports a protocol event to the trace.
     #[inline]
     pub fn note(&mut self, note: ProtocolEvent) {
-        self.wants.push(HostEffect::Note(note));
+        self.effects.push(HostEffect::Note(note));
     }
 
     /// Records an RPC-level event, such as a failed attempt, in the trace. This is purely
@@ -189,19 +189,19 @@ impl<P: Protocol> Outbox<P> {
     /// Moves the collected effects to `effects`. Trace-only events go last, because each effect's
     /// position seeds its randomness and must not depend on them.
     #[inline]
-    pub(crate) fn hand_over(&mut self, wants: &mut Vec<HostEffect>) {
+    pub(crate) fn move_effects_to(&mut self, effects: &mut Vec<HostEffect>) {
         if P::SERVICES {
-            self.wants.extend(self.traced.drain(..).map(HostEffect::Trace));
+            self.effects.extend(self.traced.drain(..).map(HostEffect::Trace));
         }
-        std::mem::swap(wants, &mut self.wants);
+        std::mem::swap(effects, &mut self.effects);
     }
 
     /// Removes and returns the collected effects, in order.
     pub fn drain(&mut self) -> std::vec::Drain<'_, Effect<P>> {
         self.traced.clear();
-        for want in self.wants.drain(..) {
+        for effect in self.effects.drain(..) {
             let mut timer_of = |key: TimerKey| self.keys.remove(key.0);
-            self.drained.push(match want {
+            self.drained.push(match effect {
                 HostEffect::Send { to, handle } => {
                     Effect::Send { to, msg: self.messages.remove(handle.0) }
                 }
@@ -228,12 +228,12 @@ impl<P: Protocol> Outbox<P> {
     /// Clones the stored messages and timers, so that existing handles remain valid in the clone.
     /// Must not be called while an event is being handled.
     pub(crate) fn fork(&self) -> Self {
-        let empty = Outbox::new(self.me, self.now, self.chance, self.identity, WriteId(0));
+        let empty = Outbox::new(self.me, self.now, self.rng, self.identity, WriteId(0));
         Outbox { messages: self.messages.clone(), keys: self.keys.clone(), ..empty }
     }
 
     /// Replaces the random number generator for later events.
     pub(crate) fn reseed(&mut self, rng: KeyedRng) {
-        self.chance = rng;
+        self.rng = rng;
     }
 }

@@ -64,13 +64,13 @@ impl LieKind {
 pub struct ByzantineSigner {
     me: Address,
     tells: LieKind,
-    with: Vec<Address>,
+    colluders: Vec<Address>,
 }
 
 impl ByzantineSigner {
     /// Creates a signer for the Byzantine node `me` and the nodes in `colluders`.
-    pub fn new(me: Address, tells: LieKind, with: Vec<Address>) -> ByzantineSigner {
-        ByzantineSigner { me, tells, with }
+    pub fn new(me: Address, tells: LieKind, colluders: Vec<Address>) -> ByzantineSigner {
+        ByzantineSigner { me, tells, colluders }
     }
 
     /// Returns the address of the Byzantine node.
@@ -86,7 +86,7 @@ impl ByzantineSigner {
     /// Returns whether this signer can sign for `who`: the node itself or one that colludes with
     /// it.
     pub fn controls(&self, who: Address) -> bool {
-        who == self.me || self.with.contains(&who)
+        who == self.me || self.colluders.contains(&who)
     }
 
     /// Signs a value as `by`. Returns `None` if this signer does not control that node.

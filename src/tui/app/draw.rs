@@ -13,7 +13,7 @@ use crate::tui::overlays::prompt::{Ask, Prompt};
 use crate::tui::overlays::{explanation, fault_variant_menu, help, palette, share};
 use crate::tui::overview::footer::class_bar;
 use crate::tui::overview::side_by_side;
-use crate::tui::screen::{Place, key_hints, with_moment};
+use crate::tui::screen::{Place, key_hints, with_run_view};
 use crate::tui::views::context::Drawn;
 use crate::tui::views::pane_layout;
 use crate::tui::views::pane_layout::HEIGHT_MIN;
@@ -28,7 +28,7 @@ use crate::tui::{boards, home, incident, lesson, overview, views};
 const MESSAGE_BREAKPOINTS: (u16, u16) = (110, 20);
 /// Minimum screen height for showing the bar of nine failure classes below the detail panes or the
 /// fault variant menu.
-const CLASS_BAR_FROM: u16 = 24;
+const CLASS_BAR_HEIGHT_MIN: u16 = 24;
 
 /// Draws the whole screen and returns the positions of its clickable regions and cursor.
 pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
@@ -46,12 +46,12 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
     // narrow terminal gets two rows for the message.
     let is_narrow = area.width < MESSAGE_BREAKPOINTS.0 && area.height >= MESSAGE_BREAKPOINTS.1;
     let wanted = if is_narrow { 3 } else { 2 };
-    let spare = (area.height - HEIGHT_MIN).min(wanted);
-    let rows = spare.max(1);
+    let status_rows = (area.height - HEIGHT_MIN).min(wanted);
+    let rows = status_rows.max(1);
     let bottom = Rect { y: area.bottom() - rows, height: rows, ..area };
     // The home screen and other full-screen pages reserve no rows for the status message. They use
     // every row but the footer, and a toast is drawn over them.
-    let page = Rect { height: area.height - spare.min(1), ..area };
+    let page = Rect { height: area.height - status_rows.min(1), ..area };
     match (&state.over, state.place, &state.lab) {
         (Some(Overlay::Board(board)), ..) => {
             boards::draw(&state.context(), board, page, buf, &mut drawn);
@@ -72,10 +72,16 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
                 ) => {}
             None if shows_overview(lab, area) => draw_lab(state, lab, area, buf, &mut drawn),
             None => {
-                let has_bar = area.height >= CLASS_BAR_FROM;
+                let has_bar = area.height >= CLASS_BAR_HEIGHT_MIN;
                 let bar =
                     if has_bar { class_bar::height(&state.keymap, area.width - 2) } else { 0 };
-                draw_lab(state, lab, split(area, area.height - spare - bar).0, buf, &mut drawn);
+                draw_lab(
+                    state,
+                    lab,
+                    split(area, area.height - status_rows - bar).0,
+                    buf,
+                    &mut drawn,
+                );
                 wipe(&state.theme, Rect { y: bottom.y - bar, height: rows + bar, ..area }, buf);
                 draw_message(state, Rect { y: bottom.y - bar, ..bottom }, buf);
                 draw_footer(state, bottom, buf);
@@ -120,7 +126,7 @@ fn shows_overview(lab: &Lab, area: Rect) -> bool {
 
 fn draw_lab(state: &State, lab: &Lab, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) {
     let hits = &mut drawn.hits;
-    with_moment(&state.context(), lab, |moment, options| {
+    with_run_view(&state.context(), lab, |moment, options| {
         if shows_overview(lab, area) {
             overview_content::draw(
                 lab,
@@ -161,12 +167,12 @@ fn draw_message(state: &State, area: Rect, buf: &mut Buffer) {
     let theme = &state.theme;
     let rows = area.height.saturating_sub(1).max(1);
     let is_page = state.place == Place::Home || matches!(state.over, Some(Overlay::Board(_)));
-    let said = match (&state.toast, &state.lab) {
+    let message = match (&state.toast, &state.lab) {
         (Some(toast), _) => Some((toast.text.as_str(), StyleRole::Accent)),
         (None, Some(lab)) if !is_page => Some((lab.news.text.as_str(), lab.news.ink)),
         _ => None,
     };
-    if let Some((text, style)) = said {
+    if let Some((text, style)) = message {
         wipe(&state.theme, area, buf);
         let width = usize::from(area.width);
         let mut lines = wrapped(&theme.tell(text), width);
@@ -186,8 +192,8 @@ fn draw_footer(state: &State, area: Rect, buf: &mut Buffer) {
     }
     let area = Rect { y: area.bottom() - 1, height: 1, ..area };
     let mut x = area.x;
-    for (keys, word) in footer(state) {
-        let wide = (keys.width() + word.width() + 3) as u16;
+    for (keys, label) in footer(state) {
+        let wide = (keys.width() + label.width() + 3) as u16;
         if x + wide > area.x + area.width {
             break;
         }
@@ -195,20 +201,20 @@ fn draw_footer(state: &State, area: Rect, buf: &mut Buffer) {
         x += if x > area.x { 2 } else { 0 };
         x += show(buf, right(x), 0, &keys, theme.ink(StyleRole::Accent));
         x += 1;
-        x += show(buf, right(x), 0, word, theme.ink(StyleRole::Muted));
+        x += show(buf, right(x), 0, label, theme.ink(StyleRole::Muted));
     }
 }
 
 /// Returns the available keys with their labels, merging adjacent keys that share a label.
 pub fn footer(state: &State) -> Vec<(String, &'static str)> {
     let mut footer: Vec<(Vec<String>, &'static str)> = Vec::new();
-    for (key, word) in hints(state) {
-        match footer.last_mut().filter(|(_, last)| *last == word) {
+    for (key, label) in hints(state) {
+        match footer.last_mut().filter(|(_, last)| *last == label) {
             Some((keys, _)) => keys.push(key),
-            None => footer.push((vec![key], word)),
+            None => footer.push((vec![key], label)),
         }
     }
-    footer.into_iter().map(|(keys, word)| (join_keys(&keys), word)).collect()
+    footer.into_iter().map(|(keys, label)| (join_keys(&keys), label)).collect()
 }
 
 /// Returns each available key with its label.
@@ -216,10 +222,10 @@ pub(crate) fn hints(state: &State) -> Vec<(String, &'static str)> {
     if let Some(Overlay::Board(board)) = &state.over {
         let keys = [("↑↓←→", "move"), ("Enter", board.enter()), ("Esc", "back")];
         let keys = keys.into_iter().chain(board.keys());
-        return keys.map(|(key, word)| (key.to_owned(), word)).collect();
+        return keys.map(|(key, label)| (key.to_owned(), label)).collect();
     }
     if state.place == Place::Home {
-        let key = |(action, word)| (state.keymap.key(action), word);
+        let key = |(action, label)| (state.keymap.key(action), label);
         return home::footer(&state.home, &state.context()).into_iter().map(key).collect();
     }
     let lesson = state.lab.as_ref().and_then(|lab| lab.guide.as_ref());
@@ -230,8 +236,8 @@ pub(crate) fn hints(state: &State) -> Vec<(String, &'static str)> {
     }
     let works = |entry: &&Entry| entry.action.unavailable(state).is_none();
     let hints = ACTIONS.iter().filter(works).filter_map(|entry| {
-        let word = hint(state, entry)?;
-        Some((state.keymap.key(entry.action), word))
+        let label = hint(state, entry)?;
+        Some((state.keymap.key(entry.action), label))
     });
     hints.filter(|(key, _)| !key.is_empty()).collect()
 }
@@ -267,7 +273,7 @@ fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, dra
     let mut prose = Prose::new(theme, area.width);
     match prompt {
         Prompt::Variant(digit) => {
-            let has_bar = area.height >= CLASS_BAR_FROM;
+            let has_bar = area.height >= CLASS_BAR_HEIGHT_MIN;
             let above = if has_bar { draw_class_bar(state, area, buf) } else { area };
             fault_variant_menu::draw(&state.context(), *digit, above, buf, drawn);
         }
@@ -344,12 +350,14 @@ pub fn aloud(state: &State) -> String {
     let lesson = state.lab.as_ref().and_then(|lab| lab.guide.as_ref());
     let text = match (&state.toast, &state.lab) {
         (Some(toast), _) => toast.text.clone(),
-        (None, Some(_)) if state.place == Place::Home => home::says(&state.home, &state.context()),
+        (None, Some(_)) if state.place == Place::Home => {
+            home::selected_description(&state.home, &state.context())
+        }
         (None, Some(lab)) => match lesson.filter(|lesson| lesson.leads()) {
             Some(lesson) => lesson.page.plain(),
             None => lab.news.text.clone(),
         },
-        (None, None) => home::says(&state.home, &state.context()),
+        (None, None) => home::selected_description(&state.home, &state.context()),
     };
     state.theme.tell(text).into_owned()
 }

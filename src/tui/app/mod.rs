@@ -63,7 +63,7 @@ pub fn input(state: &mut State, event: impl Into<Event>) -> bool {
 /// Types pasted text as a single line if a text field is open. Otherwise ignores it, because each
 /// character would trigger an action.
 fn paste(state: &mut State, text: &str) {
-    if !state.is_typed_into() {
+    if !state.has_text_input() {
         return state.say("Pasted text is ignored here, because each key is a command.");
     }
     let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -102,7 +102,7 @@ fn key(state: &mut State, key: Key) {
 /// typing text or the character has its own binding.
 fn as_digit(state: &mut State, key: Key) -> Key {
     let Code::Char(written) = key.code else { return key };
-    if state.is_typed_into() || key.held != Held::NONE || state.keymap.is_bound(key) {
+    if state.has_text_input() || key.held != Held::NONE || state.keymap.is_bound(key) {
         return key;
     }
     state.keymap.digit(written).map_or(key, |digit| Code::Char(digit).into())
@@ -115,7 +115,7 @@ fn help_key(state: &State) -> String {
 /// Performs an action, or shows why it is unavailable.
 pub fn update(state: &mut State, action: Action) {
     if let Some(Overlay::Help(scroll)) = state.over {
-        return in_help(state, scroll, action);
+        return update_help(state, scroll, action);
     }
     if state.over.is_none() && screens::incident::act(state, action) {
         return;
@@ -164,11 +164,13 @@ pub fn update(state: &mut State, action: Action) {
         Action::Suspend => state.suspend = true,
         Action::Quit => state.quit = true,
         Action::Home => state.place = Place::Home,
-        Action::Theme | Action::Themed(_) | Action::Mouse | Action::Motion => set(state, action),
+        Action::Theme | Action::Themed(_) | Action::Mouse | Action::Motion => {
+            change_display_setting(state, action)
+        }
         Action::Share => share(state),
-        Action::Again if screens::prompt::would_lose(state, action) => {}
-        Action::Again => screens::prompt::begin_again(state, None),
-        Action::Remedy if screens::prompt::would_lose(state, action) => {}
+        Action::Again if screens::prompt::confirm_if_unsaved(state, action) => {}
+        Action::Again => screens::prompt::restart(state, None),
+        Action::Remedy if screens::prompt::confirm_if_unsaved(state, action) => {}
         Action::Remedy => screens::explanation::open_remedy(state),
         Action::NewSeed => state.over = Some(Overlay::Prompt(Prompt::text(Ask::Seed))),
         Action::GoTo => state.over = Some(Overlay::Prompt(Prompt::text(Ask::Time))),
@@ -176,13 +178,13 @@ pub fn update(state: &mut State, action: Action) {
         Action::Open if state.place == Place::Home => {
             screens::home::choose(state, state.home.selected);
         }
-        Action::Move(way) if state.place == Place::Home => in_list(state, way, 1),
-        Action::Page(way) if state.place == Place::Home => in_list(state, way, PAGE),
+        Action::Move(way) if state.place == Place::Home => move_home_selection(state, way, 1),
+        Action::Page(way) if state.place == Place::Home => move_home_selection(state, way, PAGE),
         Action::Beginning if state.place == Place::Home => screens::home::step(state, isize::MIN),
         Action::Frontier if state.place == Place::Home => screens::home::step(state, isize::MAX),
         Action::Listed(place) => open_listed(state, place),
-        Action::Heal if healed_before => in_lab(state, Action::HealAll),
-        _ => in_lab(state, action),
+        Action::Heal if healed_before => update_run_screen(state, Action::HealAll),
+        _ => update_run_screen(state, action),
     }
 }
 
@@ -202,7 +204,7 @@ fn open_term(state: &mut State, index: usize) {
 }
 
 /// Changes the theme, mouse capture or animation setting.
-fn set(state: &mut State, action: Action) {
+fn change_display_setting(state: &mut State, action: Action) {
     let options = &mut state.options;
     match action {
         Action::Themed(place) => {
@@ -226,7 +228,8 @@ fn set(state: &mut State, action: Action) {
 /// Returns whether the program should exit. If quitting would discard an unsaved run, asks for
 /// confirmation first and returns `false`.
 pub fn ends(state: &mut State) -> bool {
-    let asks = state.quit && !state.at_once && screens::prompt::would_lose(state, Action::Quit);
+    let asks =
+        state.quit && !state.at_once && screens::prompt::confirm_if_unsaved(state, Action::Quit);
     state.quit &= !asks;
     state.quit
 }
@@ -239,16 +242,16 @@ fn share(state: &mut State) {
             lab.kept = lab.session().acts().len();
             shared
         }
-        Err(said) => {
+        Err(message) => {
             let token = Replay::of(lab.session()).to_token();
-            state.say(said);
+            state.say(message);
             Shared { token, file: None }
         }
     };
     state.over = Some(Overlay::Share(shared));
 }
 
-fn in_list(state: &mut State, direction: Arrow, by: isize) {
+fn move_home_selection(state: &mut State, direction: Arrow, by: isize) {
     match direction {
         Arrow::Up => screens::home::step(state, -by),
         Arrow::Down => screens::home::step(state, by),
@@ -256,7 +259,7 @@ fn in_list(state: &mut State, direction: Arrow, by: isize) {
     }
 }
 
-fn in_help(state: &mut State, scroll: usize, action: Action) {
+fn update_help(state: &mut State, scroll: usize, action: Action) {
     let most = screens::help::scroll_max(state);
     let scroll = scroll.min(most);
     let to = match action {
@@ -330,7 +333,7 @@ fn on_timeline(state: &State) -> bool {
 }
 
 /// Performs an action on the open run. The caller has checked that the action is available.
-fn in_lab(state: &mut State, action: Action) {
+fn update_run_screen(state: &mut State, action: Action) {
     match action {
         Action::Move(Arrow::Left) if on_timeline(state) => {
             return update(state, Action::PreviousMilestone);
@@ -355,22 +358,22 @@ fn in_lab(state: &mut State, action: Action) {
             return;
         }
         Action::Class(digit) => return begin_fault(state, digit),
-        Action::Why => return screens::explanation::ask(state),
+        Action::Why => return screens::explanation::open(state),
         Action::Talk(action) => return screens::talk::perform(state, action),
         _ => {}
     }
     let Some(lab) = state.lab.as_deref_mut() else { return };
-    let said = on_lab(lab, action);
+    let message = apply_to_lab(lab, action);
     lab.refresh();
-    if let Some(said) = said {
-        state.say(said);
+    if let Some(message) = message {
+        state.say(message);
     }
 }
 
 /// Performs an action that affects only the open run and its view, not overlays or other screens.
 /// Returns a message for the user, if any.
-fn on_lab(lab: &mut Lab, action: Action) -> Option<String> {
-    let mut said = None;
+fn apply_to_lab(lab: &mut Lab, action: Action) -> Option<String> {
+    let mut message = None;
     match action {
         Action::Run => {
             lab.running = !lab.running;
@@ -379,11 +382,12 @@ fn on_lab(lab: &mut Lab, action: Action) -> Option<String> {
                 lab.scroll = 0;
             }
         }
-        Action::Next => said = (!lab.forwards()).then_some("There are no more events."),
-        Action::Previous => said = (!lab.backwards()).then_some("This is the start of the run."),
+        Action::Next => message = (!lab.forwards()).then_some("There are no more events."),
+        Action::Previous => message = (!lab.backwards()).then_some("This is the start of the run."),
         Action::NextMilestone => {
             let found = lab.next_milestone();
-            said = (!found).then_some("No milestone yet. Press the key again to search further.");
+            message =
+                (!found).then_some("No milestone yet. Press the key again to search further.");
         }
         Action::PreviousMilestone => {
             lab.seek(Seek::Previous(None));
@@ -432,7 +436,7 @@ fn on_lab(lab: &mut Lab, action: Action) -> Option<String> {
         lab.details = true;
         lab.scroll = 0;
     }
-    said.map(str::to_owned)
+    message.map(str::to_owned)
 }
 
 fn pane_after(pane: Pane, by: usize) -> Pane {
@@ -498,7 +502,7 @@ pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bo
     }
     let asks = matches!(state.over, Some(Overlay::Why));
     if asks {
-        screens::explanation::follow(state);
+        screens::explanation::refresh(state);
     }
     if let Some(lab) = state.shown_lab() {
         if !asks && lab.seeks_help() {
@@ -509,6 +513,6 @@ pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bo
             lab.helps.iter_mut().for_each(|search| search.pause(true));
         }
         lab.tick(real_us, out_of_time);
-        screens::talk::arrive(state);
+        screens::talk::pause_if_reached(state);
     }
 }

@@ -153,7 +153,7 @@ impl State {
     }
 
     /// Returns whether keyboard input goes to a text field.
-    pub(crate) fn is_typed_into(&self) -> bool {
+    pub(crate) fn has_text_input(&self) -> bool {
         matches!(
             self.over,
             Some(Overlay::Palette(_) | Overlay::Glossary(_) | Overlay::Prompt(Prompt::Text { .. }))
@@ -296,7 +296,7 @@ impl State {
         Context {
             place: self.place,
             lab: self.lab.as_deref(),
-            show: self.show.as_deref(),
+            presenter: self.show.as_deref(),
             listed: self.home.listed.as_deref().unwrap_or_default(),
             toast: self.toast.as_ref().map(|toast| toast.text.as_str()),
             options: &self.options,

@@ -86,7 +86,7 @@ fn satisfies(headline: &str, expected: &str) -> bool {
 
 /// Checks the alternative runs that a talk shows side by side. Returns a message for each whose
 /// status headline differs from the one that the talk expects.
-fn surprising_variants(talk: &Talk) -> Vec<String> {
+fn check_variant_headlines(talk: &Talk) -> Vec<String> {
     let mut found = Vec::new();
     for (k, beat) in talk.beats.iter().enumerate() {
         let sessions = VariantRuns::default().at(talk, Stop::stands(k), false);
@@ -126,7 +126,7 @@ pub fn give(talk: &Talk, pace: Pace, mut between: impl FnMut(&mut State, Stop)) 
     let mut state = open(talk);
     let mut shown = Vec::new();
     for stop in talk.stops() {
-        while !stands(&state, stop) {
+        while !is_paused_at(&state, stop) {
             press(&mut state, Code::PageDown);
             if let Pace::Patient(frame_us) = pace {
                 // Play until the talk's next pause. Playback stops earlier if an incident ends; the
@@ -144,7 +144,7 @@ pub fn give(talk: &Talk, pace: Pace, mut between: impl FnMut(&mut State, Stop)) 
 }
 
 /// Returns whether the talk is paused at `stop` with nothing covering the screen.
-fn stands(state: &State, stop: Stop) -> bool {
+fn is_paused_at(state: &State, stop: Stop) -> bool {
     let (Some(show), Some(lab)) = (&state.show, &state.lab) else { return false };
     let is_there = show.stop == stop && !show.is_blank && !lab.running;
     is_there && state.over.is_none() && show.has_put(lab)
@@ -202,7 +202,11 @@ fn numbers(text: &str) -> Vec<&str> {
 
 /// Lists the numbers in the caption `text` that appear nowhere on the screen outside the caption,
 /// and so may not match the run.
-fn unseen<'a>(text: &'a str, shown: &Shown, card: &[Vec<(StyleRole, String)>]) -> Vec<&'a str> {
+fn numbers_not_on_screen<'a>(
+    text: &'a str,
+    shown: &Shown,
+    card: &[Vec<(StyleRole, String)>],
+) -> Vec<&'a str> {
     let mut screen = shown.text();
     for row in card {
         let row: String = row.iter().map(|(_, text)| text.as_str()).collect();
@@ -219,18 +223,18 @@ pub fn surprises(talk: &Talk, shown: &[Shown]) -> Vec<String> {
     for shown in shown {
         let beat = &talk.beats[shown.stop.beat];
         let name = &beat.name;
-        let is_told = shown.stop.phase == Phase::Stands && !beat.shows.is_empty();
-        if is_told && !satisfies(&shown.verdict, &beat.shows) {
-            let (found_word, told) = (&shown.verdict, &beat.shows);
-            found.push(format!("{name}: the headline is {found_word}; the talk expects {told}"));
+        let has_expectation = shown.stop.phase == Phase::Stands && !beat.shows.is_empty();
+        if has_expectation && !satisfies(&shown.verdict, &beat.shows) {
+            let (headline, expected) = (&shown.verdict, &beat.shows);
+            found.push(format!("{name}: the headline is {headline}; the talk expects {expected}"));
         }
         // The talk's caption must fit between the one-column margins on each side of the screen.
         let width = usize::from(SCREEN.0) - 2;
         let rows = shown.card.as_ref().map(|card| card.rows(width)).unwrap_or_default();
         if shown.stop.phase == Phase::Stands {
-            found.extend(unseen(&beat.says, shown, &rows).into_iter().map(|number| {
-                format!("{name}: the text mentions {number}, which is not on the screen")
-            }));
+            found.extend(numbers_not_on_screen(&beat.says, shown, &rows).into_iter().map(
+                |number| format!("{name}: the text mentions {number}, which is not on the screen"),
+            ));
         }
         let most = caption::ROWS_MAX;
         if rows.len() > most {
@@ -247,7 +251,7 @@ pub fn surprises(talk: &Talk, shown: &[Shown]) -> Vec<String> {
             }
         }
     }
-    found.extend(surprising_variants(talk));
+    found.extend(check_variant_headlines(talk));
     for beat in talk.beats.iter().filter(|beat| beat.notes.trim().is_empty()) {
         found.push(format!("{}: no speaker notes", beat.name));
     }

@@ -42,7 +42,7 @@ pub fn of(state: &State) -> Vec<Button> {
     let named = |keys: &[(&str, &str)]| -> Vec<Button> {
         keys.iter().map(|(key, does)| Button::new(*key, *does)).collect()
     };
-    let does = |action, word| Button::new(state.keymap.key(action), word);
+    let does = |action, label| Button::new(state.keymap.key(action), label);
     let mut buttons = match &state.over {
         None => screen_buttons(state),
         Some(Overlay::Board(board)) => {
@@ -77,12 +77,12 @@ fn screen_buttons(state: &State) -> Vec<Button> {
     let lab = state.lab.as_ref().filter(|_| state.place == Place::Lab);
     let lesson = lab.and_then(|lab| lab.guide.as_ref());
     let offers = lesson.iter().flat_map(|lesson| &lesson.page.offers);
-    let offers = offers.flat_map(of_offer);
+    let offers = offers.flat_map(buttons_for_offer);
     let named: Vec<Button> = match lab.filter(|lab| !lab.details) {
         None if state.place == Place::Home => {
-            let button = |(action, word)| match action {
-                Action::Move(way) => Button::new(format!("{way:?}").to_lowercase(), word),
-                _ => Button::new(state.keymap.key(action), word),
+            let button = |(action, label)| match action {
+                Action::Move(way) => Button::new(format!("{way:?}").to_lowercase(), label),
+                _ => Button::new(state.keymap.key(action), label),
             };
             home::footer(&state.home, &state.context()).into_iter().map(button).collect()
         }
@@ -97,16 +97,19 @@ fn screen_buttons(state: &State) -> Vec<Button> {
             }
             // Drop hints without a label. The only one is a talk's step counter, which is not a
             // key.
-            keys.retain(|(_, word)| !word.is_empty());
+            keys.retain(|(_, label)| !label.is_empty());
             if !keys.is_empty() {
                 keys.extend(
                     EXTRA_ACTIONS
-                        .map(|(command, word)| (state.keymap.key(command), word.to_owned())),
+                        .map(|(command, label)| (state.keymap.key(command), label.to_owned())),
                 );
             }
-            keys.iter().flat_map(|(keys, word)| all(keys, word)).collect()
+            keys.iter().flat_map(|(keys, label)| buttons_for_keys(keys, label)).collect()
         }
-        None => draw::hints(state).iter().flat_map(|(key, word)| all(key, word)).collect(),
+        None => draw::hints(state)
+            .iter()
+            .flat_map(|(key, label)| buttons_for_keys(key, label))
+            .collect(),
     };
     let is_led = lesson.is_some_and(|lesson| lesson.leads());
     let glossary = is_led.then(|| Button::new(crate::tui::lesson::glossary::KEY, "glossary"));
@@ -125,14 +128,14 @@ fn classes(state: &State) -> impl Iterator<Item = (String, String)> {
     )
 }
 
-/// Creates a button labelled `word` for each space-separated key in `named`.
-fn all(named: &str, word: &str) -> Vec<Button> {
-    named.split(' ').map(|key| Button::new(key, word)).collect()
+/// Creates a button labelled `label` for each space-separated key in `named`.
+fn buttons_for_keys(named: &str, label: &str) -> Vec<Button> {
+    named.split(' ').map(|key| Button::new(key, label)).collect()
 }
 
 /// Creates the buttons for an input that a lesson accepts. A choice among numbered answers or
 /// lettered experiments gets one button per option, and any other input gets one button.
-fn of_offer(offer: &Offer) -> Vec<Button> {
+fn buttons_for_offer(offer: &Offer) -> Vec<Button> {
     let keys: Vec<String> = match offer.input {
         Input::Digit(last) => (1..=last).map(|digit| digit.to_string()).collect(),
         Input::Probe(last) => ('a'..='z').take(last + 1).map(String::from).collect(),
@@ -160,8 +163,8 @@ mod tests {
         }
         let lab = state.lab.as_ref().expect("it runs");
         let buttons = of(&state);
-        for (_, word) in key_hints::of(&state.context(), lab).keys {
-            assert!(buttons.iter().any(|button| button.does == word), "{word}");
+        for (_, label) in key_hints::of(&state.context(), lab).keys {
+            assert!(buttons.iter().any(|button| button.does == label), "{label}");
         }
         assert!(buttons.contains(&Button::new("6", "Byzantine")));
     }

@@ -37,7 +37,7 @@ const LEGEND: &str = "| can simulate the class below · : violates the same prop
 /// Width of the diagram, including the gap after it.
 const PICTURE_WIDTH: u16 = 24;
 /// Minimum screen width for showing the lattice diagram next to the list of claims.
-const PICTURE_FROM: u16 = 78;
+const PICTURE_SCREEN_WIDTH_MIN: u16 = 78;
 
 /// The page that shows which failure classes can simulate which others, with the claims checked so
 /// far.
@@ -45,13 +45,13 @@ const PICTURE_FROM: u16 = 78;
 pub struct Lattice {
     proved: Vec<Proved>,
     selected: usize,
-    wrong: Option<String>,
+    error: Option<String>,
 }
 
 impl Lattice {
     /// Returns whether any claim about two failure classes remains to be checked.
     pub fn is_busy(&self) -> bool {
-        self.wrong.is_none() && self.proved.len() < ARROWS.len()
+        self.error.is_none() && self.proved.len() < ARROWS.len()
     }
 
     /// Checks the next unchecked claim about two failure classes by simulation.
@@ -59,7 +59,7 @@ impl Lattice {
         let Some(arrow) = ARROWS.get(self.proved.len()) else { return };
         match arrow.prove(&RUNS) {
             Ok(proved) => self.proved.push(proved),
-            Err(report) => self.wrong = Some(report.to_string()),
+            Err(report) => self.error = Some(report.to_string()),
         }
     }
 
@@ -72,7 +72,7 @@ impl Lattice {
 
     /// Returns the run that demonstrates the selected claim about two failure classes, or `None` if
     /// the claim is not checked yet.
-    pub(super) fn opened(&self) -> Option<Result<Start, String>> {
+    pub(super) fn selected_run(&self) -> Option<Result<Start, String>> {
         let proved = self.proved.get(self.selected)?;
         let name = format!("{}, {}", proved.by.title(), proved.of.title());
         let opened = Replay::from_token(&proved.token).and_then(|replay| replay.open());
@@ -91,7 +91,7 @@ impl Lattice {
         let (top, below) = split(split(area, u16::from(area.height > 24)).1, rows);
         let mut prose = Prose::new(theme, area.width);
         let mut list = top;
-        if area.width >= PICTURE_FROM {
+        if area.width >= PICTURE_SCREEN_WIDTH_MIN {
             for (row, line) in (0..).zip(PICTURE) {
                 put(buf, top, row, line, theme.ink(StyleRole::Text));
             }
@@ -114,7 +114,7 @@ impl Lattice {
         let arrow = &ARROWS[self.selected];
         prose.gap(2);
         prose.text(0, StyleRole::Text, arrow.says);
-        match (self.proved.get(self.selected), &self.wrong) {
+        match (self.proved.get(self.selected), &self.error) {
             (Some(proved), _) if proved.holds => {
                 prose.text(0, StyleRole::Accent, &capitalized(&proved.evidence));
             }

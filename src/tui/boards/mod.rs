@@ -119,9 +119,9 @@ impl Board {
         let opened = match self {
             Board::Switches(selected) => return Request::Toggle(*selected),
             Board::Taxonomy(taxonomy) => return taxonomy.open(),
-            Board::Table(table) => table.opened().map(Ok),
-            Board::Lattice(lattice) => lattice.opened(),
-            Board::Remedies(remedies) => remedies.opened().map(Ok),
+            Board::Table(table) => table.selected_run().map(Ok),
+            Board::Lattice(lattice) => lattice.selected_run(),
+            Board::Remedies(remedies) => remedies.selected_run().map(Ok),
         };
         Request::Open(opened.unwrap_or_else(|| Err(NOT_YET.to_owned())))
     }

@@ -22,7 +22,8 @@ pub(super) enum Outcome {
 
 impl Outcome {
     pub(super) fn of(judgement: &Judgement) -> Outcome {
-        let category = judgement.property.map(|property| display_names::of(property).category());
+        let category =
+            judgement.property.map(|property| display_names::for_property(property).category());
         match judgement.state {
             State::Held => Outcome::Held,
             State::Stalled => Outcome::Stalls,
@@ -57,8 +58,10 @@ pub(super) fn summary(runs: &[Option<Outcome>]) -> (StyleRole, String) {
 
 /// Describes the result of one run in a sentence.
 pub(super) fn describe(judgement: &Judgement) -> String {
-    let result =
-        judgement.property.map(display_names::of).map_or("Guarantees held".to_owned(), |names| {
+    let result = judgement
+        .property
+        .map(display_names::for_property)
+        .map_or("Guarantees held".to_owned(), |names| {
             format!("Violated: {} ({})", names.guarantee, names.violation)
         });
     let at = judgement.at.map(|at| format!(" at {at}")).unwrap_or_default();

@@ -95,7 +95,7 @@ impl Remedies {
 
     /// Returns the run in which the selected mechanism made the most difference, with that
     /// mechanism turned off, ready to be opened.
-    pub(super) fn opened(&self) -> Option<Start> {
+    pub(super) fn selected_run(&self) -> Option<Start> {
         let (scenario, seed) = self.runs.as_ref().ok()?.without(self.selected, &self.played)?;
         let line = self.lines.get(self.selected.0)?;
         let name = format!("{} without {}", self.protocol, line.mechanism);

@@ -36,26 +36,26 @@ const OUTCOME_WIDTH: usize = 9;
 pub struct Table {
     cells: Vec<Cell>,
     /// The result of each cell's run, once it has finished.
-    found: Vec<Option<Judgement>>,
+    results: Vec<Option<Judgement>>,
     /// The run in progress, and the index of its cell.
     playing: Option<(usize, Trial)>,
     selected: usize,
-    wrong: Option<String>,
+    error: Option<String>,
 }
 
 impl Table {
     /// Creates the table without starting any runs.
     pub fn new() -> Table {
-        let (cells, wrong) = match cells() {
+        let (cells, error) = match cells() {
             Ok(cells) => (in_reading_order(cells), None),
             Err(report) => (Vec::new(), Some(report.to_string())),
         };
-        Table { found: vec![None; cells.len()], cells, playing: None, selected: 0, wrong }
+        Table { results: vec![None; cells.len()], cells, playing: None, selected: 0, error }
     }
 
     /// Returns whether any runs are unfinished.
     pub fn is_busy(&self) -> bool {
-        self.found.contains(&None)
+        self.results.contains(&None)
     }
 
     /// Simulates a short stretch of an unfinished run, giving priority to the runs of the selected
@@ -69,7 +69,7 @@ impl Table {
     /// run for which `key` returns the lowest value.
     pub(super) fn work_by<K: Ord>(&mut self, key: impl Fn(&Cell) -> K) {
         let Some((index, mut trial)) = self.playing.take().or_else(|| {
-            let open = (0..self.cells.len()).filter(|index| self.found[*index].is_none());
+            let open = (0..self.cells.len()).filter(|index| self.results[*index].is_none());
             let index = open.min_by_key(|index| key(&self.cells[*index]))?;
             Some((index, Trial::new(&self.cells[index].scenario, SEED, TraceLevel::Milestones)))
         }) else {
@@ -82,7 +82,7 @@ impl Table {
         let next = world.next_at().map_or(until, |at| at.max(world.now() + SLICE).min(until));
         trial.run(next, |_, _| ControlFlow::Continue(()));
         if next == until {
-            self.found[index] = Some(judgement(scenario, &trial.panel().verdicts(until)));
+            self.results[index] = Some(judgement(scenario, &trial.panel().verdicts(until)));
         } else {
             self.playing = Some((index, trial));
         }
@@ -100,9 +100,9 @@ impl Table {
             Arrow::Up => (0..self.selected).rev().find(other),
         };
         let Some(row) = beside.map(|place| self.cells[place].protocol) else { return };
-        let (column, within) = self.spot(self.selected);
+        let (column, within) = self.column_and_index(self.selected);
         let far = |place: &usize| {
-            let site = self.spot(*place);
+            let site = self.column_and_index(*place);
             (site.0.abs_diff(column), site.1.abs_diff(within))
         };
         let there = (0..=last).filter(|place| self.cells[*place].protocol == row);
@@ -111,7 +111,7 @@ impl Table {
 
     /// For the run at index `place`, returns its table column and its index among the runs in the
     /// same table cell.
-    fn spot(&self, place: usize) -> (usize, usize) {
+    fn column_and_index(&self, place: usize) -> (usize, usize) {
         let cell = &self.cells[place];
         let before = self.cells[..place].iter().rev();
         let same = before.take_while(|c| (c.protocol, &c.class) == (cell.protocol, &cell.class));
@@ -133,12 +133,12 @@ impl Table {
 
     /// Returns the outcome of a run, if it has finished.
     pub(super) fn outcome(&self, index: usize) -> Option<Outcome> {
-        self.found[index].as_ref().map(Outcome::of)
+        self.results[index].as_ref().map(Outcome::of)
     }
 
     /// Describes the progress: `12 of 140 runs done`.
     pub(super) fn progress(&self) -> String {
-        format!("{} of {} runs done", self.found.iter().flatten().count(), self.cells.len())
+        format!("{} of {} runs done", self.results.iter().flatten().count(), self.cells.len())
     }
 
     /// Builds the table's contents, with one row per protocol and one column per failure class, and
@@ -157,7 +157,7 @@ impl Table {
     }
 
     /// Returns the selected run, ready to be opened.
-    pub(super) fn opened(&self) -> Option<Start> {
+    pub(super) fn selected_run(&self) -> Option<Start> {
         self.open(self.selected)
     }
 
@@ -166,7 +166,7 @@ impl Table {
     pub(super) fn open(&self, index: usize) -> Option<Start> {
         let cell = self.cells.get(index)?;
         let name = cell.name.clone();
-        let Some(at) = self.found[index].as_ref().and_then(|found| found.at) else {
+        let Some(at) = self.results[index].as_ref().and_then(|found| found.at) else {
             return Some(Start::lab(cell.scenario.clone(), SEED, name));
         };
         let mut session = Session::new(cell.scenario.clone(), SEED);
@@ -187,7 +187,7 @@ impl Table {
             super::title(theme, "Protocols and failure classes", &self.progress(), area, buf);
         let mut prose = Prose::new(theme, area.width);
         let Some(cell) = self.cells.get(self.selected) else {
-            prose.text(0, StyleRole::Error, self.wrong.as_deref().unwrap_or_default());
+            prose.text(0, StyleRole::Error, self.error.as_deref().unwrap_or_default());
             return prose.draw(area, buf);
         };
         let protocols = self.protocols();
@@ -215,7 +215,8 @@ impl Table {
             Demand::Survive => "expected to hold",
             Demand::Break => "expected to break",
         };
-        let (name, number) = (display_name(cell.protocol), self.spot(self.selected).1 + 1);
+        let (name, number) =
+            (display_name(cell.protocol), self.column_and_index(self.selected).1 + 1);
         let head = format!("{name} against {class}, run {number} of {}, {demand}", runs.len());
         prose.text(0, StyleRole::Title, &head);
         for index in runs {
@@ -224,7 +225,7 @@ impl Table {
                 continue;
             }
             self.list_run(index, 0, StyleRole::Text, prose);
-            let result = self.found[index].as_ref().map(outcome_cell::describe);
+            let result = self.results[index].as_ref().map(outcome_cell::describe);
             let result = result.as_deref().unwrap_or("Not finished yet.");
             prose.hanging(0, (StyleRole::Text, ""), OUTCOME_WIDTH, (StyleRole::Accent, result));
         }

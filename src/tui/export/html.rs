@@ -9,7 +9,7 @@ use ratatui::buffer::{Buffer, Cell};
 use ratatui::style::Modifier;
 use unicode_width::UnicodeWidthStr;
 
-use super::svg::{Paper, Print, escaped};
+use super::svg::{CellStyle, Paper, escaped};
 
 /// Returns one HTML string per row of a frame, using the colours in `paper`.
 pub fn rows(buffer: &Buffer, paper: &Paper) -> Vec<String> {
@@ -24,7 +24,7 @@ fn row(cells: &[Cell], paper: &Paper) -> String {
     let joins = |a: &Cell, b: &Cell| {
         let is_plain = a.symbol().is_ascii() && b.symbol().is_ascii();
         let is_same = a.symbol() == b.symbol() && a.symbol().width() == 1;
-        (is_plain || is_same) && Print::of(a, paper) == Print::of(b, paper)
+        (is_plain || is_same) && CellStyle::resolve(a, paper) == CellStyle::resolve(b, paper)
     };
     let mut covered = 0;
     for run in cells.chunk_by(joins) {
@@ -36,7 +36,7 @@ fn row(cells: &[Cell], paper: &Paper) -> String {
         let text: String = run.iter().map(Cell::symbol).collect();
         let wide = text.width();
         covered = wide.saturating_sub(run.len());
-        let print = Print::of(first, paper);
+        let print = CellStyle::resolve(first, paper);
         let mut style = filled(first, print).unwrap_or_else(|| style(print, paper));
         if !text.is_ascii() {
             write!(style, "width:{wide}ch").expect("writing to a string never fails");
@@ -54,7 +54,7 @@ fn row(cells: &[Cell], paper: &Paper) -> String {
 
 /// Returns CSS that draws a full or half block as a background. A font's block glyphs leave gaps if
 /// they are shorter than the row.
-fn filled(cell: &Cell, print: Print) -> Option<String> {
+fn filled(cell: &Cell, print: CellStyle) -> Option<String> {
     let (above, below) = match cell.symbol() {
         "█" => (print.foreground, print.foreground),
         "▀" => (print.foreground, print.background),
@@ -66,7 +66,7 @@ fn filled(cell: &Cell, print: Print) -> Option<String> {
 }
 
 /// Returns CSS for the properties that differ from the default text style.
-fn style(print: Print, paper: &Paper) -> String {
+fn style(print: CellStyle, paper: &Paper) -> String {
     let mut style = String::new();
     let colours = [
         ("color", print.foreground, paper.foreground),

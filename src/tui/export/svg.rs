@@ -62,7 +62,7 @@ impl Paper {
     pub fn of(theme: &Theme) -> Paper {
         let (plain, paper) = (theme.ink(StyleRole::Text), Paper::under(theme));
         let colour =
-            |colour: Option<Color>, otherwise| paper.colour(colour.unwrap_or_default(), otherwise);
+            |colour: Option<Color>, fallback| paper.colour(colour.unwrap_or_default(), fallback);
         Paper {
             foreground: colour(plain.fg, paper.foreground),
             background: colour(plain.bg, paper.background),
@@ -70,9 +70,9 @@ impl Paper {
         }
     }
 
-    fn colour(&self, colour: Color, otherwise: u32) -> u32 {
+    fn colour(&self, colour: Color, fallback: u32) -> u32 {
         match colour {
-            Color::Reset => otherwise,
+            Color::Reset => fallback,
             Color::Black => self.palette[0],
             Color::Red => self.palette[1],
             Color::Green => self.palette[2],
@@ -110,20 +110,20 @@ impl Paper {
 
 /// A terminal cell's style, with its colours resolved to `0xRRGGBB` and reverse video applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Print {
+pub(crate) struct CellStyle {
     pub(super) foreground: u32,
     pub(super) background: u32,
     pub(crate) modifier: Modifier,
 }
 
-impl Print {
-    pub(crate) fn of(cell: &Cell, paper: &Paper) -> Print {
+impl CellStyle {
+    pub(crate) fn resolve(cell: &Cell, paper: &Paper) -> CellStyle {
         let foreground = paper.colour(cell.fg, paper.foreground);
         let background = paper.colour(cell.bg, paper.background);
         let reversed = cell.modifier.contains(Modifier::REVERSED);
         let (foreground, background) =
             if reversed { (background, foreground) } else { (foreground, background) };
-        Print { foreground, background, modifier: cell.modifier }
+        CellStyle { foreground, background, modifier: cell.modifier }
     }
 
     /// Returns the style attributes for a `<text>` element.
@@ -176,7 +176,7 @@ fn line(out: &mut String, text: std::fmt::Arguments<'_>) {
 fn backgrounds(out: &mut String, line_number: usize, cells: &[Cell], paper: &Paper) {
     let y = line_number * CELL_HEIGHT;
     let mut start = 0;
-    let print = |cell: &Cell| Print::of(cell, paper).background;
+    let print = |cell: &Cell| CellStyle::resolve(cell, paper).background;
     for run in cells.chunk_by(|a, b| print(a) == print(b)) {
         let background = print(&run[0]);
         if background != paper.background {
@@ -201,12 +201,12 @@ fn texts(out: &mut String, line_number: usize, cells: &[Cell], paper: &Paper) {
     let joins = |a: &Cell, b: &Cell| {
         let same = a.symbol() == b.symbol();
         let plain = a.symbol().is_ascii() && b.symbol().is_ascii();
-        Print::of(a, paper) == Print::of(b, paper) && (plain || same)
+        CellStyle::resolve(a, paper) == CellStyle::resolve(b, paper) && (plain || same)
     };
     for run in cells.chunk_by(joins) {
         let glyph = run[0].symbol().chars().next().unwrap_or(' ');
         if svg_glyphs::is_shape(glyph) {
-            let style = Print::of(&run[0], paper).foreground;
+            let style = CellStyle::resolve(&run[0], paper).foreground;
             svg_glyphs::draw(
                 out,
                 glyph,
@@ -221,14 +221,14 @@ fn texts(out: &mut String, line_number: usize, cells: &[Cell], paper: &Paper) {
         let trimmed = text.trim_end_matches(' ');
         if !trimmed.trim_start().is_empty() {
             let (x, columns) = (start * CELL_WIDTH, trimmed.chars().count());
-            let looks = Print::of(&run[0], paper).attributes();
+            let attributes = CellStyle::resolve(&run[0], paper).attributes();
             let length = columns * CELL_WIDTH;
             let text = escaped(trimmed);
             line(
                 out,
                 format_args!(
                     "<text x=\"{x}\" y=\"{y}\" textLength=\"{length}\" \
-                     lengthAdjust=\"spacingAndGlyphs\" xml:space=\"preserve\"{looks}>{text}</text>"
+                     lengthAdjust=\"spacingAndGlyphs\" xml:space=\"preserve\"{attributes}>{text}</text>"
                 ),
             );
         }

@@ -51,14 +51,14 @@ pub(crate) fn draw(
     glyph: char,
     (x, y): (usize, usize),
     count: usize,
-    style: u32,
+    colour: u32,
 ) {
     let (wide, high) = (CELL_WIDTH * count, CELL_HEIGHT);
     let half = high / 2;
     let block = |out: &mut String, top: usize, height: usize| {
         let _ = writeln!(
             out,
-            "<rect x=\"{x}\" y=\"{}\" width=\"{wide}\" height=\"{height}\" fill=\"#{style:06x}\" \
+            "<rect x=\"{x}\" y=\"{}\" width=\"{wide}\" height=\"{height}\" fill=\"#{colour:06x}\" \
              shape-rendering=\"crispEdges\"/>",
             y + top
         );
@@ -75,48 +75,50 @@ pub(crate) fn draw(
     }
     if let (Some(arms), true) = (arms(glyph), matches!(glyph, '─' | '━')) {
         let width = if arms[1] == 2 { THICK } else { THIN };
-        return path(out, &format!("M{x} {}.5h{wide}", y + half), style, width);
+        return path(out, &format!("M{x} {}.5h{wide}", y + half), colour, width);
     }
     for place in 0..count {
-        draw_glyph(out, glyph, (x + place * CELL_WIDTH, y), style);
+        draw_glyph(out, glyph, (x + place * CELL_WIDTH, y), colour);
     }
 }
 
-fn path(out: &mut String, way: &str, style: u32, width: &str) {
+fn path(out: &mut String, path_data: &str, colour: u32, width: &str) {
     let _ = writeln!(
         out,
-        "<path d=\"{way}\" fill=\"none\" stroke=\"#{style:06x}\" stroke-width=\"{width}\" \
+        "<path d=\"{path_data}\" fill=\"none\" stroke=\"#{colour:06x}\" stroke-width=\"{width}\" \
          stroke-linecap=\"square\"/>"
     );
 }
 
-fn filled(out: &mut String, way: &str, style: u32) {
-    let _ = writeln!(out, "<path d=\"{way}\" fill=\"#{style:06x}\"/>");
+fn filled(out: &mut String, path_data: &str, colour: u32) {
+    let _ = writeln!(out, "<path d=\"{path_data}\" fill=\"#{colour:06x}\"/>");
 }
 
 /// Draws one glyph in its cell. The centre of a cell is at offset (4.5, 9.5).
-fn draw_glyph(out: &mut String, glyph: char, (x, y): (usize, usize), style: u32) {
+fn draw_glyph(out: &mut String, glyph: char, (x, y): (usize, usize), colour: u32) {
     match glyph {
-        '■' => filled(out, &format!("M{x}.5 {}.5h8v8h-8z", y + 5), style),
-        '□' => path(out, &format!("M{}.2 {}.2h6.6v6.6h-6.6z", x + 1, y + 6), style, "1.2"),
-        '►' => filled(out, &format!("M{x} {}l9 4.5l-9 4.5z", y + 5), style),
-        '◄' => filled(out, &format!("M{} {}l-9 4.5l9 4.5z", x + 9, y + 5), style),
-        '▲' => filled(out, &format!("M{x} {}l4.5 -9l4.5 9z", y + 14), style),
-        '▼' => filled(out, &format!("M{x} {}l4.5 9l4.5 -9z", y + 5), style),
-        '╳' => path(out, &format!("M{x} {}l9 13m0 -13l-9 13", y + 3), style, "2.2"),
-        '╭' => path(out, &format!("M{}.5 {}v-4q0 -5.5 4.5 -5.5", x + 4, y + 19), style, THIN),
-        '╮' => path(out, &format!("M{}.5 {}v-4q0 -5.5 -4.5 -5.5", x + 4, y + 19), style, THIN),
-        '╰' => path(out, &format!("M{}.5 {y}v4q0 5.5 4.5 5.5", x + 4), style, THIN),
-        '╯' => path(out, &format!("M{}.5 {y}v4q0 5.5 -4.5 5.5", x + 4), style, THIN),
-        '╌' => path(out, &format!("M{x}.8 {}.5h3m1.5 0h3", y + 9), style, THIN),
-        '┊' => path(out, &format!("M{}.5 {y}.5v3m0 2v3m0 2v3m0 2v3", x + 4), style, THIN),
+        '■' => filled(out, &format!("M{x}.5 {}.5h8v8h-8z", y + 5), colour),
+        '□' => path(out, &format!("M{}.2 {}.2h6.6v6.6h-6.6z", x + 1, y + 6), colour, "1.2"),
+        '►' => filled(out, &format!("M{x} {}l9 4.5l-9 4.5z", y + 5), colour),
+        '◄' => filled(out, &format!("M{} {}l-9 4.5l9 4.5z", x + 9, y + 5), colour),
+        '▲' => filled(out, &format!("M{x} {}l4.5 -9l4.5 9z", y + 14), colour),
+        '▼' => filled(out, &format!("M{x} {}l4.5 9l4.5 -9z", y + 5), colour),
+        '╳' => path(out, &format!("M{x} {}l9 13m0 -13l-9 13", y + 3), colour, "2.2"),
+        '╭' => path(out, &format!("M{}.5 {}v-4q0 -5.5 4.5 -5.5", x + 4, y + 19), colour, THIN),
+        '╮' => path(out, &format!("M{}.5 {}v-4q0 -5.5 -4.5 -5.5", x + 4, y + 19), colour, THIN),
+        '╰' => path(out, &format!("M{}.5 {y}v4q0 5.5 4.5 5.5", x + 4), colour, THIN),
+        '╯' => path(out, &format!("M{}.5 {y}v4q0 5.5 -4.5 5.5", x + 4), colour, THIN),
+        '╌' => path(out, &format!("M{x}.8 {}.5h3m1.5 0h3", y + 9), colour, THIN),
+        '┊' => path(out, &format!("M{}.5 {y}.5v3m0 2v3m0 2v3m0 2v3", x + 4), colour, THIN),
         _ => {
             let Some([up, right, down, left]) = arms(glyph) else { return };
             let middle = format!("M{}.5 {}.5", x + 4, y + 9);
-            for (arm, way) in [(up, "v-9.5"), (right, "h4.5"), (down, "v9.5"), (left, "h-4.5")] {
+            for (arm, path_data) in
+                [(up, "v-9.5"), (right, "h4.5"), (down, "v9.5"), (left, "h-4.5")]
+            {
                 let width = if arm == 2 { THICK } else { THIN };
                 if arm > 0 {
-                    path(out, &format!("{middle}{way}"), style, width);
+                    path(out, &format!("{middle}{path_data}"), colour, width);
                 }
             }
         }

@@ -1,6 +1,6 @@
 //! The entries of the home screen and of its sub-lists.
 
-use super::{Choice, all_choices, short};
+use super::{Choice, all_choices, file_stem};
 use crate::lab::incidents;
 use crate::lab::parse::name_lookup;
 use crate::lab::scenario::builtin;
@@ -85,7 +85,7 @@ pub(in crate::tui) fn entries<'a>(context: &Context<'a>) -> Vec<Entry<'a>> {
     let (mut start, mut listed): (Vec<_>, Vec<_>) =
         chosen.partition(|entry| entry.section == Section::Start);
     listed.sort_by_key(|entry| entry.page == Page::Files);
-    if context.show.is_some() {
+    if context.presenter.is_some() {
         let about = "Ends the talk and closes its run.";
         start.push(entry(START, Target::EndTalk, ["End the talk", "", about]));
     }
@@ -112,7 +112,11 @@ fn of_choice(choice: Choice<'_>) -> Entry<'_> {
 fn of_listed<'a>(listed: &'a Listed, target: Target<'a>) -> Entry<'a> {
     let Listed { name, line, .. } = listed;
     let file = |heading| {
-        entry((Page::Files, Section::Other(heading)), target, [short(name), line.as_str(), line])
+        entry(
+            (Page::Files, Section::Other(heading)),
+            target,
+            [file_stem(name), line.as_str(), line],
+        )
     };
     match listed.room {
         EntryKind::Replay => file("Saved runs"),

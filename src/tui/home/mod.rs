@@ -38,7 +38,7 @@ pub enum Choice<'a> {
 }
 
 /// Strips the directory and extension from a file name.
-pub(super) fn short(name: &str) -> &str {
+pub(super) fn file_stem(name: &str) -> &str {
     Path::new(name).file_stem().and_then(|stem| stem.to_str()).unwrap_or(name)
 }
 
@@ -55,7 +55,7 @@ pub(super) fn selected(home: &Home, entries: &[Entry<'_>]) -> usize {
 }
 
 /// Returns the description of the selected home screen entry.
-pub(super) fn says(home: &Home, context: &Context<'_>) -> String {
+pub(super) fn selected_description(home: &Home, context: &Context<'_>) -> String {
     let mut entries = entries(context);
     let index = selected(home, &entries);
     entries.swap_remove(index).about
@@ -83,9 +83,11 @@ pub(super) fn parent(home: &Home, context: &Context<'_>) -> Option<usize> {
 
 /// Returns the entry `by` rows below the selected one, or above it if `by` is negative.
 pub(super) fn below(home: &Home, context: &Context<'_>, by: isize) -> Option<usize> {
-    let (slots, here) = view::slots(home, context);
-    let ahead = |slot: &&view::Slot| if by < 0 { slot.row < here.row } else { slot.row > here.row };
-    let mut ahead: Vec<&view::Slot> = slots.iter().filter(ahead).collect();
+    let (slots, here) = view::entry_positions(home, context);
+    let ahead = |slot: &&view::EntryPosition| {
+        if by < 0 { slot.row < here.row } else { slot.row > here.row }
+    };
+    let mut ahead: Vec<&view::EntryPosition> = slots.iter().filter(ahead).collect();
     ahead.sort_by_key(|slot| slot.row.abs_diff(here.row));
     // Moving by one row stays in the current column while it has more entries. At the column's end,
     // the selection continues in the other column.
@@ -102,7 +104,7 @@ pub(super) fn beside(home: &Home, context: &Context<'_>, direction: Arrow) -> Op
     {
         return Some(parent);
     }
-    let (slots, here) = view::slots(home, context);
+    let (slots, here) = view::entry_positions(home, context);
     let column = usize::from(direction == Arrow::Right);
     let there = slots.iter().filter(|slot| slot.column == column);
     there.min_by_key(|slot| slot.row.abs_diff(here.row)).map(|slot| slot.index)

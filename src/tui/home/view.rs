@@ -30,7 +30,7 @@ const NOTE_MIN: usize = 24;
 
 /// The row and column of a home screen entry on its page.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Slot {
+pub(super) struct EntryPosition {
     pub(super) index: usize,
     pub(super) row: usize,
     pub(super) column: usize,
@@ -77,8 +77,8 @@ fn layout(entries: &[Entry<'_>], page: Page, (width, height): (u16, u16)) -> Vec
         let at = |cells: &[Cell], row: usize| cells.get(row).copied().unwrap_or(Cell::Blank);
         (0..left.len().max(right.len())).map(|row| vec![at(left, row), at(right, row)]).collect()
     };
-    let driver = lessons.split_off(lessons.len().min(2));
-    let (early, late) = driver.split_at(driver.len().div_ceil(2));
+    let lesson_entries = lessons.split_off(lessons.len().min(2));
+    let (early, late) = lesson_entries.split_at(lesson_entries.len().div_ceil(2));
     // On a short screen, drop the blank row above the reference section to leave more room for the
     // banner.
     let gap = usize::from(height < SHORT);
@@ -87,14 +87,17 @@ fn layout(entries: &[Entry<'_>], page: Page, (width, height): (u16, u16)) -> Vec
 }
 
 /// Returns the positions of the entries on the current page, and that of the selected one.
-pub(super) fn slots(home: &Home, context: &Context<'_>) -> (Vec<Slot>, Slot) {
+pub(super) fn entry_positions(
+    home: &Home,
+    context: &Context<'_>,
+) -> (Vec<EntryPosition>, EntryPosition) {
     let entries = entries(context);
     let selected = selected(home, &entries);
     let mut slots = Vec::new();
     for (row, cells) in layout(&entries, entries[selected].page, context.size).iter().enumerate() {
         for (column, cell) in cells.iter().enumerate() {
             if let Cell::Entry(index) = *cell {
-                slots.push(Slot { index, row, column });
+                slots.push(EntryPosition { index, row, column });
             }
         }
     }
@@ -124,8 +127,8 @@ pub(in crate::tui) fn draw(
     let usual = if page == Page::Top { 160_u16 } else { 320 }.div_ceil(area.width);
     let about_rows = about.height().max(usual).min(area.height / 3);
     if page == Page::Top {
-        let spare = body.height.saturating_sub(rows.len() as u16 + about_rows);
-        body = split(body, draw_banner(theme, spare, body, buf)).1;
+        let spare_rows = body.height.saturating_sub(rows.len() as u16 + about_rows);
+        body = split(body, draw_banner(theme, spare_rows, body, buf)).1;
     } else {
         body = split(body, 1).1;
     }
@@ -163,7 +166,7 @@ fn draw_header(theme: &Theme, entries: &[Entry<'_>], page: Page, area: Rect, buf
 }
 
 /// Draws the largest banner that fits in `spare_rows`, and returns the number of rows it takes.
-fn draw_banner(theme: &Theme, spare: u16, area: Rect, buf: &mut Buffer) -> u16 {
+fn draw_banner(theme: &Theme, spare_rows: u16, area: Rect, buf: &mut Buffer) -> u16 {
     let text = |text: &'static str| Row::new(theme).say(StyleRole::Text, text);
     let first = text("Inject a ")
         .say(StyleRole::Active, "fault")
@@ -173,7 +176,7 @@ fn draw_banner(theme: &Theme, spare: u16, area: Rect, buf: &mut Buffer) -> u16 {
     let second = second.say(StyleRole::Failure, "failure").say(StyleRole::Text, ".");
     let fits = |(size, rows): &(Size, u16)| {
         let width = big_text::width(MOTTO, *size) + 3 + second.width() as u16;
-        !theme.ascii && *rows < spare && width <= area.width
+        !theme.ascii && *rows < spare_rows && width <= area.width
     };
     if let Some((size, rows)) = [(Size::Tall, 4), (Size::Small, 3)].into_iter().find(fits) {
         for (row, line) in (0..).zip(big_text::big(MOTTO, size)) {
@@ -188,15 +191,15 @@ fn draw_banner(theme: &Theme, spare: u16, area: Rect, buf: &mut Buffer) -> u16 {
     if first.width() + second.width() < usize::from(area.width) {
         let mut both = first.say(StyleRole::Text, " ");
         both.join(second);
-        both.draw(split(area, spare).0, buf);
-        return spare.min(2);
+        both.draw(split(area, spare_rows).0, buf);
+        return spare_rows.min(2);
     }
     if area.height < 20 {
         return 0;
     }
     first.draw(area, buf);
     second.draw(split(area, 1).1, buf);
-    2 + u16::from(spare > 2)
+    2 + u16::from(spare_rows > 2)
 }
 
 /// Draws the rows of entries, scrolled to keep the selected one visible. If some do not fit, the

@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::view::{View, draw_rows, ink};
+use super::view::{View, draw_rows, tone_style};
 use crate::lab::incidents::{Day, Indicator};
 use crate::tui::widgets::big_text;
 use crate::tui::widgets::big_text::Size;
@@ -54,7 +54,7 @@ pub(super) struct Banner<'a> {
 
 impl<'a> Banner<'a> {
     /// Lays out the banner. `spare_rows` is the number of rows that block letters may take.
-    pub fn new(view: &View<'_>, theme: &'a Theme, width: u16, spare: u16) -> Banner<'a> {
+    pub fn new(view: &View<'_>, theme: &'a Theme, width: u16, spare_rows: u16) -> Banner<'a> {
         let (day, headlines) = (&view.day, &view.incident.headlines);
         let case = day.case(headlines).expect("there is a default headline");
         let word = day.fill(&case.says).to_uppercase();
@@ -67,11 +67,11 @@ impl<'a> Banner<'a> {
         };
         let needed = |size| widest(size) + big_text::width(digits, size) + GAP;
         let is_plain = !theme.ascii && word.chars().all(|c| c.is_ascii_alphanumeric() || c == ' ');
-        let fits = |size: &Size| is_plain && size.rows() <= spare && needed(*size) <= width;
+        let fits = |size: &Size| is_plain && size.rows() <= spare_rows && needed(*size) <= width;
         let sizes = [Size::Huge, Size::Tall, Size::Small].into_iter();
-        let mut sizes = sizes.filter(|size| *size != Size::Huge || spare >= 24);
+        let mut sizes = sizes.filter(|size| *size != Size::Huge || spare_rows >= 24);
         let Some(size) = sizes.find(fits) else {
-            let headline = Row::new(theme).say(ink(case.tone), format!("{word}   "));
+            let headline = Row::new(theme).say(tone_style(case.tone), format!("{word}   "));
             let indicators = indicators(view, theme, &headline, width);
             return Banner { letters: [Vec::new(), Vec::new()], indicators, column: None };
         };
@@ -79,7 +79,7 @@ impl<'a> Banner<'a> {
             rows.into_iter().map(|row| Row::new(theme).say(style, row)).collect()
         };
         let letters = [
-            rows(big_text::big(&word, size), ink(case.tone)),
+            rows(big_text::big(&word, size), tone_style(case.tone)),
             rows(clock(&time, size), StyleRole::Muted),
         ];
         let stacked = stacked(view, theme);
@@ -135,7 +135,7 @@ fn state<'a>(day: &Day, indicator: &Indicator, with_time: bool, theme: &'a Theme
     let Some((case, since)) = day.state(indicator) else { return Row::new(theme) };
     let since = since.filter(|_| with_time).map(|at| day.incident.clock.time(at));
     let since = since.map(|time| format!(" since {time}")).unwrap_or_default();
-    Row::new(theme).say(ink(case.tone), day.fill(&case.says)).say(StyleRole::Muted, since)
+    Row::new(theme).say(tone_style(case.tone), day.fill(&case.says)).say(StyleRole::Muted, since)
 }
 
 /// Builds one row for each of the incident's status indicators, with its label and current state.

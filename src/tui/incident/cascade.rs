@@ -27,7 +27,7 @@ pub(super) const fn role_style(step: &Step) -> StyleRole {
 
 /// How much detail to show in the table row for one event of the incident's cascade.
 #[derive(Clone, Copy)]
-struct Form {
+struct DetailLevel {
     has_long_text: bool,
     has_long_role: bool,
     source: Source,
@@ -42,18 +42,18 @@ enum Source {
 
 /// The levels of detail for a row of the cascade table, widest first. The first that fits the
 /// screen is used.
-const FORMS: [Form; 6] = [
-    Form { has_long_text: true, has_long_role: true, source: Source::EventAndTime },
-    Form { has_long_text: true, has_long_role: false, source: Source::EventAndTime },
-    Form { has_long_text: false, has_long_role: true, source: Source::EventAndTime },
-    Form { has_long_text: false, has_long_role: false, source: Source::EventAndTime },
-    Form { has_long_text: false, has_long_role: false, source: Source::Event },
-    Form { has_long_text: false, has_long_role: false, source: Source::None },
+const DETAIL_LEVELS: [DetailLevel; 6] = [
+    DetailLevel { has_long_text: true, has_long_role: true, source: Source::EventAndTime },
+    DetailLevel { has_long_text: true, has_long_role: false, source: Source::EventAndTime },
+    DetailLevel { has_long_text: false, has_long_role: true, source: Source::EventAndTime },
+    DetailLevel { has_long_text: false, has_long_role: false, source: Source::EventAndTime },
+    DetailLevel { has_long_text: false, has_long_role: false, source: Source::Event },
+    DetailLevel { has_long_text: false, has_long_role: false, source: Source::None },
 ];
 
 /// Returns the table cells for one event of the incident: its time, failure class, role (fault,
 /// error or failure), text and source.
-fn cells(view: &View<'_>, index: usize, form: Form) -> [String; 5] {
+fn cells(view: &View<'_>, index: usize, form: DetailLevel) -> [String; 5] {
     let (step, day) = (view.incident.step(index), &view.day);
     let role = match step.role {
         Some(Role::LatentFault) if !form.has_long_role => "fault",
@@ -63,7 +63,7 @@ fn cells(view: &View<'_>, index: usize, form: Form) -> [String; 5] {
     let class = if step.role.is_some() { step.class_title() } else { step.role_title() };
     let (time, source) = match (&view.real, form.source) {
         (Some((_, real)), Source::Event | Source::EventAndTime) => {
-            let there = real.appeared(index).map(|_| real.time_label(index));
+            let there = real.occurred_at(index).map(|_| real.time_label(index));
             (day.plain_time(index), there.unwrap_or_else(|| "no".to_owned()))
         }
         (_, Source::None) => (day.time_label(index), String::new()),
@@ -75,7 +75,7 @@ fn cells(view: &View<'_>, index: usize, form: Form) -> [String; 5] {
 
 /// Returns the column widths of the table of the incident's events. They also allow for events that
 /// have not happened yet, so that the columns do not move during the replay.
-fn widths(view: &View<'_>, form: Form) -> [usize; 5] {
+fn widths(view: &View<'_>, form: DetailLevel) -> [usize; 5] {
     let mut widths = [0; 5];
     widths[0] = view.incident.time_width();
     widths[4] = widths[0];
@@ -95,9 +95,10 @@ fn widths(view: &View<'_>, form: Form) -> [usize; 5] {
 
 /// Builds the heading and the list of the incident's events so far, in at most `room` rows.
 pub(super) fn rows<'a>(view: &View<'_>, theme: &'a Theme, width: u16, room: usize) -> Vec<Row<'a>> {
-    let needed = |form: &Form| widths(view, *form).iter().map(|width| width + 1).sum::<usize>();
-    let fitting = FORMS.into_iter().find(|form| needed(form) <= usize::from(width));
-    let form = fitting.unwrap_or(FORMS[FORMS.len() - 1]);
+    let needed =
+        |form: &DetailLevel| widths(view, *form).iter().map(|width| width + 1).sum::<usize>();
+    let fitting = DETAIL_LEVELS.into_iter().find(|form| needed(form) <= usize::from(width));
+    let form = fitting.unwrap_or(DETAIL_LEVELS[DETAIL_LEVELS.len() - 1]);
     let gap = (usize::from(width).saturating_sub(needed(&form)) / 5).min(2) + 1;
     let table = Table { form, columns: widths(view, form), gap, is_folded: fitting.is_none() };
     let room = room.saturating_sub(1) / (1 + usize::from(table.is_folded));
@@ -137,7 +138,7 @@ fn legends(view: &View<'_>) -> Vec<String> {
 }
 
 struct Table {
-    form: Form,
+    form: DetailLevel,
     columns: [usize; 5],
     gap: usize,
     /// Whether each event's description goes on a second row, because the screen is too narrow for

@@ -15,15 +15,15 @@ const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█']
 
 /// One curve of the chart: an indicator's values over time, in the real incident or in an altered
 /// rerun.
-struct Band<'a> {
+struct Series<'a> {
     label: String,
     day: &'a Day,
     indicator: &'a Indicator,
     is_real: bool,
 }
 
-fn bands<'a>(view: &'a View<'_>) -> Vec<Band<'a>> {
-    let band = |indicator: &'a Indicator, day, which: &str, is_real| Band {
+fn bands<'a>(view: &'a View<'_>) -> Vec<Series<'a>> {
+    let band = |indicator: &'a Indicator, day, which: &str, is_real| Series {
         label: format!("{}{which}", indicator.short),
         day,
         indicator,
@@ -99,7 +99,7 @@ impl Scale {
     }
 }
 
-fn curve(band: &Band<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: &mut Buffer) {
+fn curve(band: &Series<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: &mut Buffer) {
     let (day, gauge, bottom) = (band.day, &band.indicator.gauge, area.bottom() - 1);
     for column in 0..scale.width {
         let (x, samples) = (scale.x + column, scale.samples(column));

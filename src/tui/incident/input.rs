@@ -7,7 +7,7 @@ use crate::lab::session::service_meter::PERIOD;
 use crate::sim::{Instant, Span};
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::lab::Lab;
-use crate::tui::lab::incident_player::{Goal, Page, Player};
+use crate::tui::lab::incident_player::{Page, Player, SeekTarget};
 use crate::tui::views::context::Selection;
 use crate::tui::widgets::theme::Theme;
 
@@ -39,17 +39,17 @@ pub(in crate::tui) fn act(
     let is_led = lab.guide.as_ref().is_some_and(|lesson| lesson.leads());
     let is_over = lab.session().clock() >= player.incident.end();
     let Some(player) = lab.incident.as_deref_mut() else { return Handled::No };
-    let mut said = None;
+    let mut message = None;
     match action {
-        _ if player.page == Page::WhatIfs && in_menu(player, action, &mut said) => {}
+        _ if player.page == Page::WhatIfs && in_menu(player, action, &mut message) => {}
         Action::Why | Action::Observe | Action::Details | Action::Compare if is_led => {
-            said = Some("This would give the answers away. Press F for free play.".to_owned());
+            message = Some("This would give the answers away. Press F for free play.".to_owned());
         }
         Action::Why | Action::Open if selected.is_none() && !is_led => {
-            said = Some("No step of the cascade has happened yet.".to_owned());
+            message = Some("No step of the cascade has happened yet.".to_owned());
         }
         Action::Compare if player.incident.what_ifs.is_empty() => {
-            said = Some("This incident has no what-ifs.".to_owned());
+            message = Some("This incident has no what-ifs.".to_owned());
         }
         Action::Why | Action::Open if !is_led => toggle(lab, Page::Why),
         Action::Compare => toggle(lab, Page::WhatIfs),
@@ -63,9 +63,11 @@ pub(in crate::tui) fn act(
             Page::Retelling | Page::Sources => scroll(player, way, 1, scroll_max),
             _ => select(player, &steps, selected, way),
         },
-        Action::NextPane | Action::PreviousPane => said = aim(lab, action == Action::NextPane),
+        Action::NextPane | Action::PreviousPane => {
+            message = cycle_target(lab, action == Action::NextPane)
+        }
         _ if lab.guide.is_some() => return Handled::No,
-        Action::Run if is_over => said = Some("The day is over. Press r to restart.".to_owned()),
+        Action::Run if is_over => message = Some("The day is over. Press r to restart.".to_owned()),
         Action::Run => {
             player.selected = None;
             return Handled::No;
@@ -73,7 +75,7 @@ pub(in crate::tui) fn act(
         _ if seek(lab, action, &steps) => {}
         _ => return Handled::No,
     }
-    Handled::Yes(said)
+    Handled::Yes(message)
 }
 
 /// Opens a page of the incident view, or closes it if it is already open. Outside lessons and
@@ -106,7 +108,7 @@ fn select(
 
 /// Handles an action in the menu of alternative scenarios (what-ifs). Returns whether the action
 /// was handled.
-fn in_menu(player: &mut Player, action: Action, said: &mut Option<String>) -> bool {
+fn in_menu(player: &mut Player, action: Action, message: &mut Option<String>) -> bool {
     let (cursor, ticked) = &mut player.menu;
     let count = player.incident.what_ifs.len();
     match action {
@@ -126,12 +128,12 @@ fn in_menu(player: &mut Player, action: Action, said: &mut Option<String>) -> bo
         Action::Open => {
             let chosen: Vec<usize> =
                 if ticked.is_empty() { vec![*cursor] } else { ticked.iter().copied().collect() };
-            match player.incident.with(&chosen) {
+            match player.incident.scenario_with(&chosen) {
                 Ok(_) => {
                     (player.compared, player.selected) = (chosen, None);
                     player.open(Page::Cascade);
                 }
-                Err(wrong) => *said = Some(format!("These cannot be combined: {wrong}")),
+                Err(wrong) => *message = Some(format!("These cannot be combined: {wrong}")),
             }
         }
         _ => return false,
@@ -140,7 +142,7 @@ fn in_menu(player: &mut Player, action: Action, said: &mut Option<String>) -> bo
 }
 
 /// Moves the target of injected faults to the next or the previous service.
-fn aim(lab: &mut Lab, forwards: bool) -> Option<String> {
+fn cycle_target(lab: &mut Lab, forwards: bool) -> Option<String> {
     let names = Names::of(lab.session().scenario());
     let firsts = lab.session().scenario().first_instances();
     let here = firsts.iter().position(|node| Selection::Member(*node) == lab.aim);
@@ -157,22 +159,22 @@ fn seek(lab: &mut Lab, action: Action, steps: &[(usize, usize)]) -> bool {
     let (now, end) = (lab.session().clock(), player.incident.end());
     let at = |sample: u64| Instant(sample * PERIOD.0).min(end);
     let goal = match action {
-        Action::NextMilestone | Action::Move(Arrow::Right) => Goal::NextStep,
+        Action::NextMilestone | Action::Move(Arrow::Right) => SeekTarget::NextStep,
         Action::PreviousMilestone | Action::Move(Arrow::Left) => {
             let mut earlier = steps.iter().rev().map(|(_, sample)| at(*sample as u64));
-            Goal::Time(earlier.find(|time| *time + PERIOD <= now).unwrap_or(Instant::ZERO))
+            SeekTarget::Time(earlier.find(|time| *time + PERIOD <= now).unwrap_or(Instant::ZERO))
         }
-        Action::Next => Goal::Time(at(now.0 / PERIOD.0 + 1)),
-        Action::Previous => Goal::Time(at((now.0 / PERIOD.0).saturating_sub(1))),
-        Action::Beginning => Goal::Time(Instant::ZERO),
-        Action::Frontier => Goal::Time(end),
+        Action::Next => SeekTarget::Time(at(now.0 / PERIOD.0 + 1)),
+        Action::Previous => SeekTarget::Time(at((now.0 / PERIOD.0).saturating_sub(1))),
+        Action::Beginning => SeekTarget::Time(Instant::ZERO),
+        Action::Frontier => SeekTarget::Time(end),
         _ => return false,
     };
-    head_for(lab, goal);
+    start_seek(lab, goal);
     true
 }
 
-fn head_for(lab: &mut Lab, goal: Goal) {
+fn start_seek(lab: &mut Lab, goal: SeekTarget) {
     lab.running = false;
     lab.incident.iter_mut().for_each(|player| player.goal = Some(goal));
     lab.reach_goal();
@@ -186,7 +188,7 @@ pub(in crate::tui) fn go_to(lab: &mut Lab, typed: &str) -> Result<(), String> {
     if lab.guide.is_some() && at > lab.session().frontier().at {
         return Err("The lesson has not got there yet.".to_owned());
     }
-    head_for(lab, Goal::Time(at));
+    start_seek(lab, SeekTarget::Time(at));
     Ok(())
 }
 

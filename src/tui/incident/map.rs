@@ -9,7 +9,7 @@ use ratatui::style::Modifier;
 use ratatui::widgets::{Block, Widget};
 use unicode_width::UnicodeWidthStr;
 
-use super::view::{View, draw_rows, ink};
+use super::view::{View, draw_rows, tone_style};
 use crate::lab::incidents::{Case, Day, Element, Tone};
 use crate::tui::widgets::paragraphs::split;
 use crate::tui::widgets::text::Row;
@@ -32,7 +32,7 @@ pub(super) struct Map<'a> {
     below: Vec<Row<'a>>,
 }
 
-fn wording(case: &Case, is_short: bool) -> &str {
+fn status_text(case: &Case, is_short: bool) -> &str {
     case.short.as_deref().filter(|_| is_short).unwrap_or(&case.says)
 }
 
@@ -40,7 +40,11 @@ fn wording(case: &Case, is_short: bool) -> &str {
 /// show.
 fn width(day: &Day, element: &Element, is_short: bool) -> u16 {
     let widest = |cases: &[Case]| {
-        cases.iter().map(|case| day.fill_widest(wording(case, is_short)).width()).max().unwrap_or(0)
+        cases
+            .iter()
+            .map(|case| day.fill_widest(status_text(case, is_short)).width())
+            .max()
+            .unwrap_or(0)
     };
     let columns = match element {
         Element::Place { label, short, lines } => {
@@ -73,7 +77,7 @@ impl<'a> Map<'a> {
     fn text(&self, cases: &[Case], is_short: bool) -> Row<'a> {
         let row = Row::new(self.theme);
         let Some(case) = self.day.case(cases) else { return row };
-        row.say(ink(case.tone), self.day.fill(wording(case, is_short)))
+        row.say(tone_style(case.tone), self.day.fill(status_text(case, is_short)))
     }
 
     /// Lays out a labelled group of status texts below the diagram: on one row if they fit, and
@@ -139,11 +143,12 @@ impl<'a> Map<'a> {
 
     fn place(&self, lines: &[Vec<Case>], area: Rect, buf: &mut Buffer) {
         let worst = lines.iter().filter_map(|line| self.day.case(line)).map(|case| case.tone).max();
-        let border = worst.filter(|tone| *tone > Tone::Good).map_or(StyleRole::Border, ink);
+        let border = worst.filter(|tone| *tone > Tone::Good).map_or(StyleRole::Border, tone_style);
         Block::bordered().border_style(self.theme.ink(border)).render(area, buf);
         let rows: Vec<Row<'_>> = lines.iter().map(|line| self.text(line, self.is_short)).collect();
         let cases = lines.iter().flatten();
-        let widest = cases.map(|case| self.day.fill_widest(wording(case, self.is_short)).width());
+        let widest =
+            cases.map(|case| self.day.fill_widest(status_text(case, self.is_short)).width());
         let is_padded = widest.max().unwrap_or(0) + 3 <= usize::from(area.width);
         let inner = area.inner(Margin::new(1, 1));
         let pad = u16::from(is_padded);

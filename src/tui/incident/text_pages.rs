@@ -80,7 +80,7 @@ fn classified(step: &Step) -> String {
 
 fn why(view: &View<'_>, index: usize, sheet: &mut Sheet<'_>) {
     let (incident, day, step) = (view.incident, &view.day, view.incident.step(index));
-    let Some(at) = day.appeared(index) else { return };
+    let Some(at) = day.occurred_at(index) else { return };
     sheet.heading("WHY", &[]);
     sheet.text(
         role_style(step),
@@ -134,9 +134,10 @@ fn why(view: &View<'_>, index: usize, sheet: &mut Sheet<'_>) {
 /// never happens.
 fn prevented_by(player: &Player, step: usize) -> String {
     let all = 0..player.incident.what_ifs.len();
-    let days: Option<Vec<_>> = all.clone().map(|index| player.days.get(&vec![index])).collect();
+    let days: Option<Vec<_>> =
+        all.clone().map(|index| player.completed_reruns.get(&vec![index])).collect();
     let Some(days) = days else { return "Rerunning the day with each what-if…".to_owned() };
-    let preventing = all.zip(days).filter(|(_, day)| day.appeared(step).is_none());
+    let preventing = all.zip(days).filter(|(_, day)| day.occurred_at(step).is_none());
     let titles: Vec<&str> = preventing.map(|(k, _)| player.incident.what_ifs[k].title()).collect();
     if titles.is_empty() {
         return "None of the what-ifs, in reruns with the same seed.".to_owned();
@@ -155,7 +156,7 @@ fn what_ifs(view: &View<'_>, sheet: &mut Sheet<'_>) {
     let (incident, (cursor, ticked)) = (view.incident, &view.player.menu);
     let score = incident.figures.iter().next().map(|(_, figure)| figure);
     let real = score.map(|f| {
-        format!("{}: {} without a change", f.label, incident.real_day().figure_text(&f.is))
+        format!("{}: {} without a change", f.label, incident.actual_run().figure_text(&f.is))
     });
     sheet.heading("WHAT IF", &Vec::from_iter(real.as_deref()));
     let column = incident.what_ifs.iter().map(|w| w.title().width()).max().unwrap_or(0) + 10;
@@ -166,7 +167,7 @@ fn what_ifs(view: &View<'_>, sheet: &mut Sheet<'_>) {
         let mut row = Row::new(sheet.theme)
             .say(style, format!("{mark} {} [{tick}] {}", index + 1, what_if.title()));
         if let Some(figure) = score {
-            let day = view.player.days.get(&vec![index]);
+            let day = view.player.completed_reruns.get(&vec![index]);
             let value = day.map_or_else(|| "…".to_owned(), |day| day.figure_text(&figure.is));
             row.tab(column);
             row.add(StyleRole::Text, format!("{value:>4} {}", figure.label));
@@ -235,7 +236,7 @@ fn sources(view: &View<'_>, sheet: &mut Sheet<'_>) {
     sheet.rows.extend(method(view, sheet.theme, sheet.width));
     sheet.gap();
     sheet.heading("DOCUMENTED FACTS", &["✓ the simulated real day agrees"]);
-    let real = incident.real_day();
+    let real = incident.actual_run();
     for fact in &incident.facts {
         let (mark, style) = real
             .missed_fact(&fact.test)

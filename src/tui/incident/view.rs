@@ -37,12 +37,12 @@ pub(super) struct View<'a> {
 impl<'a> View<'a> {
     pub fn of(player: &'a Player, lab: &'a Lab) -> View<'a> {
         let (incident, session) = (player.incident, lab.session());
-        let own = Day::of(incident, session);
+        let own = Day::from_session(incident, session);
         let now = own.now();
         let real_day = |own: Day| {
-            if incident.is_real_day(session) { own } else { incident.real_day().until(now) }
+            if incident.is_actual_run(session) { own } else { incident.actual_run().until(now) }
         };
-        let (day, real) = if let Some(what_if) = player.days.get(&player.compared) {
+        let (day, real) = if let Some(what_if) = player.completed_reruns.get(&player.compared) {
             let change = incident.what_if_titles(&player.compared);
             (what_if.clone().until(now), Some((change, real_day(own))))
         } else {
@@ -52,7 +52,7 @@ impl<'a> View<'a> {
                 Some(what_ifs) if !what_ifs.is_empty() => Some(incident.what_if_titles(what_ifs)),
                 Some(_) => None,
             };
-            let real = change.map(|change| (change, incident.real_day().until(now)));
+            let real = change.map(|change| (change, incident.actual_run().until(now)));
             (own, real)
         };
         View { incident, player, lab, day, real }
@@ -83,7 +83,7 @@ impl<'a> View<'a> {
     }
 }
 
-pub(super) const fn ink(tone: Tone) -> StyleRole {
+pub(super) const fn tone_style(tone: Tone) -> StyleRole {
     match tone {
         Tone::Quiet => StyleRole::Muted,
         Tone::Normal => StyleRole::Text,
@@ -105,7 +105,8 @@ pub(in crate::tui) fn is_shown(lab: &Lab) -> bool {
 /// Returns the incident's current status headline, or `None` if the run is not shown in the
 /// incident view.
 pub(in crate::tui) fn headline(lab: &Lab) -> Option<String> {
-    let day = Day::of(lab.incident.as_ref().filter(|_| is_shown(lab))?.incident, lab.session());
+    let day =
+        Day::from_session(lab.incident.as_ref().filter(|_| is_shown(lab))?.incident, lab.session());
     Some(day.fill(&day.case(&day.incident.headlines)?.says))
 }
 
@@ -164,7 +165,7 @@ pub(in crate::tui) fn draw(
         // Reserve a fixed number of rows at the bottom, so that the banner does not change size
         // with the length of a talk's caption or of a notice.
         let reserved = if lab.cue.is_some() { CARD_ROWS as u16 + 1 } else { keys.min(1) };
-        Layout { view: &view, hand: controls, theme }.draw(
+        Layout { view: &view, controls: controls, theme }.draw(
             rest.height.saturating_sub(reserved),
             body,
             buf,
@@ -203,10 +204,10 @@ fn footer<'a>(
     width: u16,
 ) -> Vec<Row<'a>> {
     let waiting = view.player.is_waiting().then_some("Simulating…");
-    let said = controls.said.as_deref().filter(|said| !said.is_empty()).or(waiting);
-    let said = said.into_iter().flat_map(|said| wrapped(said, usize::from(width)));
+    let message = controls.said.as_deref().filter(|message| !message.is_empty()).or(waiting);
+    let message = message.into_iter().flat_map(|message| wrapped(message, usize::from(width)));
     let mut rows: Vec<Row<'a>> =
-        said.map(|line| Row::new(theme).say(StyleRole::Accent, line)).collect();
+        message.map(|line| Row::new(theme).say(StyleRole::Accent, line)).collect();
     let mut keys = Row::new(theme);
     for (key, word) in &controls.keys {
         let gap = if keys.is_empty() { "" } else { "  " };
@@ -238,7 +239,7 @@ pub(super) fn rule<'a>(title: &str, notes: &[&str], theme: &'a Theme, width: u16
 /// Lays out the pages of the incident view that have the system diagram at the top.
 struct Layout<'a> {
     view: &'a View<'a>,
-    hand: &'a Controls<'a>,
+    controls: &'a Controls<'a>,
     theme: &'a Theme,
 }
 
@@ -317,7 +318,7 @@ impl<'a> Layout<'a> {
         });
         let what_if = view.incident.what_ifs.iter().find(|what_if| what_if.suggested)?;
         (has_failed && view.real.is_none() && view.lab.is_free()).then(|| {
-            let key = format!(" {} ", self.hand.keymap.key(Action::Compare));
+            let key = format!(" {} ", self.controls.keymap.key(Action::Compare));
             let row = Row::new(self.theme).say(StyleRole::Selection, key);
             row.say(
                 StyleRole::Title,

@@ -33,7 +33,7 @@ pub(super) enum Classification {
 }
 
 /// Classifies the bytes received since the last complete sequence.
-pub(super) fn look(held: &[u8]) -> Classification {
+pub(super) fn classify(held: &[u8]) -> Classification {
     match held {
         [ESCAPE] | [ESCAPE, ESCAPE] => Classification::Unfinished,
         [ESCAPE, b'[', rest @ ..] | [CSI, rest @ ..] => control(rest),
@@ -41,7 +41,7 @@ pub(super) fn look(held: &[u8]) -> Classification {
         // Shift-Tab on the Linux console.
         [ESCAPE, b'\t'] => key(Some(KeyCode::BackTab), KeyModifiers::SHIFT),
         // rxvt and iTerm2 report Alt by putting Escape before a key's usual sequence.
-        [ESCAPE, ESCAPE, b'[' | b'O', ..] => match look(&held[1..]) {
+        [ESCAPE, ESCAPE, b'[' | b'O', ..] => match classify(&held[1..]) {
             Classification::Done(Some(Event::Key(inner))) => {
                 key(Some(inner.code), inner.modifiers | KeyModifiers::ALT)
             }
@@ -61,7 +61,7 @@ pub(super) fn look(held: &[u8]) -> Classification {
 
 /// Returns whether the bytes encode exactly one key.
 pub(super) fn is_one_key(bytes: &[u8]) -> bool {
-    bytes == [ESCAPE] || matches!(look(bytes), Classification::Done(Some(Event::Key(_))))
+    bytes == [ESCAPE] || matches!(classify(bytes), Classification::Done(Some(Event::Key(_))))
 }
 
 /// Returns whether an unterminated sequence was sent by the terminal and then truncated. A user is

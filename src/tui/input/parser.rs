@@ -26,7 +26,7 @@ const PASTE_END: &[u8] = b"\x1b[201~";
 pub struct Parser {
     keymap: Keymap,
     /// The bytes of an incomplete sequence.
-    held: Vec<u8>,
+    pending: Vec<u8>,
     pasted: Option<Paste>,
 }
 
@@ -36,13 +36,13 @@ struct Paste {
     text: Vec<u8>,
     /// How many bytes had been pasted when input last went idle, or `None` if it has not gone idle
     /// during this paste.
-    silent_at: Option<usize>,
+    idle_at: Option<usize>,
 }
 
 impl Parser {
     /// Creates a parser. The keymap determines which Alt combinations are recognised.
     pub fn new(keymap: Keymap) -> Parser {
-        Parser { keymap, held: Vec::new(), pasted: None }
+        Parser { keymap, pending: Vec::new(), pasted: None }
     }
 
     /// Consumes bytes, which may be split anywhere, and appends the completed events.
@@ -55,15 +55,15 @@ impl Parser {
                 }
                 continue;
             }
-            self.held.push(*byte);
-            match escape_sequence::look(&self.held) {
+            self.pending.push(*byte);
+            match escape_sequence::classify(&self.pending) {
                 Classification::Unfinished => self.shorten(),
                 Classification::Done(event) => {
-                    self.held.clear();
+                    self.pending.clear();
                     events.extend(event);
                 }
                 Classification::Paste => {
-                    self.held.clear();
+                    self.pending.clear();
                     self.pasted = Some(Paste::default());
                 }
                 Classification::Keys => self.take_as_typed(events),
@@ -73,21 +73,21 @@ impl Parser {
 
     /// Returns whether buffered input is waiting for more bytes or for the idle timeout.
     pub fn waits(&self) -> bool {
-        let in_paste = |paste: &Paste| paste.silent_at != Some(paste.text.len());
-        !self.held.is_empty() || self.pasted.as_ref().is_some_and(in_paste)
+        let in_paste = |paste: &Paste| paste.idle_at != Some(paste.text.len());
+        !self.pending.is_empty() || self.pasted.as_ref().is_some_and(in_paste)
     }
 
     /// Handles the idle timeout, treating any incomplete sequence as key presses.
     pub fn silence(&mut self, events: &mut Vec<Event>) {
         self.end_paste(events);
-        while !self.held.is_empty() {
+        while !self.pending.is_empty() {
             self.take_as_typed(events);
         }
     }
 
     /// Emits the buffered bytes as individual keys. A truncated sequence is dropped instead.
     fn take_as_typed(&mut self, events: &mut Vec<Event>) {
-        let mut held = std::mem::take(&mut self.held);
+        let mut held = std::mem::take(&mut self.pending);
         if escape_sequence::is_truncated(&held) {
             // If a control key such as Ctrl-c interrupted the sequence, keep that key.
             let broken_off = held.iter().rposition(u8::is_ascii_control).filter(|at| *at > 0);
@@ -119,8 +119,8 @@ impl Parser {
 
     /// Discards the middle of an overlong terminal response.
     fn shorten(&mut self) {
-        if self.held.len() > SEQUENCE_MAX {
-            self.held.drain(SEQUENCE_HEAD..self.held.len() - 1);
+        if self.pending.len() > SEQUENCE_MAX {
+            self.pending.drain(SEQUENCE_HEAD..self.pending.len() - 1);
         }
     }
 
@@ -130,7 +130,7 @@ impl Parser {
     fn end_paste(&mut self, events: &mut Vec<Event>) {
         let Some(paste) = &mut self.pasted else { return };
         let length = paste.text.len();
-        let key_at = match paste.silent_at.replace(length) {
+        let key_at = match paste.idle_at.replace(length) {
             Some(at) if escape_sequence::is_one_key(&paste.text[at..]) => at,
             _ if paste.text.ends_with(&[escape_sequence::INTERRUPT]) => length - 1,
             _ => return,
@@ -151,7 +151,7 @@ impl Paste {
             self.text.truncate(self.text.len() - PASTE_END.len());
         } else if self.text.len() > PASTE_MAX {
             self.text.drain(PASTE_MAX / 2..PASTE_MAX - PASTE_END.len());
-            self.silent_at = None;
+            self.idle_at = None;
         }
         is_complete
     }

@@ -14,12 +14,12 @@ pub(crate) const HUNG_UP: u8 = 128 + 1;
 
 /// Whether the terminal is set up for the UI. It must be restored only once: leaving the alternate
 /// screen a second time moves the cursor back over any output written since.
-pub(crate) static IS_TAKEN: AtomicBool = AtomicBool::new(false);
+pub(crate) static IS_RAW_MODE: AtomicBool = AtomicBool::new(false);
 
 /// Restores the terminal if it was set up. Errors are ignored, since there is nowhere to report
 /// them.
 pub(crate) fn leave() {
-    if !IS_TAKEN.swap(false, Ordering::Relaxed) {
+    if !IS_RAW_MODE.swap(false, Ordering::Relaxed) {
         return;
     }
     let mut out = io::stdout();

@@ -61,8 +61,8 @@ impl Lab {
         let active = self.faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed);
         let active: Vec<&Fault> = active.map(|(fault, _)| fault).collect();
         let ids: Vec<FaultId> = match self.aim {
-            Selection::Member(who) => {
-                let holds = |fault: &&&Fault| self.holds(fault, who);
+            Selection::Member(node_address) => {
+                let holds = |fault: &&&Fault| self.is_fault_on(fault, node_address);
                 active.iter().filter(holds).map(|fault| fault.id).collect()
             }
             Selection::Link(from, to) => {
@@ -71,7 +71,7 @@ impl Lab {
                 let own: Vec<FaultId> = mine.map(|link| link.fault).collect();
                 // Most faults are injected into the sending node even when a link is selected, so
                 // heal the sender's faults if the link has none of its own.
-                let senders = active.iter().filter(|fault| self.holds(fault, from));
+                let senders = active.iter().filter(|fault| self.is_fault_on(fault, from));
                 if own.is_empty() { senders.map(|fault| fault.id).collect() } else { own }
             }
             _ => active.last().map(|fault| fault.id).into_iter().collect(),
@@ -82,14 +82,15 @@ impl Lab {
         self.heal_these(&ids)
     }
 
-    fn holds(&self, fault: &Fault, who: Address) -> bool {
+    fn is_fault_on(&self, fault: &Fault, node_address: Address) -> bool {
         let scene = &self.scene;
-        let node = scene.nodes.iter().find(|node| node.address == who);
-        let touches =
-            |link: &crate::sim::snapshot::LinkSnapshot| link.from == who || link.to == who;
+        let node = scene.nodes.iter().find(|node| node.address == node_address);
+        let touches = |link: &crate::sim::snapshot::LinkSnapshot| {
+            link.from == node_address || link.to == node_address
+        };
         node.is_some_and(|node| node.faults.contains(&fault.id))
             || scene.links.iter().any(|link| link.fault == fault.id && touches(link))
-            || fault.spec.target() == Some(&Target::Node(who))
+            || fault.spec.target() == Some(&Target::Node(node_address))
     }
 
     /// Heals every fault. Returns a message for the user.

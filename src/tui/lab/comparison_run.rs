@@ -23,10 +23,10 @@ pub struct Other {
 
 impl Other {
     /// Starts a copy of `run` with one change. Returns `None` if the change cannot be applied.
-    pub fn begin(otherwise: &RunVariant, run: &Session) -> Option<Other> {
-        let comparison = otherwise.begin(run)?;
+    pub fn begin(variant: &RunVariant, run: &Session) -> Option<Other> {
+        let comparison = variant.begin(run)?;
         let (scene, faults) = (comparison.session.scene(), comparison.session.faults());
-        Some(Other { twin: comparison, name: otherwise.to_string(), scene, faults })
+        Some(Other { twin: comparison, name: variant.to_string(), scene, faults })
     }
 
     /// Returns whether the comparison run has reached the same virtual time as the main run.

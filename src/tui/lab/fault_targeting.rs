@@ -20,7 +20,7 @@ impl Lab {
             }
             _ => match self.mark {
                 Some(node) => Target::Node(node),
-                None => self.first().map_or(Target::Leader, Target::Node),
+                None => self.fallback_target().map_or(Target::Leader, Target::Node),
             },
         }
     }
@@ -50,21 +50,22 @@ impl Lab {
     ///
     /// Prefers a running node that clients use, because many faults show only there, then any
     /// running node, then the first node.
-    fn first(&self) -> Option<Address> {
+    fn fallback_target(&self) -> Option<Address> {
         let up = || self.scene.nodes.iter().filter(|node| node.life != ProcessState::Down);
         let down = self.scene.nodes.len() - up().count();
-        let borne = down <= usize::from(self.session.scenario().bound().down);
-        let will_lead = borne && up().any(|node| event_text::awaits_leader(node.glance.role));
+        let is_tolerated = down <= usize::from(self.session.scenario().bound().down);
+        let will_lead =
+            is_tolerated && up().any(|node| event_text::awaits_leader(node.glance.role));
         if will_lead || self.leader().is_some() {
             return None;
         }
-        let called = self.called();
+        let called = self.recently_requested_nodes();
         let first = up().find(|node| called.contains(&node.address)).or_else(|| up().next());
         first.or(self.scene.nodes.first()).map(|node| node.address)
     }
 
     /// Returns the nodes that clients have recently sent requests to.
-    fn called(&self) -> BTreeSet<Address> {
+    fn recently_requested_nodes(&self) -> BTreeSet<Address> {
         let newest = self.session.newest_records().take(RECORDS_READ_MAX);
         let called = newest.filter_map(|record| match (record.who, &record.what) {
             (Some(Address::Client(_)), EventKind::Sent { to, .. }) => Some(*to),
@@ -75,7 +76,7 @@ impl Lab {
 
     /// Explains why a fault has no effect yet, if it is waiting for a leader or for a client
     /// request.
-    pub(super) fn idle(&self, fault: &Fault, stage: FaultStatus) -> Option<&'static str> {
+    pub(super) fn latent_reason(&self, fault: &Fault, stage: FaultStatus) -> Option<&'static str> {
         match (&fault.spec, fault.spec.target()) {
             (_, Some(Target::Leader | Target::NextLeader | Target::Chosen(_))) => {
                 let waits = self.session.targets_of(fault.id).is_none();
@@ -85,7 +86,8 @@ impl Lab {
                 FaultSpec::Gray { .. } | FaultSpec::GrayContent { .. } | FaultSpec::GrayLink { .. },
                 Some(Target::Node(node)),
             ) => {
-                let waits = stage == FaultStatus::Dormant && !self.called().contains(node);
+                let waits = stage == FaultStatus::Dormant
+                    && !self.recently_requested_nodes().contains(node);
                 waits.then_some("The fault is latent until a client sends this node a request.")
             }
             _ => None,
@@ -245,7 +247,7 @@ mod tests {
         let mut lab = opened("quorum-store-steady");
         assert!(lab.session.advance_to(Instant(2_000_000), u64::MAX));
         lab.refresh();
-        let called = lab.called();
+        let called = lab.recently_requested_nodes();
         let mut nodes = lab.scene.nodes.iter().map(|node| node.address);
         let idle = nodes.rfind(|node| !called.contains(node)).expect("an idle node");
         assert!(matches!(lab.target(), Target::Node(node) if called.contains(&node)));

@@ -32,7 +32,7 @@ pub(crate) enum Page {
 
 /// The target of a seek that is deferred until the background simulation has reached it.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Goal {
+pub(crate) enum SeekTarget {
     Time(Instant),
     NextStep,
 }
@@ -54,12 +54,12 @@ pub(crate) struct Player {
     pub compared: Vec<usize>,
     /// Completed reruns of the incident, keyed by the indices of the alternative scenarios
     /// (what-ifs) applied in each.
-    pub days: BTreeMap<Vec<usize>, Day>,
+    pub completed_reruns: BTreeMap<Vec<usize>, Day>,
     pub rerun: Option<(Vec<usize>, Box<Rerun>)>,
     /// The session's scenario, with the indices of the incident's alternative scenarios (what-ifs)
     /// that it includes. The indices are `None` if it differs from the incident in some other way.
     pub applied: (Scenario, Option<Vec<usize>>),
-    pub goal: Option<Goal>,
+    pub goal: Option<SeekTarget>,
 }
 
 impl Player {
@@ -72,7 +72,7 @@ impl Player {
             selected: None,
             menu: (suggested.unwrap_or(0), BTreeSet::new()),
             compared: Vec::new(),
-            days: BTreeMap::new(),
+            completed_reruns: BTreeMap::new(),
             rerun: None,
             applied: (scenario.clone(), incident.applied_in(scenario)),
             goal: None,
@@ -99,27 +99,31 @@ impl Player {
 
     /// Returns the next combination of alternative scenarios (what-ifs) that the screen needs and
     /// that has not been simulated yet.
-    fn missing_day(&self) -> Option<Vec<usize>> {
+    fn next_needed_rerun(&self) -> Option<Vec<usize>> {
         let lists_all = matches!(self.page, Page::Why | Page::WhatIfs);
         let singles = (0..self.incident.what_ifs.len()).filter(|_| lists_all).map(|k| vec![k]);
         let compared = Some(self.compared.clone()).filter(|compared| !compared.is_empty());
-        compared.into_iter().chain(singles).find(|what_ifs| !self.days.contains_key(what_ifs))
+        compared
+            .into_iter()
+            .chain(singles)
+            .find(|what_ifs| !self.completed_reruns.contains_key(what_ifs))
     }
 
     /// Simulates a short stretch of a rerun that the screen is waiting for. Returns `false` if no
     /// rerun is needed.
     fn rerun(&mut self) -> bool {
-        let Some(wanted) = self.missing_day() else { return false };
+        let Some(wanted) = self.next_needed_rerun() else { return false };
         let current = self.rerun.take().filter(|(what_ifs, _)| *what_ifs == wanted);
         let mut rerun = current.map_or_else(
             || {
-                let scenario = self.incident.with(&wanted).expect("checked when it was chosen");
+                let scenario =
+                    self.incident.scenario_with(&wanted).expect("checked when it was chosen");
                 Box::new(Rerun::new(self.incident, scenario, self.incident.seed))
             },
             |(_, rerun)| rerun,
         );
         if rerun.advance() {
-            self.days.insert(wanted, rerun.finish());
+            self.completed_reruns.insert(wanted, rerun.finish());
         } else {
             self.rerun = Some((wanted, rerun));
         }
@@ -129,14 +133,15 @@ impl Player {
     /// Returns whether playback must wait for the background simulation, either to reach the target
     /// of a jump or to finish the rerun shown for comparison.
     pub fn is_waiting(&self) -> bool {
-        self.goal.is_some() || !self.compared.is_empty() && !self.days.contains_key(&self.compared)
+        self.goal.is_some()
+            || !self.compared.is_empty() && !self.completed_reruns.contains_key(&self.compared)
     }
 
     /// Rates how close the current time is to an event of the incident. Automatic playback slows
     /// down near those events.
     pub fn interest(&self, session: &Session) -> Interest {
         let now = (session.clock().0 / PERIOD.0) as usize;
-        let steps = match self.days.get(&self.compared) {
+        let steps = match self.completed_reruns.get(&self.compared) {
             Some(compared) => compared.timeline(),
             None => self.ahead(session).timeline(),
         };
@@ -165,7 +170,8 @@ impl Lab {
     }
 
     pub(super) fn has_incident_work(&self) -> bool {
-        let has_work = |player: &Player| player.goal.is_some() || player.missing_day().is_some();
+        let has_work =
+            |player: &Player| player.goal.is_some() || player.next_needed_rerun().is_some();
         self.looks_ahead() || self.incident.as_deref().is_some_and(has_work)
     }
 
@@ -191,9 +197,9 @@ impl Lab {
         let (end, frontier) = (player.incident.end(), self.session.frontier().at);
         let target = match player.goal {
             None => return,
-            Some(Goal::Time(at)) => at,
-            Some(Goal::NextStep) => {
-                let compared = player.days.get(&player.compared).map(Day::timeline);
+            Some(SeekTarget::Time(at)) => at,
+            Some(SeekTarget::NextStep) => {
+                let compared = player.completed_reruns.get(&player.compared).map(Day::timeline);
                 let steps = compared.unwrap_or_else(|| player.ahead(&self.session).timeline());
                 let mut times = steps.into_iter().map(|(_, at)| Instant(at as u64 * PERIOD.0));
                 times.find(|at| *at > self.session.clock()).unwrap_or(end)

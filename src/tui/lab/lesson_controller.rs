@@ -31,7 +31,7 @@ pub struct LessonController {
     pub page: Page,
     tutor: Tutor,
     /// The error in the lesson's file, if an edit made it invalid.
-    pub(crate) wrong: Option<String>,
+    pub(crate) file_error: Option<String>,
     /// The last error from saving progress, stored so that it is shown only once.
     pub(crate) save_error: Option<String>,
     /// The virtual time at which the current lesson step will complete, and the wall-clock
@@ -53,13 +53,13 @@ impl LessonController {
     }
 
     pub(crate) fn new(name: String, tutor: Tutor) -> LessonController {
-        let (wrong, save_error, review, next) = (None, None, None, None);
+        let (file_error, save_error, review, next) = (None, None, None, None);
         let page = Page::default();
         LessonController {
             name,
             page,
             tutor,
-            wrong,
+            file_error,
             save_error,
             waited: (None, 0),
             review,
@@ -90,7 +90,7 @@ impl LessonController {
             self.page = Page { title: "Review".to_owned(), beat: number, of, ..self.page.clone() };
         }
         self.offer_next();
-        if let Some(wrong) = &self.wrong {
+        if let Some(wrong) = &self.file_error {
             let text =
                 format!("**The file has an error.** This is its last valid version. {wrong}");
             self.page.blocks.push(Block::Text(text));
@@ -106,16 +106,19 @@ impl LessonController {
             let named = self.tutor.next_lesson().or_else(|| lessons::after(&self.name));
             let name = named.unwrap_or_default().to_owned();
             let lesson = lessons::find(&name).and_then(Result::ok);
-            let says = lesson.map_or_else(String::new, |lesson| {
+            let announcement = lesson.map_or_else(String::new, |lesson| {
                 format!("**Next:** {} ({} min)", lesson.title, lesson.minutes)
             });
-            self.next = Some((name, says));
+            self.next = Some((name, announcement));
         }
-        if let Some((_, says)) = self.next.as_ref().filter(|(_, says)| !says.is_empty()) {
+        if let Some((_, announcement)) =
+            self.next.as_ref().filter(|(_, announcement)| !announcement.is_empty())
+        {
             let sources = self.page.blocks.iter().position(|it| matches!(it, Block::Source(_)));
-            self.page
-                .blocks
-                .insert(sources.unwrap_or(self.page.blocks.len()), Block::Text(says.clone()));
+            self.page.blocks.insert(
+                sources.unwrap_or(self.page.blocks.len()),
+                Block::Text(announcement.clone()),
+            );
             let (input, key) = (Input::Next, "enter".to_owned());
             self.page.offers.insert(0, Offer { input, key, does: "next lesson" });
         }
@@ -167,7 +170,7 @@ impl LessonController {
     }
 
     /// Returns the lesson input that the key `code` triggers on the current page, if any.
-    pub(crate) fn asks(&self, code: Code) -> Option<Input> {
+    pub(crate) fn input_for_key(&self, code: Code) -> Option<Input> {
         let name = match code {
             Code::Char(digit @ '1'..='9') => {
                 let digit = digit as u8 - b'0';

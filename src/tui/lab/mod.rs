@@ -303,11 +303,11 @@ impl Lab {
         let asked = chain.finding.clone();
         // The analysis may have switched to a related failure. Drop every cached explanation of a
         // failure that the new causal chain covers.
-        let told = |known: &Chain| {
+        let is_superseded = |known: &Chain| {
             known.finding.same(&chain.finding)
                 || chain.failures.iter().any(|failure| failure.same(&known.finding))
         };
-        self.chains.retain(|known| !told(known));
+        self.chains.retain(|known| !is_superseded(known));
         self.chains.insert(0, chain);
         self.chains.truncate(CHAINS_MAX);
         if done {
@@ -324,8 +324,8 @@ impl Lab {
             }
             // Discard the explanation of a contained error that no fault caused. Such errors are
             // routine, and no oracle reports them.
-            let is_minded = |chain: &Chain| chain.finding.is_from_oracle();
-            self.chains.retain(|chain| !chain.faults.is_empty() || is_minded(chain));
+            let is_reported = |chain: &Chain| chain.finding.is_from_oracle();
+            self.chains.retain(|chain| !chain.faults.is_empty() || is_reported(chain));
             self.search_for_fix(&asked);
         }
     }
@@ -393,15 +393,15 @@ impl Lab {
     pub fn finding_in_question(&self) -> Option<Finding> {
         let raised = || self.session.signals().filter_map(raised);
         let selected = raised().find(|finding| Some(finding.event) == self.event);
-        let gravity = |finding: &&&Finding| match finding.grade {
+        let severity_rank = |finding: &&&Finding| match finding.grade {
             Severity::Failure | Severity::Stall => 2,
             Severity::Breach => 1,
             Severity::Deviation => 0,
         };
         let active = self.session.active_findings();
-        let gravest = active
-            .iter()
-            .max_by_key(|finding| (finding.violates_guarantee(), gravity(finding), finding.event));
+        let gravest = active.iter().max_by_key(|finding| {
+            (finding.violates_guarantee(), severity_rank(finding), finding.event)
+        });
         selected.or(gravest.copied()).or_else(|| raised().last()).cloned()
     }
 

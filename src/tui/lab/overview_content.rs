@@ -62,23 +62,26 @@ impl Lab {
 }
 
 /// The data needed to draw a run that is shown side by side with the main run.
-struct Shown<'a> {
+struct RunSnapshot<'a> {
     name: &'a str,
     session: &'a Session,
     scene: WorldSnapshot,
     faults: Vec<(Fault, FaultStatus)>,
-    standing: Vec<&'a Finding>,
+    active_findings: Vec<&'a Finding>,
 }
 
-impl<'a> Shown<'a> {
-    fn new(name: &'a str, session: &'a Session) -> Shown<'a> {
+impl<'a> RunSnapshot<'a> {
+    fn new(name: &'a str, session: &'a Session) -> RunSnapshot<'a> {
         let (scene, faults) = (session.scene(), session.faults());
-        Shown { name, session, scene, faults, standing: session.active_findings() }
+        RunSnapshot { name, session, scene, faults, active_findings: session.active_findings() }
     }
 
     fn lane(&self) -> Lane<'_> {
-        let Shown { name, session, scene, faults, standing } = self;
-        Lane { name, moment: RunView { session, scene, standing, faults, chains: &[] } }
+        let RunSnapshot { name, session, scene, faults, active_findings } = self;
+        Lane {
+            name,
+            moment: RunView { session, scene, standing: active_findings, faults, chains: &[] },
+        }
     }
 }
 
@@ -95,17 +98,20 @@ pub(crate) fn draw(
 ) {
     match (&lab.other, lab.watched()) {
         (Some(other), _) => {
-            let told = side_by_side::shared(&run, &other.twin);
-            let there = Shown::new(&other.name, &other.twin.session);
+            let shared_history = side_by_side::shared(&run, &other.twin);
+            let there = RunSnapshot::new(&other.name, &other.twin.session);
             let lanes = [Lane { name: "this run", moment: run }, there.lane()];
-            side_by_side::draw(&lanes, &told, options, controls, area, buf, hits);
+            side_by_side::draw(&lanes, &shared_history, options, controls, area, buf, hits);
         }
         (None, Some(who)) => local_view::whole(run, who, options, controls, area, buf, hits),
         _ if controls.card.as_ref().is_some_and(shows_run) && !lab.variants.is_empty() => {
-            let variants: Vec<Shown<'_>> =
-                lab.variants.iter().map(|(name, session)| Shown::new(name, session)).collect();
+            let variants: Vec<RunSnapshot<'_>> = lab
+                .variants
+                .iter()
+                .map(|(name, session)| RunSnapshot::new(name, session))
+                .collect();
             let own = std::iter::once(Lane { name: &lab.label, moment: run });
-            let lanes: Vec<Lane<'_>> = own.chain(variants.iter().map(Shown::lane)).collect();
+            let lanes: Vec<Lane<'_>> = own.chain(variants.iter().map(RunSnapshot::lane)).collect();
             side_by_side::captioned(&lanes, options, controls, area, buf, hits);
         }
         _ if controls.card.as_ref().is_some_and(|card| card.page.is_some()) => {
@@ -144,13 +150,13 @@ pub(crate) fn with_figure<T>(
     } else if let Some(who) = lab.watched() {
         names = vec![format!("all that {who} can observe (o: next view)")];
     }
-    let others: Vec<Shown<'_>> =
-        others.into_iter().map(|session| Shown::new("", session)).collect();
+    let others: Vec<RunSnapshot<'_>> =
+        others.into_iter().map(|session| RunSnapshot::new("", session)).collect();
     let moments = std::iter::once(run).chain(others.iter().map(|other| other.lane().moment));
     let panels = names.iter().zip(moments).map(|(name, run)| Panel {
         name,
         readings: tutor.readings(run.session),
-        moment: run,
+        run: run,
     });
     let (start, end) = (tutor.period_start(), tutor.due().unwrap_or(scene.now));
     use_figure(&Figure {
@@ -160,7 +166,7 @@ pub(crate) fn with_figure<T>(
         },
         panels: panels.collect(),
         period: (start, end.max(start + Span::secs(1))),
-        aim: lab.aimed().filter(|_| lesson.locked().is_none()),
+        target: lab.aimed().filter(|_| lesson.locked().is_none()),
         observers,
         hides_chain: tutor.asks() && !tutor.asks_prediction(),
     })

@@ -32,19 +32,19 @@ pub(crate) fn target(keymap: &Keymap, target: &Target) -> (String, String) {
 
 /// Joins key names into one key hint labelled `label`, skipping empty names (unbound actions).
 /// Returns `None` if no name remains.
-pub(in crate::tui) fn named(
+pub(in crate::tui) fn key_hint(
     keys: impl Iterator<Item = String>,
-    word: &str,
+    label: &str,
 ) -> Option<(String, String)> {
     let keys: Vec<String> = keys.filter(|key| !key.is_empty()).collect();
-    (!keys.is_empty()).then(|| (keys.join(" "), word.to_owned()))
+    (!keys.is_empty()).then(|| (keys.join(" "), label.to_owned()))
 }
 
 /// Returns the default key hints and controls for a run that is exported as a still image.
 pub fn of_picture(keymap: &Keymap) -> Controls<'_> {
     let target = Target::Leader;
-    let named = KEYS.iter().filter_map(|(actions, word)| {
-        named(actions.iter().map(|action| keymap.key(*action)), word)
+    let named = KEYS.iter().filter_map(|(actions, label)| {
+        key_hint(actions.iter().map(|action| keymap.key(*action)), label)
     });
     let keys = named.collect();
     let picture = Picture::Cluster;

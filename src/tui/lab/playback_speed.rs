@@ -30,7 +30,7 @@ const DEFAULT_SPEED: usize = 3;
 const SLOWER: usize = 3;
 const FASTER: usize = 1;
 /// How many entries of `SPEEDS` automatic playback rises by while the cluster starts up.
-const OPENING: usize = 2;
+const STARTUP_BOOST: usize = 2;
 /// Index in `SPEEDS` of real-time playback.
 const REAL_TIME: usize = 6;
 /// The longest that a talk's audience should wait for one step to play, in wall-clock microseconds.
@@ -55,15 +55,15 @@ pub(crate) enum Interest {
 pub struct Pace {
     chosen: usize,
     /// Index in `SPEEDS` of the base speed in automatic mode, or `None` if the user set the speed.
-    usual: Option<usize>,
+    auto_base: Option<usize>,
     /// The latest recommendation for the automatic speed, such as slowing down for an election.
     tempo: Tempo,
     /// Slow-motion time left in a talk step, in wall-clock microseconds. `None` if there is no
     /// limit.
-    to_see: Option<u64>,
+    slow_motion_left_us: Option<u64>,
     /// The remainder of the last conversion from wall-clock to virtual time. It is carried into the
     /// next tick, so that rounding loses no time at slow speeds.
-    left_over: u64,
+    remainder: u64,
     /// The speed actually achieved recently, in thousandths of real time. 0 until measured.
     measured: u64,
     behind: bool,
@@ -86,10 +86,10 @@ impl Pace {
     fn from(usual: usize) -> Pace {
         Pace {
             chosen: usual,
-            usual: Some(usual),
+            auto_base: Some(usual),
             tempo: Tempo::Steady,
-            to_see: None,
-            left_over: 0,
+            slow_motion_left_us: None,
+            remainder: 0,
             measured: 0,
             behind: false,
         }
@@ -99,7 +99,7 @@ impl Pace {
     /// will wait. If that is faster than the current speed, automatic mode is turned off. Otherwise
     /// the time spent in slow motion is capped, because an election may never end.
     pub fn take_at_most(&mut self, span: Span) {
-        self.to_see = Some(SLOW_MOTION_US);
+        self.slow_motion_left_us = Some(SLOW_MOTION_US);
         let takes = |&(times, over): &(u64, u64)| span.0 * over / times <= AUDIENCE_WAIT_US;
         let enough = SPEEDS.iter().position(takes).unwrap_or(SPEEDS.len() - 1);
         if enough > self.chosen {
@@ -109,21 +109,21 @@ impl Pace {
 
     /// Applies the recommended speed, unless the user set the speed.
     pub fn follow(&mut self, tempo: Tempo) {
-        let Some(usual) = self.usual else { return };
-        let tempo = if self.to_see == Some(0) { Tempo::Seen } else { tempo };
+        let Some(usual) = self.auto_base else { return };
+        let tempo = if self.slow_motion_left_us == Some(0) { Tempo::Seen } else { tempo };
         self.tempo = tempo;
         self.chosen = match tempo {
             Tempo::Steady => usual,
             Tempo::Slow(_) => usual.saturating_sub(SLOWER),
             Tempo::Hurry | Tempo::Seen => usual + FASTER,
-            Tempo::Opening => usual + OPENING,
+            Tempo::Opening => usual + STARTUP_BOOST,
         };
     }
 
     /// Slows playback near the events of an incident and speeds it up between them, unless the user
     /// set the speed.
     pub(super) fn follow_incident(&mut self, interest: Interest) {
-        if self.usual.is_some() {
+        if self.auto_base.is_some() {
             self.chosen = match interest {
                 Interest::High => REAL_TIME - 1,
                 Interest::Normal => REAL_TIME + 1,
@@ -134,7 +134,7 @@ impl Pace {
 
     /// Returns whether the speed is fixed rather than automatic.
     pub const fn is_by_hand(&self) -> bool {
-        self.usual.is_none()
+        self.auto_base.is_none()
     }
 
     /// Chooses the next faster speed; returns whether there is one.
@@ -152,17 +152,18 @@ impl Pace {
     }
 
     fn choose(&mut self, chosen: usize) {
-        *self = Pace { usual: None, ..Pace::from(chosen) };
+        *self = Pace { auto_base: None, ..Pace::from(chosen) };
     }
 
     /// Returns the virtual time to simulate for a tick of `real_us` wall-clock microseconds.
     pub fn due(&mut self, real_us: u64) -> Span {
         let (times, over) = SPEEDS[self.chosen];
         if matches!(self.tempo, Tempo::Slow(_)) {
-            self.to_see = self.to_see.map(|left| left.saturating_sub(real_us));
+            self.slow_motion_left_us =
+                self.slow_motion_left_us.map(|left| left.saturating_sub(real_us));
         }
-        let parts = real_us.min(TICK_MAX_US) * times + self.left_over;
-        self.left_over = parts % over;
+        let parts = real_us.min(TICK_MAX_US) * times + self.remainder;
+        self.remainder = parts % over;
         Span(parts / over)
     }
 

@@ -28,7 +28,7 @@ pub struct RemedySearch {
     pub odds: Option<(String, Option<Instant>)>,
     /// Reruns with other random seeds that estimate the failure's probability over time. `None`
     /// until they start.
-    decided: Option<FailureProbability>,
+    probability: Option<FailureProbability>,
     remedies: Remedies,
     /// Whether the search is paused because the user has closed the panel that shows its results.
     paused: bool,
@@ -48,7 +48,7 @@ impl RemedySearch {
             said: Vec::new(),
             best: None,
             odds: None,
-            decided: None,
+            probability: None,
             paused: false,
             jumped: None,
             remedies: Remedies::new(session),
@@ -63,7 +63,7 @@ impl RemedySearch {
     /// Returns the progress of the reruns that estimate the failure's probability, once they have
     /// started.
     pub fn futures(&self) -> Option<Progress> {
-        self.decided.as_ref().map(FailureProbability::progress)
+        self.probability.as_ref().map(FailureProbability::progress)
     }
 
     /// Returns whether all candidate fixes have been tested.
@@ -90,14 +90,14 @@ impl RemedySearch {
         }
         // The cause analysis may have switched to a related failure, so accept any causal chain
         // that covers the failure being explained.
-        let tells = |chain: &&Chain| {
+        let covers_failure = |chain: &&Chain| {
             std::iter::once(&chain.finding).chain(&chain.failures).any(|f| f.same(&self.finding))
         };
-        let Some(chain) = chains.iter().find(tells) else {
+        let Some(chain) = chains.iter().find(covers_failure) else {
             self.odds.get_or_insert_default();
             return true;
         };
-        if self.decided.is_none() {
+        if self.probability.is_none() {
             let tried = self.remedies.of(chain);
             let describe = |fix: Fix| {
                 let setting = fix.arguments(self.remedies.scenario());
@@ -127,7 +127,8 @@ impl RemedySearch {
                 tried.iter().find(|remedy| remedy.is_apt && remedy.outcome <= Outcome::Less);
             self.best = search.map(|remedy| remedy.change.clone());
         }
-        let decided = self.decided.get_or_insert_with(|| FailureProbability::new(session, chain));
+        let decided =
+            self.probability.get_or_insert_with(|| FailureProbability::new(session, chain));
         if !decided.work(events_max).is_complete() {
             return false;
         }

@@ -33,7 +33,7 @@ pub fn newest(lab: &Lab) -> Line {
         };
         return Line { ink: StyleRole::Text, text: ordinary.to_owned() };
     };
-    let (style, sentence) = tell(lab, milestone);
+    let (style, sentence) = describe_milestone(lab, milestone);
     let hint = match event_text::next_planned(&lab.session) {
         _ if !lab.faults.is_empty() => String::new(),
         Some(planned) => format!(" {planned}"),
@@ -47,17 +47,17 @@ pub fn newest(lab: &Lab) -> Line {
 fn newest_milestone(lab: &Lab) -> Option<&Milestone> {
     let here = lab.session.position().moves;
     let so_far = lab.session.milestones().rev().skip_while(|m| m.moves > here);
-    let mut telling =
+    let mut notable =
         so_far.filter(|m| m.kind() != Kind::Commit && !m.is_explained_by_outage(&lab.session));
-    let newest = telling.next()?;
+    let newest = notable.next()?;
     if !matches!(newest.kind(), Kind::Life | Kind::Error) {
         return Some(newest);
     }
-    let mut together = telling.take_while(|m| m.at == newest.at);
+    let mut together = notable.take_while(|m| m.at == newest.at);
     Some(together.find(|m| m.kind() == Kind::Input).unwrap_or(newest))
 }
 
-fn tell(lab: &Lab, milestone: &Milestone) -> (StyleRole, String) {
+fn describe_milestone(lab: &Lab, milestone: &Milestone) -> (StyleRole, String) {
     match &milestone.what {
         MilestoneEvent::Leads { who, role: Role::Leader, word, epoch } => {
             (StyleRole::Leader, format!("{who} is elected leader for {word} {epoch}."))
@@ -94,7 +94,7 @@ fn tell(lab: &Lab, milestone: &Milestone) -> (StyleRole, String) {
         },
         MilestoneEvent::Decided(slot) => (StyleRole::Text, format!("Slot {slot} is committed.")),
         MilestoneEvent::Found(property, grade, subject) => {
-            found(lab, milestone, property, *grade, *subject)
+            describe_finding(lab, milestone, property, *grade, *subject)
         }
     }
 }
@@ -108,7 +108,7 @@ fn injected(lab: &Lab, id: FaultId) -> String {
     let found = lab.faults.iter().find(|(fault, _)| fault.id == id);
     let summary = match found {
         Some((fault, stage)) => {
-            lab.idle(fault, *stage).unwrap_or(faults::variant(&fault.spec).summary)
+            lab.latent_reason(fault, *stage).unwrap_or(faults::variant(&fault.spec).summary)
         }
         None => "",
     };
@@ -118,14 +118,14 @@ fn injected(lab: &Lab, id: FaultId) -> String {
 
 /// Formats an oracle's finding for the status line: its severity and name, followed by the oracle's
 /// own message.
-fn found(
+fn describe_finding(
     lab: &Lab,
     milestone: &Milestone,
     property: &'static str,
     grade: Severity,
     subject: Subject,
 ) -> (StyleRole, String) {
-    let said = lab.session.signals().find_map(|signal| match signal {
+    let message = lab.session.signals().find_map(|signal| match signal {
         Signal::Raised(finding)
             if finding.event == milestone.record
                 && finding.property == property
@@ -135,14 +135,14 @@ fn found(
         }
         _ => None,
     });
-    let said = said.unwrap_or("");
+    let message = message.unwrap_or("");
     let (style, word) = match grade {
         Severity::Deviation => (StyleRole::Error, "Error"),
         Severity::Breach => (StyleRole::Error, "Safety violation"),
         Severity::Failure => (StyleRole::Failure, "Failure"),
         Severity::Stall => (StyleRole::Failure, "Liveness violation"),
     };
-    let names = display_names::of(property);
+    let names = display_names::for_property(property);
     let class = names.class.map_or_else(String::new, |class| format!(" ({})", class.title()));
-    (style, format!("{word}: {}{class}. {said}", names.violation))
+    (style, format!("{word}: {}{class}. {message}", names.violation))
 }

@@ -26,7 +26,7 @@ const COLUMNS_MAX: u16 = 76;
 struct Word {
     ink: StyleRole,
     text: String,
-    goes_on: bool,
+    is_continuation: bool,
 }
 
 /// A page being laid out as rows.
@@ -106,7 +106,7 @@ fn body<'a>(
 }
 
 fn word(style: StyleRole, text: &str) -> Word {
-    Word { ink: style, text: text.to_owned(), goes_on: false }
+    Word { ink: style, text: text.to_owned(), is_continuation: false }
 }
 
 impl<'a> Sheet<'a> {
@@ -249,14 +249,15 @@ impl<'a> Sheet<'a> {
         // stays with the word before it, and a unit with its number.
         let mut pieces: Vec<(Word, bool)> = Vec::new();
         for word in words {
-            let may_start = !word.goes_on && !is_unit(word);
+            let may_start = !word.is_continuation && !is_unit(word);
             for (index, text) in fragments(&word.text, room).into_iter().enumerate() {
-                let (text, goes_on) = (text.to_owned(), word.goes_on || index > 0);
-                pieces.push((Word { ink: word.ink, text, goes_on }, may_start || index > 0));
+                let (text, is_continuation) = (text.to_owned(), word.is_continuation || index > 0);
+                pieces
+                    .push((Word { ink: word.ink, text, is_continuation }, may_start || index > 0));
             }
         }
         let measure = |group: &&[(Word, bool)]| {
-            let gap = |(word, _): &(Word, bool)| usize::from(!word.goes_on);
+            let gap = |(word, _): &(Word, bool)| usize::from(!word.is_continuation);
             let text: usize = group.iter().map(|it| self.theme.tell(&it.0.text).width()).sum();
             (gap(&group[0]), text + group[1..].iter().map(gap).sum::<usize>())
         };
@@ -267,7 +268,7 @@ impl<'a> Sheet<'a> {
         for groups in break_rows(groups, measure, self.width, (first, others)) {
             let mut row = Row::new(self.theme).say(StyleRole::Text, " ".repeat(indent));
             for (index, (word, _)) in groups.into_iter().flatten().enumerate() {
-                if index > 0 && !word.goes_on {
+                if index > 0 && !word.is_continuation {
                     row.add(StyleRole::Text, " ");
                 }
                 row.add(word.ink, word.text.clone());
@@ -288,8 +289,8 @@ fn inline(text: &str, style: StyleRole) -> Vec<Word> {
         let style = marked.unwrap_or(style);
         let begins_blank = inside.starts_with(char::is_whitespace);
         for (k, piece) in inside.split_whitespace().enumerate() {
-            let goes_on = k == 0 && !parted && !begins_blank;
-            words.push(Word { ink: style, text: piece.to_owned(), goes_on });
+            let is_continuation = k == 0 && !parted && !begins_blank;
+            words.push(Word { ink: style, text: piece.to_owned(), is_continuation });
         }
         parted = inside.ends_with(char::is_whitespace);
         rest = after;

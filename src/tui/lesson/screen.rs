@@ -9,7 +9,7 @@ use crate::tui::input::action::{Action, Arrow};
 use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::lab::{Lab, overview_content};
 use crate::tui::overview::footer::class_bar;
-use crate::tui::screen::{Context, with_moment};
+use crate::tui::screen::{Context, with_run_view};
 use crate::tui::views::context::Hit;
 use crate::tui::widgets::drawing::wipe;
 use crate::tui::widgets::paragraphs::{split, wrapped};
@@ -19,15 +19,15 @@ use crate::tui::{boards, incident, views};
 
 /// The minimum screen width for showing the lesson text beside its diagram, and the width of the
 /// text in that layout.
-const BESIDE: (u16, u16) = (150, 62);
+const SIDE_BY_SIDE_WIDTHS: (u16, u16) = (150, 62);
 /// Maximum width of a line of text. Longer lines are hard to read.
 const TEXT_MAX: u16 = 100;
 /// (Screen height, text rows). On screens at least this tall, the lesson text gets at least this
 /// many rows, so that the diagram below it does not jump between steps.
-const STEADY: (u16, u16) = (30, 9);
+const TEXT_ROWS_MIN: (u16, u16) = (30, 9);
 /// Rows to keep for the lesson's diagram. Blank lines between paragraphs are dropped if they would
 /// leave it fewer.
-const COMFORTABLE: u16 = 11;
+const FIGURE_ROWS_PREFERRED: u16 = 11;
 
 /// How well a lesson step's text and diagram fitted on the screen.
 #[derive(Clone, Copy, Debug, Default)]
@@ -51,8 +51,8 @@ pub(in crate::tui) fn draw(
     let (top, rest) = split(area, 1);
     let has_subtitle = header(&lesson.page, lesson.subtitle(), theme, top, buf);
     let rest = draw_keys(context, lab, lesson, rest, buf);
-    let is_beside = screen.width >= BESIDE.0;
-    let width = if is_beside { BESIDE.1 } else { area.width.min(TEXT_MAX) };
+    let is_beside = screen.width >= SIDE_BY_SIDE_WIDTHS.0;
+    let width = if is_beside { SIDE_BY_SIDE_WIDTHS.1 } else { area.width.min(TEXT_MAX) };
     let beside =
         Rect { x: rest.x + width + 3, width: rest.width.saturating_sub(width + 3), ..rest };
     let least =
@@ -60,12 +60,12 @@ pub(in crate::tui) fn draw(
     let subtitle = lesson.subtitle().filter(|_| !has_subtitle && lesson.page.beat == 1);
     let text = |is_spaced| body(&lesson.page, subtitle, is_spaced, theme, width.into());
     let leaves = |text: &[Row<'_>], rows: u16| text.len() + usize::from(rows) <= rest.height.into();
-    let below = if is_beside || least == 0 { 0 } else { least.max(COMFORTABLE) };
+    let below = if is_beside || least == 0 { 0 } else { least.max(FIGURE_ROWS_PREFERRED) };
     let text = Some(text(true)).filter(|text| leaves(text, below)).unwrap_or_else(|| text(false));
     let (page, figure) = if is_beside {
         (Rect { width, ..rest }, split(beside, 1).1)
     } else if least > 0 && leaves(&text, least) {
-        let steady = if screen.height >= STEADY.0 { STEADY.1 } else { 0 };
+        let steady = if screen.height >= TEXT_ROWS_MIN.0 { TEXT_ROWS_MIN.1 } else { 0 };
         let gap = u16::from(leaves(&text, below + 1));
         split(rest, (text.len() as u16 + gap).max(steady).min(rest.height - least))
     } else {
@@ -114,9 +114,9 @@ fn least_height(context: &Context<'_>, lab: &Lab, lesson: &LessonController, wid
         Picture::Off => 0,
         Picture::Taxonomy => boards::taxonomy::overview_height(width),
         _ if incident::is_shown(lab) || lab.details => incident::ROWS_MIN,
-        _ => with_moment(context, lab, |moment, options| {
+        _ => with_run_view(context, lab, |moment, options| {
             overview_content::with_figure(lab, lesson, moment, |figure| {
-                figure.least_height(options, width)
+                figure.min_height(options, width)
             })
         }),
     }
@@ -145,7 +145,7 @@ fn draw_figure(
         incident::draw(lab, &controls, context.theme, area, buf);
         return;
     }
-    with_moment(context, lab, |moment, options| {
+    with_run_view(context, lab, |moment, options| {
         if lab.details {
             views::draw(&moment, options, area, buf, hits);
         } else {

@@ -33,7 +33,7 @@ const OTHER_KEYBOARDS: &str = "If your number row produces letters such as é or
 
 /// Returns the help paragraph on how to rebind keys, or `None` if there is no path for a keymap
 /// file.
-fn own_keys(context: &Context<'_>) -> Option<String> {
+fn rebinding_help(context: &Context<'_>) -> Option<String> {
     let (file, _) = context.options.keys.as_ref()?;
     Some(format!(
         "To change keys, edit {file}. For example, {{ \"run\": [\"r\", \"ctrl-r\"], \"next \
@@ -45,7 +45,7 @@ fn own_keys(context: &Context<'_>) -> Option<String> {
 /// Returns the help text as styled lines of at most `width` columns.
 pub(crate) fn text(context: &Context<'_>, width: usize) -> Vec<(StyleRole, String)> {
     let mut lines: Vec<(StyleRole, String)> = Vec::new();
-    if context.show.is_some() {
+    if context.presenter.is_some() {
         lines.extend(section(context, "Talk", TALK_ACTIONS.iter(), width));
     }
     for line in INTRODUCTION {
@@ -57,7 +57,7 @@ pub(crate) fn text(context: &Context<'_>, width: usize) -> Vec<(StyleRole, Strin
         lines.extend(section(context, group.title(), entries, width));
     }
     lines.push((StyleRole::Title, "Keyboard".to_owned()));
-    for text in [OTHER_KEYBOARDS.to_owned()].into_iter().chain(own_keys(context)) {
+    for text in [OTHER_KEYBOARDS.to_owned()].into_iter().chain(rebinding_help(context)) {
         lines.extend(wrapped(&text, width).into_iter().map(|row| (StyleRole::Text, row)));
     }
     lines
@@ -144,7 +144,7 @@ mod tests {
             ..Options::default()
         };
         let state = State::new(Start::Home, options).expect("an empty keymap");
-        let said = own_keys(&state.context()).expect("there is a file");
+        let said = rebinding_help(&state.context()).expect("there is a file");
         assert!(said.starts_with("To change keys, edit /my/keys.ron."), "{said}");
         let example = &said[said.find('{').expect("it begins")..=said.find('}').expect("it ends")];
         assert_eq!(crate::tui::input::keymap::Keymap::default().take("help", example), []);

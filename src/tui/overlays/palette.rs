@@ -28,7 +28,7 @@ const HEIGHT_MAX: u16 = 28;
 /// Minimum number of rows for the description of the selected item.
 const ABOUT_ROWS: u16 = 6;
 /// Minimum palette width at which each search result also shows a one-line summary.
-const SUMMARY_FROM: u16 = 92;
+const SUMMARY_WIDTH_MIN: u16 = 92;
 pub(crate) const NO_MATCH: &str = "No matches.";
 
 /// An entry in the palette.
@@ -258,7 +258,7 @@ fn draw_item(context: &Context<'_>, item: &Item, is_selected: bool, area: Rect, 
         _ => &item.key,
     };
     let mut text = format!("{kind:<8} {}", item.name);
-    if area.width >= SUMMARY_FROM {
+    if area.width >= SUMMARY_WIDTH_MIN {
         text = format!("{text:<48}  {}", summary(context, item));
     }
     let width = usize::from(area.width);

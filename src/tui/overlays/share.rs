@@ -10,23 +10,23 @@ use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Instructions shown above the replay token.
-const HOW: &str = "This replay token encodes the whole run. Open it with `faultlab replay \
+const INSTRUCTIONS: &str = "This replay token encodes the whole run. Open it with `faultlab replay \
     'TOKEN'`; line breaks are ignored. Hold Shift to select it with the mouse. Esc closes.";
 
 /// Draws the token at full width and without a border, so that selecting its rows selects nothing
 /// else.
 pub(crate) fn draw(context: &Context<'_>, shared: &Shared, area: Rect, buf: &mut Buffer) {
     let width = usize::from(area.width);
-    let mut says = wrapped(HOW, width);
+    let mut notes = wrapped(INSTRUCTIONS, width);
     let file = match (&shared.file, context.toast) {
         (Some(file), _) => Some(format!("Saved as {file}")),
         (None, Some(toast)) => Some(format!("Not saved to a file: {toast}")),
         (None, None) => None,
     };
-    says.extend(file.iter().flat_map(|file| wrapped(file, width)));
+    notes.extend(file.iter().flat_map(|file| wrapped(file, width)));
     let letters: Vec<char> = shared.token.chars().collect();
     let mut rows: Vec<String> = letters.chunks(width).map(|row| row.iter().collect()).collect();
-    let room = usize::from(area.height).saturating_sub(says.len() + 1);
+    let room = usize::from(area.height).saturating_sub(notes.len() + 1);
     if rows.len() > room {
         // A truncated token cannot be replayed, so show a notice instead of part of it.
         rows = wrapped(
@@ -34,13 +34,13 @@ pub(crate) fn draw(context: &Context<'_>, shared: &Shared, area: Rect, buf: &mut
             width,
         );
     }
-    let height = (says.len() + rows.len() + 1).min(usize::from(area.height)) as u16;
+    let height = (notes.len() + rows.len() + 1).min(usize::from(area.height)) as u16;
     let area = Rect { y: area.bottom() - height, height, ..area };
     wipe(context.theme, area, buf);
     put(buf, area, 0, &"─".repeat(width), context.theme.ink(StyleRole::Border));
-    let said = says.iter().map(|line| (line, StyleRole::Text));
-    let word = rows.iter().map(|line| (line, StyleRole::Accent));
-    for (row, (line, style)) in (1..).zip(said.chain(word)) {
+    let note_rows = notes.iter().map(|line| (line, StyleRole::Text));
+    let token_rows = rows.iter().map(|line| (line, StyleRole::Accent));
+    for (row, (line, style)) in (1..).zip(note_rows.chain(token_rows)) {
         put(buf, area, row, line, context.theme.ink(style));
     }
 }
@@ -71,8 +71,9 @@ mod tests {
             let rows = buf.content.chunks(usize::from(width));
             let rows =
                 rows.map(|row| row.iter().map(ratatui::buffer::Cell::symbol).collect::<String>());
-            let word: Vec<String> = rows.skip_while(|row| !row.starts_with("FL3-")).collect();
-            let replay = Replay::from_token(&word.join("\n")).expect("nothing else stands there");
+            let token_rows: Vec<String> = rows.skip_while(|row| !row.starts_with("FL3-")).collect();
+            let replay =
+                Replay::from_token(&token_rows.join("\n")).expect("nothing else stands there");
             assert_eq!(replay.name(), Some("steady"));
         }
     }

@@ -63,9 +63,9 @@ pub(super) fn draw(
     hits: &mut Vec<Hit>,
 ) {
     let step = area.width.div_ceil(3);
-    let cause = summary.unsafe_fault(diagnosis.violation());
+    let cause = summary.corrupting_fault(diagnosis.violation());
     let shown = cause.as_ref().or(summary.fault.as_ref());
-    let id = shown.map(|broken| format!(" {}", broken.fault.id));
+    let id = shown.map(|shown_fault| format!(" {}", shown_fault.fault.id));
     let columns = [
         (
             format!("FAULT{}", id.unwrap_or_default()),
@@ -92,24 +92,25 @@ pub(super) fn draw(
         canvas.put(end, area.y, if place < 2 { "►" } else { line }, rule);
         let name = if column.reached { *style } else { StyleRole::Muted };
         let detail = if column.reached { StyleRole::Text } else { StyleRole::Muted };
-        canvas.longest(Rect { y: area.y + 1, ..at }, &column.name, name);
-        canvas.longest(Rect { y: area.y + 2, ..at }, &column.detail, detail);
+        canvas.put_first_fit(Rect { y: area.y + 1, ..at }, &column.name, name);
+        canvas.put_first_fit(Rect { y: area.y + 2, ..at }, &column.detail, detail);
         hits.push(Hit { area: at, pane: Pane::Chain, target: column.target });
     }
 }
 
 fn targets<'a>(summary: &RunSummary<'a>, fault: Option<&ShownFault<'_>>) -> &'a [Address] {
-    let targets = |broken: &ShownFault<'_>| summary.moment.session.targets_of(broken.fault.id);
+    let targets =
+        |shown_fault: &ShownFault<'_>| summary.moment.session.targets_of(shown_fault.fault.id);
     fault.and_then(targets).unwrap_or_default()
 }
 
 fn fault(summary: &RunSummary<'_>, shown: Option<&ShownFault<'_>>, width: u16) -> Column {
     let session = summary.moment.session;
-    let Some(broken) = shown else {
+    let Some(shown_fault) = shown else {
         let next = planned(session).map(|at| format!("first one at {}", summary.when(at)));
         return Column::new(false, &["None injected"], &[&next.unwrap_or_default()]);
     };
-    let spec = &broken.fault.spec;
+    let spec = &shown_fault.fault.spec;
     let who = match targets(summary, shown) {
         [] => String::new(),
         some if some.iter().any(|target| target.is_node()) => names(some, 3),
@@ -122,19 +123,19 @@ fn fault(summary: &RunSummary<'_>, shown: Option<&ShownFault<'_>>, width: u16) -
     // For an active crash-recovery fault with a durable disk, "restarts in …" already describes the
     // fault, so its subtype name is the first text to drop when space is short.
     let is_plain = matches!(spec, FaultSpec::CrashRecovery { disk: CrashDurability::Durable, .. });
-    let is_implied = is_plain && broken.stage == FaultStatus::Active;
+    let is_implied = is_plain && shown_fault.stage == FaultStatus::Active;
     let is_other = |(fault, stage): &&(Fault, FaultStatus)| {
-        *stage != FaultStatus::Healed && fault.id != broken.fault.id
+        *stage != FaultStatus::Healed && fault.id != shown_fault.fault.id
     };
     let others = match summary.moment.faults.iter().filter(is_other).count() {
         0 => String::new(),
         others => format!("+{}", counted(others, "fault")),
     };
-    let state = fault_state(summary, broken);
+    let state = fault_state(summary, shown_fault);
     let join = |parts: &[&str]| {
         parts.iter().copied().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
     };
-    let brief = if broken.stage == FaultStatus::Healed { "healed" } else { "" };
+    let brief = if shown_fault.stage == FaultStatus::Healed { "healed" } else { "" };
     Column {
         reached: true,
         error: None,
@@ -148,25 +149,27 @@ fn fault(summary: &RunSummary<'_>, shown: Option<&ShownFault<'_>>, width: u16) -
             join(&[short, brief]),
         ],
         target: session
-            .activation_of(broken.fault.id)
+            .activation_of(shown_fault.fault.id)
             .map_or(Selection::Nothing, Selection::Record),
     }
 }
 
-fn fault_state(summary: &RunSummary<'_>, broken: &ShownFault<'_>) -> String {
+fn fault_state(summary: &RunSummary<'_>, shown_fault: &ShownFault<'_>) -> String {
     let blamed = summary.moment.chains.iter().flat_map(|chain| &chain.faults);
     let mut confirmed = blamed.filter(|named| named.confirmed == Confirmed::ButFor);
-    let restarts = Symptom::of(&broken.fault.spec) == Symptom::NodesDown;
-    let lasts = descriptions::lasts(&broken.fault.spec);
-    let left = lasts.and_then(|lasts| lasts.0.checked_sub(summary.ago(broken.at).0)).map(Span);
-    match (broken.stage, broken.healed, left) {
+    let restarts = Symptom::from_fault(&shown_fault.fault.spec) == Symptom::NodesDown;
+    let lasts = descriptions::lasts(&shown_fault.fault.spec);
+    let left = lasts.and_then(|lasts| lasts.0.checked_sub(summary.ago(shown_fault.at).0)).map(Span);
+    match (shown_fault.stage, shown_fault.healed, left) {
         (FaultStatus::Healed, Some(at), _) => format!("healed at {}", summary.when(at)),
         (FaultStatus::Healed, None, _) => "healed".to_owned(),
         (FaultStatus::Dormant, ..) => "still latent".to_owned(),
-        _ if confirmed.any(|named| named.fault == broken.fault.id) => "confirmed cause".to_owned(),
+        _ if confirmed.any(|named| named.fault == shown_fault.fault.id) => {
+            "confirmed cause".to_owned()
+        }
         (_, _, Some(left)) if restarts => format!("restarts in {}", span(left)),
         (_, _, Some(left)) => format!("ends in {}", span(left)),
-        _ => format!("at {}", summary.when(broken.at)),
+        _ => format!("at {}", summary.when(shown_fault.at)),
     }
 }
 
@@ -182,12 +185,16 @@ pub(in crate::tui) struct ShownError {
 }
 
 impl ShownError {
-    pub(in crate::tui) fn of(run: &RunView<'_>) -> Option<ShownError> {
+    pub(in crate::tui) fn from_run(run: &RunView<'_>) -> Option<ShownError> {
         let summary = RunSummary::read(run);
-        let column = error(&summary, &Diagnosis::of(&summary));
+        let column = error(&summary, &Diagnosis::from_summary(&summary));
         let name = column.error?;
         let text = format!("{} ({})", column.name.first()?, column.detail.first()?);
-        Some(ShownError { fault: summary.fault.map(|broken| broken.fault.id), name, text })
+        Some(ShownError {
+            fault: summary.fault.map(|shown_fault| shown_fault.fault.id),
+            name,
+            text,
+        })
     }
 }
 
@@ -205,12 +212,12 @@ fn error(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Column {
             Column::new(false, &["None so far"], &["fault not activated yet"])
         }
         None => Column::new(false, &["None"], &[]),
-        Some(Error::Found { finding, until }) => found(summary, finding, until),
+        Some(Error::Found { finding, until }) => finding_column(summary, finding, until),
         Some(Error::Backlog { node, queued }) => {
             named(errors::BACKLOG, &format!("{queued} messages at {node}"))
         }
         Some(Error::Direct(symptom)) => {
-            let (name, detail) = direct(summary, symptom);
+            let (name, detail) = symptom_text(summary, symptom);
             let is_over = fault.is_some_and(|fault| fault.stage == FaultStatus::Healed);
             named(name, if is_over { "now over" } else { &detail })
         }
@@ -225,7 +232,7 @@ fn error(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Column {
 /// Returns the ERROR column's detail text if a crash wiped a node's disk. The lost data takes
 /// priority over later errors, which are only its timing-dependent consequences.
 fn lost_state(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<String> {
-    let cause = summary.unsafe_fault(diagnosis.violation());
+    let cause = summary.corrupting_fault(diagnosis.violation());
     let fault = cause.as_ref().or(summary.fault.as_ref())?;
     let is_wiped = matches!(
         fault.fault.spec,
@@ -262,7 +269,7 @@ pub(super) fn violation(property: &'static str, subject: Subject) -> Vec<String>
     vec![full, name.to_owned()]
 }
 
-fn found(summary: &RunSummary<'_>, finding: &Finding, until: Option<Instant>) -> Column {
+fn finding_column(summary: &RunSummary<'_>, finding: &Finding, until: Option<Instant>) -> Column {
     let versions = summary.stories.as_ref().filter(|_| summary.is_forked());
     let detail = match (until, versions) {
         (_, Some(versions)) => format!("log entry {} differs", versions.number),
@@ -284,7 +291,7 @@ fn found(summary: &RunSummary<'_>, finding: &Finding, until: Option<Instant>) ->
     }
 }
 
-fn direct(summary: &RunSummary<'_>, symptom: Symptom) -> (&'static str, String) {
+fn symptom_text(summary: &RunSummary<'_>, symptom: Symptom) -> (&'static str, String) {
     let who = names(targets(summary, summary.fault.as_ref()), 2);
     match symptom {
         Symptom::NodesDown => {
@@ -294,7 +301,7 @@ fn direct(summary: &RunSummary<'_>, symptom: Symptom) -> (&'static str, String) 
                 Some(part) => ("service down", part.name.clone()),
                 None => (
                     "reduced redundancy",
-                    format!("{} of {} running", summary.up(), summary.wanted()),
+                    format!("{} of {} running", summary.up(), summary.desired_nodes()),
                 ),
             }
         }
@@ -345,7 +352,7 @@ fn failure(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>, verdict: &Headli
             wordings
         }
         Failure::TimedOut => {
-            let failed = summary.gave_up();
+            let failed = summary.timeout_label();
             vec![
                 format!("{} of {} {failed}", counts.failed, counted(all, "request")),
                 format!("{} {failed}", counted(counts.failed, "request")),
@@ -393,7 +400,7 @@ fn no_failure(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>, slo: &str) ->
             bound.into_iter().chain(short).chain([waiting]).collect()
         }
         None if diagnosis.counts.total() == 0 => vec!["no responses yet".to_owned()],
-        None if diagnosis.slo.is_none() => vec![format!("no request {}", summary.gave_up())],
+        None if diagnosis.slo.is_none() => vec![format!("no request {}", summary.timeout_label())],
         None => {
             vec![format!("all responses within the {slo} SLO"), format!("responses within {slo}")]
         }

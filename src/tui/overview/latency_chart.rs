@@ -12,11 +12,11 @@ use crate::lab::session::request_log::{Counts, Status};
 use crate::sim::{Instant, Span};
 use crate::tui::views::context::ViewOptions;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_text::{exact, over, span};
+use crate::tui::widgets::event_text::{exact, format_over_bound, span};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum chart width for showing axis labels, which take up `GUTTER` columns.
-const LABELLED_FROM: u16 = 50;
+const LABELS_MIN_WIDTH: u16 = 50;
 const GUTTER: u16 = 11;
 /// The number of columns reserved to the left of a narrow chart for the SLO label, so that bars
 /// cannot hide it.
@@ -46,7 +46,7 @@ pub(crate) struct Axes {
 /// given width.
 pub(super) fn gutter(width: u16, has_slo: bool) -> u16 {
     match has_slo {
-        _ if width >= LABELLED_FROM => GUTTER,
+        _ if width >= LABELS_MIN_WIDTH => GUTTER,
         true => NARROW_GUTTER.min(width),
         false => 0,
     }
@@ -143,7 +143,7 @@ pub(super) fn draw_period(
     if area.height < 3 {
         return;
     }
-    let is_wide = area.width >= LABELLED_FROM;
+    let is_wide = area.width >= LABELS_MIN_WIDTH;
     let gutter = gutter(area.width, diagnosis.slo.is_some());
     let plot = Rect::new(area.x + gutter, area.y + 1, area.width - gutter, area.height - 2);
     let series = Series::read(summary, plot.width, axes);
@@ -169,7 +169,9 @@ pub(super) fn draw_period(
     for (x, _) in (plot.x..).zip(&series.buckets).filter(|(_, bucket)| bucket.timed_out) {
         canvas.glyph(x, plot.y, '✗', StyleRole::Failure);
     }
-    let peak = diagnosis.slo.map_or_else(|| span(series.peak()), |slo| over(series.peak(), slo));
+    let peak = diagnosis
+        .slo
+        .map_or_else(|| span(series.peak()), |slo| format_over_bound(series.peak(), slo));
     if is_wide && axes.is_none() {
         title(summary, diagnosis.counts, &series, &peak, &mut canvas);
     } else {
@@ -177,10 +179,10 @@ pub(super) fn draw_period(
         let at = Rect { x, width: area.right() - x, ..area };
         if series.peak() > Span::ZERO {
             let has_marks = series.buckets.iter().any(|bucket| bucket.timed_out);
-            let explained = has_marks.then(|| format!("max {peak}, ✗ {}", summary.gave_up()));
+            let explained = has_marks.then(|| format!("max {peak}, ✗ {}", summary.timeout_label()));
             let wordings: Vec<String> =
                 explained.into_iter().chain([format!("max {peak}"), peak]).collect();
-            canvas.longest(at, &wordings, StyleRole::Muted);
+            canvas.put_first_fit(at, &wordings, StyleRole::Muted);
         }
     }
     axis(summary, &series, Rect { y: plot.bottom(), height: 1, ..plot }, is_wide, &mut canvas);
@@ -234,7 +236,7 @@ fn title(
     let max = format!("max {peak}");
     let wordings = [format!("slowest in each {}, {max}", exact(series.step)), max];
     if series.peak() > Span::ZERO {
-        canvas.longest(
+        canvas.put_first_fit(
             Rect { x, width: end.saturating_sub(x + 2), ..area },
             &wordings,
             StyleRole::Muted,

@@ -10,7 +10,7 @@ use super::footer::suggestion::Next;
 use super::side_by_side::{Lane, put_fitting};
 use super::sidebar::client_status;
 use super::summary::RunSummary;
-use super::{Controls, Rows, ask, header, keys};
+use super::{Controls, Rows, draw_prompt, header, keys};
 use crate::lab::query::local_knowledge;
 use crate::lab::{Kind, Session};
 use crate::sim::{Address, NodeSnapshot, ProcessState, Span};
@@ -46,17 +46,17 @@ pub fn whole(
     hits: &mut Vec<Hit>,
 ) {
     let text = format!("This is all that {who} can observe. Press o for the next view.");
-    let known = Known { members: vec![who], told: text };
+    let observers = Known { members: vec![who], told: text };
     let kind = if matches!(who, Address::Monitor(_)) { "monitor " } else { "" };
     let name = format!("as {kind}{who} sees it");
     let lane = Lane { name: &name, moment: run };
-    side_by_side(&[lane], &known, options, controls, area, buf, hits);
+    side_by_side(&[lane], &observers, options, controls, area, buf, hits);
 }
 
 /// Draws runs side by side, showing for each only what the given observers know.
 pub fn side_by_side(
     lanes: &[Lane<'_>],
-    known: &Known,
+    observers: &Known,
     options: &ViewOptions<'_>,
     controls: &Controls<'_>,
     area: Rect,
@@ -67,30 +67,30 @@ pub fn side_by_side(
     let area = area.intersection(buf.area);
     buf.set_style(area, options.ink(StyleRole::Text));
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
-    let mut rows = Rows { left: area };
+    let mut rows = Rows { remaining: area };
     header(&RunSummary::read(&first.moment), options, controls, rows.top(1), buf);
     rows.top(1);
     keys(controls, options, rows.bottom(1), buf);
     // Pass no faults to the bar of failure classes. Highlighting the injected class would reveal
     // something that the observers cannot know.
     super::classes(&[], options, controls, &mut rows, buf);
-    let said = controls.said.as_deref().filter(|said| !said.is_empty()).unwrap_or(&known.told);
-    ask(Some(said), &Next::default(), options, rows.bottom(2), buf);
+    let said = controls.said.as_deref().filter(|said| !said.is_empty()).unwrap_or(&observers.told);
+    draw_prompt(Some(said), &Next::default(), options, rows.bottom(2), buf);
     rows.bottom(1);
     let count = lanes.len() as u16;
     let is_wide = area.width / count >= LANE_MIN;
     for (place, lane) in (0..).zip(lanes) {
         let at = if is_wide {
             let wide = area.width / count;
-            Rect { x: area.x + place * wide, width: wide - 2, ..rows.left }
+            Rect { x: area.x + place * wide, width: wide - 2, ..rows.remaining }
         } else {
-            let high = rows.left.height / count;
-            Rect { y: rows.left.y + place * high, height: high, ..rows.left }
+            let high = rows.remaining.height / count;
+            Rect { y: rows.remaining.y + place * high, height: high, ..rows.remaining }
         };
         let mut canvas = Canvas { buf, theme: options.theme, area: at };
         put_fitting(&mut canvas, (at.x, at.y), [lane.name], StyleRole::Accent);
         let below = Rect { y: at.y + 1, height: at.height.saturating_sub(1), ..at };
-        draw(&lane.moment, &known.members, options, below, buf, hits);
+        draw(&lane.moment, &observers.members, options, below, buf, hits);
     }
 }
 
@@ -147,17 +147,19 @@ pub(super) fn draw(
     }
     // List each observer's client status, except for a monitor that is the only observer: its
     // health reports already appear beside each node.
-    let is_told = |told: &client_status::ClientStatus| {
+    let is_listed = |told: &client_status::ClientStatus| {
         members.contains(&told.client) && !(monitor.is_some() && members.len() == 1)
     };
-    for told in client_status::told(&RunSummary::read(run)).into_iter().filter(is_told) {
+    for told in
+        client_status::clients_and_monitors(&RunSummary::read(run)).into_iter().filter(is_listed)
+    {
         if y < area.bottom() {
             canvas.put(area.x, y, &told.client.to_string(), StyleRole::Title);
             put_fitting(
                 &mut canvas,
                 (area.x + NAMES.min(area.width / 6), y),
                 [&told.text],
-                told.ink,
+                told.style,
             );
         }
         y += 1;
@@ -190,14 +192,14 @@ fn own_state(session: &Session, node: &NodeSnapshot) -> (StyleRole, String) {
 fn draw_recent_events(session: &Session, members: &[Address], canvas: &mut Canvas<'_>, area: Rect) {
     let next = session.next_record();
     let room = usize::from(canvas.area.bottom().saturating_sub(area.y));
-    let is_lived = |milestone: &&crate::lab::Milestone| {
+    let is_local_event = |milestone: &&crate::lab::Milestone| {
         let record = session.record(milestone.record);
         let who = record.and_then(|record| record.who);
         milestone.record < next
             && matches!(milestone.kind(), Kind::Election | Kind::Suspicion)
             && who.is_some_and(|who| members.contains(&who))
     };
-    let newest = session.milestones().rev().filter(is_lived).take(room);
+    let newest = session.milestones().rev().filter(is_local_event).take(room);
     let newest: Vec<_> = newest.collect();
     for (y, milestone) in (area.y..).zip(newest.into_iter().rev()) {
         let x = canvas.put(area.x, y, &instant(milestone.at), StyleRole::Muted) + 2;

@@ -53,18 +53,18 @@ use crate::tui::widgets::paragraphs::wrapped;
 /// instead.
 pub const LEAST: (u16, u16) = (78, 22);
 /// Minimum screen size, as (columns, rows), for drawing the headline in `Size::Tall` block letters.
-const TALL_FROM: (u16, u16) = (100, 28);
+const TALL_MIN_SIZE: (u16, u16) = (100, 28);
 /// Minimum screen size, as (columns, rows), for drawing the headline in the largest block letters.
 /// A long headline still uses smaller letters, to leave room for its explanation.
-const HUGE_FROM: (u16, u16) = (150, 44);
+const HUGE_MIN_SIZE: (u16, u16) = (150, 44);
 /// Minimum number of free rows needed to show the bar of failure classes. The bar is omitted if a
 /// lesson's text leaves fewer.
-const CLASSES_FROM: u16 = 14;
+const CLASS_BAR_MIN_ROWS: u16 = 14;
 /// Minimum screen height at which blank rows are inserted between the sections of the overview.
-const SPACED_FROM: u16 = 32;
+const SPACED_MIN_HEIGHT: u16 = 32;
 /// Minimum combined height of the cluster diagram and the latency chart for the chart to get the
 /// full screen width. Below this height, the chart moves into the sidebar.
-const WIDE_CHART_FROM: u16 = 20;
+const WIDE_CHART_MIN_HEIGHT: u16 = 20;
 
 /// The diagram that the overview shows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -102,7 +102,7 @@ pub struct Controls<'a> {
 impl Controls<'_> {
     /// Returns the node to highlight as the target of the next fault. Returns `None` during a talk,
     /// or if the target is not a specific node.
-    fn aimed_node(&self) -> Option<Address> {
+    fn target_node(&self) -> Option<Address> {
         match &self.aim {
             Target::Node(node) if self.card.is_none() => Some(*node),
             _ => None,
@@ -127,13 +127,13 @@ pub fn draw(
     let area = area.intersection(buf.area);
     buf.set_style(area, options.ink(StyleRole::Text));
     let summary = RunSummary::read(run);
-    let diagnosis = Diagnosis::of(&summary);
-    let verdict = Headline::of(&summary, &diagnosis);
+    let diagnosis = Diagnosis::from_summary(&summary);
+    let verdict = Headline::from_diagnosis(&summary, &diagnosis);
     let size = size(area);
     // Leave a one-column margin on each side, so that text does not touch the screen edge.
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
-    let gap = u16::from(area.height >= SPACED_FROM);
-    let mut rows = Rows { left: area };
+    let gap = u16::from(area.height >= SPACED_MIN_HEIGHT);
+    let mut rows = Rows { remaining: area };
     header(&summary, options, controls, rows.top(1), buf);
     // Hide the headline while a lesson question is unanswered, because it could give away the
     // answer.
@@ -155,14 +155,14 @@ pub fn draw(
         rows.bottom(gap);
     }
     if let Picture::SpaceTime(opened) = controls.picture {
-        hits.push(Hit { area: rows.left, pane: Pane::Grid, target: Selection::Nothing });
-        sequence_diagram::draw(run, options, opened, rows.left, buf, hits);
+        hits.push(Hit { area: rows.remaining, pane: Pane::Grid, target: Selection::Nothing });
+        sequence_diagram::draw(run, options, opened, rows.remaining, buf, hits);
     } else if let Some(levels) = levels {
-        service_levels::draw(levels, run.session.scenario().until, options, rows.left, buf);
+        service_levels::draw(levels, run.session.scenario().until, options, rows.remaining, buf);
     } else if summary.flow.is_some() {
-        services_body(&summary, &diagnosis, options, controls, rows.left, buf, hits);
+        services_body(&summary, &diagnosis, options, controls, rows.remaining, buf, hits);
     } else {
-        body(&summary, &diagnosis, options, controls, rows.left, buf, hits);
+        body(&summary, &diagnosis, options, controls, rows.remaining, buf, hits);
     }
     options.theme.finish(buf.area, buf);
 }
@@ -176,7 +176,7 @@ fn footer(
     rows: &mut Rows,
     buf: &mut Buffer,
 ) {
-    let width = usize::from(rows.left.width);
+    let width = usize::from(rows.remaining.width);
     // A status message that wraps to two rows replaces the row of key hints, so that the rest of
     // the screen does not move.
     let is_long =
@@ -188,7 +188,13 @@ fn footer(
     if controls.card.is_none() || controls.said.is_some() {
         let next =
             footer::suggestion::read(summary, &controls.aim, &|action| controls.keymap.key(action));
-        ask(controls.said.as_deref(), &next, options, rows.bottom(1 + u16::from(is_long)), buf);
+        draw_prompt(
+            controls.said.as_deref(),
+            &next,
+            options,
+            rows.bottom(1 + u16::from(is_long)),
+            buf,
+        );
     }
 }
 
@@ -201,8 +207,11 @@ fn classes(
     rows: &mut Rows,
     buf: &mut Buffer,
 ) {
-    if controls.card.is_none() && !controls.keys.is_empty() && rows.left.height >= CLASSES_FROM {
-        let area = rows.bottom(footer::class_bar::height(controls.keymap, rows.left.width));
+    if controls.card.is_none()
+        && !controls.keys.is_empty()
+        && rows.remaining.height >= CLASS_BAR_MIN_ROWS
+    {
+        let area = rows.bottom(footer::class_bar::height(controls.keymap, rows.remaining.width));
         footer::class_bar::draw(controls.keymap, faults, options.theme, area, buf);
     }
 }
@@ -217,16 +226,16 @@ fn body(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    let (run, mut rows) = (summary.moment, Rows { left: area });
+    let (run, mut rows) = (summary.moment, Rows { remaining: area });
     let has_chart = run.scene.clients > 0;
-    let is_chart_wide = has_chart && area.height >= WIDE_CHART_FROM;
+    let is_chart_wide = has_chart && area.height >= WIDE_CHART_MIN_HEIGHT;
     if is_chart_wide {
         let height = (area.height * 3 / 10).min(14);
         latency_chart::draw(summary, diagnosis, options, rows.bottom(height), buf);
     }
     let has_boxes = |panel: u16| {
         let width = area.width.saturating_sub(panel + 2);
-        cluster::has_boxes(summary, Rect { width, ..rows.left })
+        cluster::has_boxes(summary, Rect { width, ..rows.remaining })
     };
     let panel = match area.width {
         148.. => Some(42),
@@ -240,13 +249,13 @@ fn body(
     if let Some(width) = panel {
         let legend = !has_boxes(width);
         let contents = sidebar::Contents { chart: has_chart && !is_chart_wide, legend };
-        let at = Rect { x: area.right() - width, width, ..rows.left };
+        let at = Rect { x: area.right() - width, width, ..rows.remaining };
         sidebar::draw(summary, diagnosis, options, contents, at, buf, hits);
-        rows.left.width -= width + 2;
+        rows.remaining.width -= width + 2;
     } else {
         sidebar::client_status::row(summary, options, rows.bottom(1), buf, hits);
     }
-    show(summary, options, controls.aimed_node(), rows.left, buf, hits);
+    draw_topology(summary, options, controls.target_node(), rows.remaining, buf, hits);
 }
 
 /// Draws the main area for a service graph scenario. The graph has priority; the service level
@@ -277,7 +286,7 @@ fn services_body(
         (Rect { width: at.width.saturating_sub(choice.1), ..at }, choice.2)
     });
     let choice = service_graph::first_fit(summary, &areas).map_or((1, 0, 0), |it| choices[it]);
-    let (at, mut rows) = (graph(choice), Rows { left: area });
+    let (at, mut rows) = (graph(choice), Rows { remaining: area });
     match levels {
         Some(levels) if choice.0 > 1 => {
             let until = summary.moment.session.scenario().until;
@@ -294,13 +303,13 @@ fn services_body(
         let at = Rect { x: area.right() - side, width: side, ..at };
         sidebar::draw(summary, diagnosis, options, contents, at, buf, hits);
     }
-    show(summary, options, controls.aimed_node(), at, buf, hits);
+    draw_topology(summary, options, controls.target_node(), at, buf, hits);
 }
 
 /// Returns the largest block letter size for the headline that a screen of this size allows.
 fn size(area: Rect) -> Size {
     let has = |least: (u16, u16)| area.width >= least.0 && area.height >= least.1;
-    match (has(HUGE_FROM), has(TALL_FROM)) {
+    match (has(HUGE_MIN_SIZE), has(TALL_MIN_SIZE)) {
         (true, _) => Size::Huge,
         (false, true) => Size::Tall,
         (false, false) => Size::Small,
@@ -308,12 +317,12 @@ fn size(area: Rect) -> Size {
 }
 
 /// Returns whether the scenario is a service graph rather than a protocol.
-fn is_system(run: &RunView<'_>) -> bool {
+fn is_service_graph(run: &RunView<'_>) -> bool {
     run.session.scenario().services().is_some()
 }
 
 /// Draws the service graph or the cluster.
-fn show(
+fn draw_topology(
     summary: &RunSummary<'_>,
     options: &ViewOptions<'_>,
     target: Option<Address>,
@@ -330,21 +339,22 @@ fn show(
 
 /// Allocates rows from the top and bottom of an area.
 pub(crate) struct Rows {
-    left: Rect,
+    remaining: Rect,
 }
 
 impl Rows {
     fn top(&mut self, height: u16) -> Rect {
-        let height = height.min(self.left.height);
-        let taken = Rect { height, ..self.left };
-        self.left = Rect { y: taken.bottom(), height: self.left.height - height, ..self.left };
+        let height = height.min(self.remaining.height);
+        let taken = Rect { height, ..self.remaining };
+        self.remaining =
+            Rect { y: taken.bottom(), height: self.remaining.height - height, ..self.remaining };
         taken
     }
 
     fn bottom(&mut self, height: u16) -> Rect {
-        let height = height.min(self.left.height);
-        self.left.height -= height;
-        Rect { y: self.left.bottom(), height, ..self.left }
+        let height = height.min(self.remaining.height);
+        self.remaining.height -= height;
+        Rect { y: self.remaining.bottom(), height, ..self.remaining }
     }
 }
 
@@ -460,7 +470,7 @@ fn headline(
     let x = (x + 2).max(area.x + area.width * if size == Size::Small { 8 } else { 11 } / 20);
     let room = usize::from(area.right().saturating_sub(x));
     let says = verdict.says.each_ref().map(|text| options.theme.tell(text).into_owned());
-    let lines = sentences(&says, room, usize::from(area.height));
+    let lines = wrap_explanation(&says, room, usize::from(area.height));
     // Position the explanation vertically: centre it beside the largest letters, and otherwise
     // start one row down if possible, because the block letters fill only half of their top row.
     let free = area.height.saturating_sub(lines.len() as u16);
@@ -472,20 +482,30 @@ fn headline(
 
 /// Wraps the headline's explanation into rows. If it does not fit, shortens the second part to one
 /// sentence, then drops it. Never truncates a sentence.
-fn sentences([first, second]: &[String; 2], room: usize, rows: usize) -> Vec<(StyleRole, String)> {
+fn wrap_explanation(
+    [first, second]: &[String; 2],
+    room: usize,
+    rows: usize,
+) -> Vec<(StyleRole, String)> {
     let shorter = second.split_once(". ").map(|(begin, _)| format!("{begin}."));
-    let tries = [Some(second.clone()), shorter, Some(String::new())];
+    let candidates = [Some(second.clone()), shorter, Some(String::new())];
     let broken = |second: String| {
         let first = wrapped(first, room).into_iter().map(|line| (StyleRole::Title, line));
         let second = wrapped(&second, room).into_iter().map(|line| (StyleRole::Text, line));
         first.chain(second).filter(|(_, line)| !line.is_empty()).collect::<Vec<_>>()
     };
-    let mut tries = tries.into_iter().flatten().map(broken);
-    tries.find(|lines| lines.len() <= rows).unwrap_or_default()
+    let mut candidates = candidates.into_iter().flatten().map(broken);
+    candidates.find(|lines| lines.len() <= rows).unwrap_or_default()
 }
 
 /// Draws the status message `text` if there is one, otherwise the suggested next action.
-fn ask(text: Option<&str>, next: &Next, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
+fn draw_prompt(
+    text: Option<&str>,
+    next: &Next,
+    options: &ViewOptions<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+) {
     let mut canvas = Canvas { buf, theme: options.theme, area };
     if let Some(text) = text {
         for (row, line) in
@@ -502,7 +522,7 @@ fn ask(text: Option<&str>, next: &Next, options: &ViewOptions<'_>, area: Rect, b
     }
     let x = canvas.put(x, area.y, asks, StyleRole::Title) + 1;
     let rest = Rect { x, width: area.right().saturating_sub(x), ..area };
-    canvas.longest(rest, std::slice::from_ref(hint), StyleRole::Muted);
+    canvas.put_first_fit(rest, std::slice::from_ref(hint), StyleRole::Muted);
 }
 
 /// Draws a row of key hints, omitting those that do not fit.

@@ -11,14 +11,16 @@ use super::headline::Headline;
 use super::sidebar::client_status;
 use super::slide::{Page, caption};
 use super::summary::RunSummary;
-use super::{Controls, Picture, Rows, ask, header, headline, keys, sentences, show};
+use super::{
+    Controls, Picture, Rows, draw_prompt, draw_topology, header, headline, keys, wrap_explanation,
+};
 use crate::lab::{ComparisonRun, Incident, Session};
 use crate::sim::{EventId, Span};
 use crate::tui::views::context::{Hit, RunView, ViewOptions};
 use crate::tui::views::sequence_diagram;
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_text::{describe, instant, over};
+use crate::tui::widgets::event_text::{describe, format_over_bound, instant};
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::widgets::{big_text, text};
 
@@ -30,9 +32,9 @@ const EXPLANATION_ROWS: u16 = 3;
 /// small lag is normal during playback.
 const CATCH_UP_LAG: Span = Span::secs(1);
 /// Minimum height at which a single run gets a headline in block letters.
-const BIG_FROM: u16 = 11;
+const BLOCK_LETTERS_MIN_HEIGHT: u16 = 11;
 /// Minimum height at which a single run gets a client status row.
-const CLIENTS_FROM: u16 = 8;
+const CLIENT_ROW_MIN_HEIGHT: u16 = 8;
 /// Rows per run in the compact layout, which has no diagrams.
 const SUMMARY_ROWS: u16 = 3;
 
@@ -87,16 +89,16 @@ pub fn draw(
     let area = area.intersection(buf.area);
     buf.set_style(area, options.ink(StyleRole::Text));
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
-    let accounts: Vec<RunSummary<'_>> =
+    let summaries: Vec<RunSummary<'_>> =
         lanes.iter().map(|lane| RunSummary::read(&lane.moment)).collect();
-    let Some(first) = accounts.first() else { return };
-    let mut rows = Rows { left: area };
+    let Some(first) = summaries.first() else { return };
+    let mut rows = Rows { remaining: area };
     header(first, options, controls, rows.top(1), buf);
     keys(controls, options, rows.bottom(1), buf);
     super::classes(first.moment.faults, options, controls, &mut rows, buf);
     let said = controls.said.as_deref().filter(|said| !said.is_empty()).unwrap_or(text);
-    ask(Some(said), &suggestion::Next::default(), options, rows.bottom(2), buf);
-    draw_lanes(lanes, &accounts, options, controls.picture, rows.left, buf, hits);
+    draw_prompt(Some(said), &suggestion::Next::default(), options, rows.bottom(2), buf);
+    draw_lanes(lanes, &summaries, options, controls.picture, rows.remaining, buf, hits);
 }
 
 /// Draws runs side by side below the caption of a talk.
@@ -110,51 +112,57 @@ pub(crate) fn captioned(
 ) {
     let area = area.intersection(buf.area);
     buf.set_style(area, options.ink(StyleRole::Text));
-    let accounts: Vec<RunSummary<'_>> =
+    let summaries: Vec<RunSummary<'_>> =
         lanes.iter().map(|lane| RunSummary::read(&lane.moment)).collect();
-    let Some((first, card)) = accounts.first().zip(controls.card.as_ref()) else { return };
+    let Some((first, card)) = summaries.first().zip(controls.card.as_ref()) else { return };
     let mut rows =
-        Rows { left: Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area } };
+        Rows { remaining: Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area } };
     header(first, options, controls, rows.top(1), buf);
     keys(controls, options, rows.bottom(1), buf);
     if controls.said.is_some() {
-        ask(controls.said.as_deref(), &suggestion::Next::default(), options, rows.bottom(2), buf);
+        draw_prompt(
+            controls.said.as_deref(),
+            &suggestion::Next::default(),
+            options,
+            rows.bottom(2),
+            buf,
+        );
     }
     caption::draw(card, options, &mut rows, buf);
     rows.top(1);
     // Hide the runs' headlines while the slide asks a question, since they would reveal the answer.
     let options = ViewOptions { asks: card.page == Some(Page::Asks), ..options.clone() };
-    draw_lanes(lanes, &accounts, &options, controls.picture, rows.left, buf, hits);
+    draw_lanes(lanes, &summaries, &options, controls.picture, rows.remaining, buf, hits);
 }
 
 /// Draws runs in columns, or as a list of summaries if the columns would be too narrow.
 fn draw_lanes(
     lanes: &[Lane<'_>],
-    accounts: &[RunSummary<'_>],
+    summaries: &[RunSummary<'_>],
     options: &ViewOptions<'_>,
     picture: Picture,
     area: Rect,
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    let mut rows = Rows { left: area };
+    let mut rows = Rows { remaining: area };
     let count = lanes.len() as u16;
     let wide = (area.width + 1) / count - 1;
     if wide < LANE_MIN.min(area.width) {
-        for (lane, summary) in lanes.iter().zip(accounts) {
-            short(lane.name, summary, options, rows.top(SUMMARY_ROWS), buf);
+        for (lane, summary) in lanes.iter().zip(summaries) {
+            draw_compact(lane.name, summary, options, rows.top(SUMMARY_ROWS), buf);
         }
         return options.theme.finish(buf.area, buf);
     }
-    for (place, (lane, summary)) in (0..).zip(lanes.iter().zip(accounts)) {
-        let at = Rect { x: area.x + place * (wide + 1), width: wide, ..rows.left };
+    for (place, (lane, summary)) in (0..).zip(lanes.iter().zip(summaries)) {
+        let at = Rect { x: area.x + place * (wide + 1), width: wide, ..rows.remaining };
         if place > 0 {
             let mut canvas = Canvas { buf, theme: options.theme, area };
             (at.y..at.bottom()).for_each(|y| {
                 canvas.glyph(at.x - 1, y, '│', StyleRole::Border);
             });
         }
-        tall(lane.name, summary, options, picture, at, buf, hits);
+        draw_column(lane.name, summary, options, picture, at, buf, hits);
     }
     options.theme.finish(buf.area, buf);
 }
@@ -174,10 +182,10 @@ pub fn alone(
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
     let summary = RunSummary::read(run);
     let verdict = Headline::read(&summary);
-    let mut rows = Rows { left: area };
+    let mut rows = Rows { remaining: area };
     if options.asks {
         rows.top(1);
-    } else if area.height >= BIG_FROM {
+    } else if area.height >= BLOCK_LETTERS_MIN_HEIGHT {
         headline(&verdict, Size::Small, options, rows.top(Size::Small.rows()), buf);
     } else {
         let line = rows.top(1);
@@ -185,10 +193,10 @@ pub fn alone(
         let x = canvas.put(line.x, line.y, &verdict.word, verdict.ink);
         put_fitting(&mut canvas, (x + 2, line.y), [&verdict.says[0]], StyleRole::Text);
     }
-    if area.height >= CLIENTS_FROM {
+    if area.height >= CLIENT_ROW_MIN_HEIGHT {
         client_status::row(&summary, options, rows.bottom(1), buf, hits);
     }
-    draw_diagram(&summary, options, picture, rows.left, buf, hits);
+    draw_diagram(&summary, options, picture, rows.remaining, buf, hits);
     options.theme.finish(buf.area, buf);
 }
 
@@ -205,12 +213,14 @@ fn draw_diagram(
         Picture::SpaceTime(opened) => {
             sequence_diagram::draw(summary.moment, options, opened, area, buf, hits);
         }
-        Picture::Cluster | Picture::ServiceLevels => show(summary, options, None, area, buf, hits),
+        Picture::Cluster | Picture::ServiceLevels => {
+            draw_topology(summary, options, None, area, buf, hits)
+        }
     }
 }
 
 /// Draws one run as a column: its name, headline, diagram and request totals.
-fn tall(
+fn draw_column(
     name: &str,
     summary: &RunSummary<'_>,
     options: &ViewOptions<'_>,
@@ -220,7 +230,7 @@ fn tall(
     hits: &mut Vec<Hit>,
 ) {
     let verdict = Headline::read(summary);
-    let mut rows = Rows { left: area };
+    let mut rows = Rows { remaining: area };
     let title = rows.top(1);
     let calls = rows.bottom(1);
     let mut canvas = Canvas { buf, theme: options.theme, area };
@@ -230,13 +240,13 @@ fn tall(
     if !options.asks {
         draw_headline(&verdict, options, rows.top(Size::Small.rows() + EXPLANATION_ROWS), buf);
     }
-    draw_diagram(summary, options, picture, rows.left, buf, hits);
+    draw_diagram(summary, options, picture, rows.remaining, buf, hits);
 }
 
 /// Draws a run's headline and its explanation.
 fn draw_headline(verdict: &Headline, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
-    let mut rows = Rows { left: area };
-    let (letters, says) = (rows.top(Size::Small.rows()), rows.left);
+    let mut rows = Rows { remaining: area };
+    let (letters, says) = (rows.top(Size::Small.rows()), rows.remaining);
     let mut canvas = Canvas { buf, theme: options.theme, area };
     let is_big = !options.theme.ascii && big_text::width(&verdict.word, Size::Small) <= area.width;
     if is_big {
@@ -247,14 +257,14 @@ fn draw_headline(verdict: &Headline, options: &ViewOptions<'_>, area: Rect, buf:
         canvas.put(letters.x, letters.y + 1, &format!("[ {} ]", verdict.word), verdict.ink);
     }
     let told = verdict.says.each_ref().map(|text| options.theme.tell(text).into_owned());
-    let lines = sentences(&told, usize::from(says.width), usize::from(EXPLANATION_ROWS));
+    let lines = wrap_explanation(&told, usize::from(says.width), usize::from(EXPLANATION_ROWS));
     for (row, (style, line)) in (says.y..).zip(lines) {
         canvas.put(says.x, row, &line, style);
     }
 }
 
 /// Draws a run as a short summary without a diagram.
-fn short(
+fn draw_compact(
     name: &str,
     summary: &RunSummary<'_>,
     options: &ViewOptions<'_>,
@@ -291,9 +301,9 @@ pub(super) fn put_fitting<T: AsRef<str>>(
 /// shortest.
 fn request_totals(summary: &RunSummary<'_>) -> (StyleRole, Vec<String>) {
     let totals = summary.moment.session.panel().truth().history().totals();
-    let slowest = over(totals.slowest, summary.calls.promised);
+    let slowest = format_over_bound(totals.slowest, summary.calls.promised);
     let requests = |number: u32| text::count(number as usize, "request");
-    let gave_up = summary.gave_up();
+    let gave_up = summary.timeout_label();
     match (totals.answered, totals.unanswered) {
         (0, 0) => (StyleRole::Muted, vec!["no requests completed yet".to_owned()]),
         (0, failed) => {

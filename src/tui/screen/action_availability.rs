@@ -31,7 +31,7 @@ impl Action {
             | Action::Back
             | Action::Suspend
             | Action::Quit => None,
-            Action::Talk(_) => context.show.is_none().then_some("No talk is in progress."),
+            Action::Talk(_) => context.presenter.is_none().then_some("No talk is in progress."),
             Action::Home => (context.place == Place::Home).then_some("This is the home screen."),
             Action::Beginning | Action::Frontier if context.place == Place::Home => None,
             _ if context.place == Place::Home => {

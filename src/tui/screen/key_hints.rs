@@ -5,12 +5,12 @@ use crate::sim::Span;
 use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::LessonController;
-use crate::tui::lab::overview_controls::{KEYS, named, target};
+use crate::tui::lab::overview_controls::{KEYS, key_hint, target};
 use crate::tui::overview::{Controls, Picture};
 use crate::tui::screen::Context;
 
 /// The key hints that are listed first while two runs are shown side by side.
-const BESIDE: [(&[Action], &str); 3] = [
+const COMPARISON_KEYS: [(&[Action], &str); 3] = [
     (&[Action::Open], "go to divergence"),
     (&[Action::Compare], "change"),
     (&[Action::Back], "close"),
@@ -28,24 +28,24 @@ pub(crate) fn of<'a>(context: &Context<'a>, lab: &Lab) -> Controls<'a> {
     if Action::Class('1').unavailable_in(context).is_none() {
         keys.push(target(context.keymap, &selected));
     }
-    let beside: &[(&[Action], &str)] = if lab.other.is_some() { &BESIDE } else { &[] };
-    let is_said = |actions: &[Action]| beside.iter().any(|(known, _)| *known == actions);
-    let usual = KEYS.iter().filter(|(actions, _)| !is_said(actions));
-    for (actions, word) in beside.iter().chain(&SERVICES).chain(usual).copied() {
+    let beside: &[(&[Action], &str)] = if lab.other.is_some() { &COMPARISON_KEYS } else { &[] };
+    let is_listed = |actions: &[Action]| beside.iter().any(|(known, _)| *known == actions);
+    let usual = KEYS.iter().filter(|(actions, _)| !is_listed(actions));
+    for (actions, label) in beside.iter().chain(&SERVICES).chain(usual).copied() {
         let works = |action: &&Action| action.unavailable_in(context).is_none();
         let names = actions.iter().filter(works).map(|action| context.keymap.key(*action));
-        let word = match actions[0] {
+        let label = match actions[0] {
             Action::Run if lab.running => "pause",
             Action::Picture if matches!(lab.picture, Picture::SpaceTime(_)) => "cluster",
             Action::ServiceLevels if lab.picture == Picture::ServiceLevels => "graph",
-            _ => word,
+            _ => label,
         };
-        keys.extend(named(names, word));
+        keys.extend(key_hint(names, label));
     }
     if crate::tui::incident::is_shown(lab) {
         let offered = crate::tui::incident::keys(lab).into_iter();
-        let name = |(actions, word): (&[Action], &str)| {
-            named(actions.iter().map(|action| context.keymap.key(*action)), word)
+        let name = |(actions, label): (&[Action], &str)| {
+            key_hint(actions.iter().map(|action| context.keymap.key(*action)), label)
         };
         keys = offered.filter_map(name).collect();
     }
@@ -67,14 +67,15 @@ pub(crate) fn of<'a>(context: &Context<'a>, lab: &Lab) -> Controls<'a> {
         None => lab.pace.words(),
     };
     let mut card = None;
-    if let Some(show) = context.show {
+    if let Some(show) = context.presenter {
         card = show.card(lab);
         if card.is_some() {
             keys = show.hints(lab, context.keymap);
         } else {
             time = format!("what if?   {time}");
             let of_talk = [(TalkAction::Next, "next"), (TalkAction::Replay, "back to the talk")];
-            let hint = |(action, word)| named([context.keymap.talk_key(action)].into_iter(), word);
+            let hint =
+                |(action, label)| key_hint([context.keymap.talk_key(action)].into_iter(), label);
             keys.splice(0..0, of_talk.into_iter().filter_map(hint));
         }
     }

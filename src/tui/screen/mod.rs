@@ -17,7 +17,7 @@ use crate::tui::views::context::{Pace, RunView, ViewOptions};
 use crate::tui::widgets::theme::Theme;
 
 /// Calls `draw` with a read-only view of the run and the view options.
-pub(crate) fn with_moment<T>(
+pub(crate) fn with_run_view<T>(
     context: &Context<'_>,
     lab: &Lab,
     draw: impl FnOnce(RunView<'_>, &ViewOptions<'_>) -> T,
@@ -64,7 +64,7 @@ pub(crate) struct Context<'a> {
     /// The open run. It stays open while the home screen is shown.
     pub lab: Option<&'a Lab>,
     /// The talk in progress.
-    pub show: Option<&'a Presenter>,
+    pub presenter: Option<&'a Presenter>,
     /// The lessons, scenarios and saved runs that can be opened.
     pub listed: &'a [Listed],
     /// The message currently shown to the user.

@@ -10,7 +10,7 @@ use crate::tui::overview::headline::Headline;
 use crate::tui::overview::slide::Row;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::views::context::RunView;
-use crate::tui::widgets::event_text::{over, span};
+use crate::tui::widgets::event_text::{format_over_bound, span};
 use crate::tui::widgets::text::count;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -83,7 +83,7 @@ fn incident_cells(session: &Session) -> Row {
     let Some((summary, incident)) = Incident::of(scenario).zip(incidents::of(scenario)) else {
         return Vec::new();
     };
-    let day = Day::of(incident, session);
+    let day = Day::from_session(incident, session);
     let headline = day.case(&incident.headlines).map(|case| day.fill(&case.says));
     let time = format!("{} UTC", summary.clock(session.clock()));
     vec![(StyleRole::Accent, time), (StyleRole::Text, headline.unwrap_or_default())]
@@ -132,12 +132,13 @@ fn outcome_cell(summary: &RunSummary<'_>) -> (StyleRole, String) {
         return (ink, effect);
     }
     match (calls.waiting, calls.unanswered, calls.late) {
-        (Some((_, waited)), ..) if waited > calls.promised => {
-            (StyleRole::Failure, format!("no response after {}", over(waited, calls.promised)))
-        }
+        (Some((_, waited)), ..) if waited > calls.promised => (
+            StyleRole::Failure,
+            format!("no response after {}", format_over_bound(waited, calls.promised)),
+        ),
         (_, 0, 0) => (StyleRole::Healthy, "all responses within the SLO".to_owned()),
         (_, 0, late) => {
-            let slowest = over(calls.slowest, calls.promised);
+            let slowest = format_over_bound(calls.slowest, calls.promised);
             (StyleRole::Text, format!("{}, up to {slowest}", count(late, "slow request")))
         }
         (_, failed, _) => {

@@ -208,9 +208,9 @@ impl Presenter {
 
     /// Builds the caption for a position in the talk. `is_playing` is set while the run is still
     /// playing towards that position.
-    fn card_at(&self, stop: Stop, on_its_way: bool) -> Card {
+    fn card_at(&self, stop: Stop, is_playing: bool) -> Card {
         let beat = &self.talk.beats[stop.beat];
-        let is_shown = stop.phase == Phase::Stands && !on_its_way;
+        let is_shown = stop.phase == Phase::Stands && !is_playing;
         if stop.phase == Phase::Opens {
             return self.title();
         }
@@ -224,7 +224,7 @@ impl Presenter {
         let answers = question.into_iter().flat_map(|question| &question.answers).enumerate();
         let answers = answers.map(|(k, answer)| Line {
             text: answer.text().to_owned(),
-            hands: votes.map(|votes| vote_chart::in_a_row(votes, k)).unwrap_or_default(),
+            hands: votes.map(|votes| vote_chart::inline_bar(votes, k)).unwrap_or_default(),
             right: is_shown.then(|| answer.misconception().is_none()),
             behind: if is_shown { answer.why().to_owned() } else { String::new() },
         });
@@ -235,11 +235,11 @@ impl Presenter {
         let (run, page) = match stop.phase {
             // Until the result is revealed, use the question slide. It has no headline, which would
             // give away the answer.
-            _ if question.is_some() && !is_shown => (self.run_of(stop), Some(Page::Asks)),
+            _ if question.is_some() && !is_shown => (self.run_title(stop), Some(Page::Asks)),
             _ if is_shown && !beat.compares.is_empty() => {
-                (String::new(), Some(Page::Table(self.compared.clone(), self.below(stop))))
+                (String::new(), Some(Page::Table(self.compared.clone(), self.table_footnote(stop))))
             }
-            _ => (self.run_of(stop), None),
+            _ => (self.run_title(stop), None),
         };
         Card { run, says: says.to_owned(), answers: answers.collect(), page }
     }
@@ -259,7 +259,7 @@ impl Presenter {
 
     /// Returns the text below a comparison table: an incident's sources or, on the last slide, the
     /// homework.
-    fn below(&self, stop: Stop) -> String {
+    fn table_footnote(&self, stop: Stop) -> String {
         let run = self.talk.run(&self.talk.beats[stop.beat].run);
         if let Some(incident) = run.and_then(|run| Incident::of(run.scenario())) {
             let by: Vec<&str> = incident.sources.iter().map(|source| source.by.as_str()).collect();
@@ -273,7 +273,7 @@ impl Presenter {
 
     /// Returns the title of the run that the talk shows at `stop`, with a note if it is a different
     /// run from the previous step's.
-    fn run_of(&self, stop: Stop) -> String {
+    fn run_title(&self, stop: Stop) -> String {
         let run = |stop: Stop| &self.talk.beats[stop.beat].run;
         let title = self.talk.run(run(stop)).map_or("", |run| &run.title);
         let before = self.talk.before(stop).filter(|before| *before != Stop::OPENS);

@@ -17,7 +17,7 @@ impl VariantRuns {
     pub(crate) fn at(&mut self, talk: &Talk, stop: Stop, plays: bool) -> Vec<(String, Session)> {
         let variants = talk.beats[stop.beat].beside.iter().enumerate();
         let runs = variants.filter_map(|(k, variant)| {
-            let varied = talk.varied(stop.beat, variant).ok()?;
+            let varied = talk.with_variant(stop.beat, variant).ok()?;
             let mut reach = |stop: Stop, from: Option<Session>| {
                 self.0.entry((stop, k)).or_insert_with(|| varied.reach(stop, from)).clone()
             };

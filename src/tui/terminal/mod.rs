@@ -36,7 +36,7 @@ use super::input::bursts::{self, Arrival};
 use super::input::{Code, Event, Input, Mouse};
 use super::screen::startup_options::{Options, Start};
 use crate::tui::app::screens;
-use crate::tui::input::raw_mode::{HUNG_UP, IS_TAKEN, leave};
+use crate::tui::input::raw_mode::{HUNG_UP, IS_RAW_MODE, leave};
 use crate::tui::screen::Place;
 
 /// Frame duration while there is ongoing work: 30 frames per second.
@@ -105,8 +105,8 @@ const MOUSE: Print<&str> = Print("\x1b[?1000h\x1b[?1002h\x1b[?1015h\x1b[?1006h")
 const MOUSE: EnableMouseCapture = EnableMouseCapture;
 
 /// Sets up the terminal for the UI, and captures the mouse if `mouse` is set.
-pub(crate) fn take(mouse: bool) -> io::Result<()> {
-    IS_TAKEN.store(true, Ordering::Relaxed);
+pub(crate) fn set_up_terminal(mouse: bool) -> io::Result<()> {
+    IS_RAW_MODE.store(true, Ordering::Relaxed);
     // Another program may have changed the terminal mode while this one was stopped. Disable raw
     // mode first, so that enabling it really applies the settings again.
     let _ = disable_raw_mode();
@@ -123,7 +123,7 @@ fn set_mouse_capture(mouse: bool) -> io::Result<()> {
 
 /// Sets up the terminal again after another program used it, and forces a full redraw.
 fn reacquire_terminal(screen: &mut Screen, mouse: bool) -> io::Result<()> {
-    take(mouse)?;
+    set_up_terminal(mouse)?;
     // Discarding the previous frame marks every cell as changed. `Terminal::clear` would too, but
     // it queries the cursor position and blocks on the reply.
     screen.swap_buffers();
@@ -160,7 +160,7 @@ async fn event_loop(state: &mut State) -> Result<u8> {
     // Install signal handlers before setting up the terminal, so that it is always restored.
     let mut signals = Signals::listen()?;
     let mut mouse = !state.options.no_mouse;
-    take(mouse)?;
+    set_up_terminal(mouse)?;
     let mut screen = Screen::new(Terminal::new(CrosstermBackend::new(io::stdout()))?);
     let mut input = Input::open(&state.keymap)?;
     draw(&mut screen, state)?;
@@ -168,7 +168,8 @@ async fn event_loop(state: &mut State) -> Result<u8> {
     if list_home(state) {
         draw(&mut screen, state)?;
     }
-    let [mut frames, mut looks, mut asks] = [FRAME, LESSON_POLL, NOTES_POLL].map(every);
+    let [mut frames, mut lesson_polls, mut notes_polls] =
+        [FRAME, LESSON_POLL, NOTES_POLL].map(every);
     let mut batch = Vec::new();
     let mut ticked: Option<Instant> = None;
     log::info!(target: "program", "ready");
@@ -198,8 +199,8 @@ async fn event_loop(state: &mut State) -> Result<u8> {
                 app::tick(state, real.as_micros() as u64, &mut || now.elapsed() >= work);
                 dirty = true;
             }
-            _ = asks.tick(), if state.show.is_some() => dirty |= screens::talk::hear(state),
-            _ = looks.tick(), if !state.options.own.is_empty() => {
+            _ = notes_polls.tick(), if state.show.is_some() => dirty |= screens::talk::run_notes_command(state),
+            _ = lesson_polls.tick(), if !state.options.own.is_empty() => {
                 dirty |= screens::user_lessons::read(state);
             }
         }
@@ -301,13 +302,13 @@ fn apply_burst(state: &mut State, text: &str) -> bool {
     if is_one_line && screens::talk::paste(state, line) {
         return !has_enter || app::input(state, Code::Enter);
     }
-    if let Some(first) = line.chars().next().filter(|_| is_one_line && !state.is_typed_into())
+    if let Some(first) = line.chars().next().filter(|_| is_one_line && !state.has_text_input())
         && state.keymap.action(Code::Char(first)) == Some(Action::Palette)
     {
         app::input(state, Code::Char(first));
         line = &line[first.len_utf8()..];
     }
-    if !is_one_line || !state.is_typed_into() {
+    if !is_one_line || !state.has_text_input() {
         return app::input(state, Event::Paste(text.to_owned()));
     }
     let keys = line.chars().map(|c| Code::Char(if c == '\t' { ' ' } else { c }));

@@ -7,10 +7,10 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::context::{Hit, Pane, RunView, Selection, View, ViewOptions};
-use super::{is_selected, milestones_so_far, open};
+use super::{draw_pane_border, is_selected, milestones_so_far};
 use crate::causes::{Confirmed, Containment, Named};
 use crate::lab::session::outage_classification;
-use crate::lab::text::descriptions::{at_stage, mark};
+use crate::lab::text::descriptions::{mark, with_status};
 use crate::lab::{Fault, FaultStatus, MilestoneEvent};
 use crate::oracles::{Finding, Severity, Signal, Subject, display_names};
 use crate::sim::{EventId, FaultId};
@@ -21,7 +21,7 @@ use crate::tui::widgets::{event_text, text};
 use crate::{causes, faults, mechanisms};
 
 /// Minimum pane width for showing the fault, error and failure columns side by side.
-const LANES_FROM: u16 = 60;
+const LANES_MIN_WIDTH: u16 = 60;
 /// Maximum number of faults listed, newest first.
 const FAULTS_MAX: usize = 32;
 /// Maximum number of recent findings searched for an error that has ended.
@@ -37,7 +37,7 @@ pub struct Chain;
 /// longest to shortest.
 #[derive(Debug)]
 struct Entry {
-    ink: StyleRole,
+    style: StyleRole,
     /// Alternative names for the fault, error or failure, longest first. If none fits, the last one
     /// is wrapped.
     name: Vec<String>,
@@ -49,7 +49,7 @@ struct Entry {
 
 impl Entry {
     fn new(style: StyleRole, name: impl IntoIterator<Item = String>, target: Selection) -> Entry {
-        Entry { ink: style, name: name.into_iter().collect(), detail: Vec::new(), target }
+        Entry { style: style, name: name.into_iter().collect(), detail: Vec::new(), target }
     }
 
     /// Creates an empty row, used to keep the fault, error and failure columns aligned.
@@ -65,7 +65,7 @@ impl Entry {
     /// truncating.
     fn rows<'a>(&self, options: &ViewOptions<'a>, width: u16) -> Vec<(Row<'a>, Selection)> {
         let width = usize::from(width);
-        let row = |text: &str| Row::new(options.theme).say(self.ink, text.to_owned());
+        let row = |text: &str| Row::new(options.theme).say(self.style, text.to_owned());
         let fits = |row: &Row<'_>| row.width() <= width;
         if let Some(name) = self.name.iter().map(|name| row(name)).find(fits) {
             let mut full =
@@ -99,7 +99,7 @@ impl View for Chain {
         buf: &mut Buffer,
         hits: &mut Vec<Hit>,
     ) {
-        let inner = open(self, &Row::new(options.theme), options, area, buf);
+        let inner = draw_pane_border(self, &Row::new(options.theme), options, area, buf);
         if inner.is_empty() {
             return;
         }
@@ -123,7 +123,7 @@ impl View for Chain {
             summary(run, options).draw(inner, buf);
             return;
         }
-        if inner.width < LANES_FROM {
+        if inner.width < LANES_MIN_WIDTH {
             one_lane(&lanes, options, inner, buf, hits);
             return;
         }
@@ -138,8 +138,8 @@ impl View for Chain {
 }
 
 /// Returns the style role for a fault's status.
-pub(super) const fn status_style(stage: FaultStatus) -> StyleRole {
-    match stage {
+pub(super) const fn status_style(status: FaultStatus) -> StyleRole {
+    match status {
         FaultStatus::Dormant => StyleRole::Dormant,
         FaultStatus::Active => StyleRole::Active,
         FaultStatus::Healed => StyleRole::Healed,
@@ -200,19 +200,19 @@ fn draw_line(
 /// Summarises the chain in one row: `F1● crash-stop → ◆ no leader → ✖ slow request +3`.
 fn summary<'a>(run: &RunView<'_>, options: &ViewOptions<'a>) -> Row<'a> {
     let mut row = Row::new(options.theme).say(StyleRole::Text, " ");
-    let newest = run.faults.iter().rev().max_by_key(|(_, stage)| *stage != FaultStatus::Healed);
+    let newest = run.faults.iter().rev().max_by_key(|(_, status)| *status != FaultStatus::Healed);
     match newest {
-        Some((fault, stage)) => {
+        Some((fault, status)) => {
             let text =
-                format!("{}{} {}", fault.id, stage.glyph(), faults::class(&fault.spec).title());
-            row.add(status_style(*stage), text);
+                format!("{}{} {}", fault.id, status.glyph(), faults::class(&fault.spec).title());
+            row.add(status_style(*status), text);
         }
         None => row.add(StyleRole::Muted, "no fault"),
     }
-    let active = standing(run);
-    for (grave, none) in [(false, "no error"), (true, "no failure")] {
+    let active = active_findings(run);
+    for (is_failure_lane, none) in [(false, "no error"), (true, "no failure")] {
         row.add(StyleRole::Muted, " → ");
-        let of_lane = |finding: &&&Finding| is_failure(finding.grade) == grave;
+        let of_lane = |finding: &&&Finding| is_failure(finding.grade) == is_failure_lane;
         let found: Vec<&Finding> = active.iter().filter(of_lane).copied().collect();
         match found.last() {
             Some(finding) => {
@@ -253,7 +253,7 @@ fn one_lane(
 
 /// Returns the active findings, except those that only reflect a node being crashed, paused or
 /// partitioned.
-fn standing<'a>(run: &RunView<'a>) -> Vec<&'a Finding> {
+fn active_findings<'a>(run: &RunView<'a>) -> Vec<&'a Finding> {
     let all = run.standing.iter().copied();
     all.filter(|finding| !outage_classification::explains(run.session, finding)).collect()
 }
@@ -261,28 +261,28 @@ fn standing<'a>(run: &RunView<'a>) -> Vec<&'a Finding> {
 /// Builds the fault, error and failure columns: first the analysed causal chains, then the
 /// remaining faults and active findings.
 fn lanes(run: &RunView<'_>) -> Lanes {
-    let names = Names::read(run);
+    let names = FaultContext::read(run);
     let mut lanes = Lanes::default();
     for chain in run.chains {
         explained(&names, chain, &mut lanes);
     }
-    let told = |id| run.chains.iter().any(|c| c.faults.iter().any(|named| named.fault == id));
-    let newest_first = run.faults.iter().rev().filter(|(fault, _)| !told(fault.id));
+    let in_chain = |id| run.chains.iter().any(|c| c.faults.iter().any(|named| named.fault == id));
+    let newest_first = run.faults.iter().rev().filter(|(fault, _)| !in_chain(fault.id));
     let (healed, present): (Vec<_>, Vec<_>) =
-        newest_first.partition(|(_, stage)| *stage == FaultStatus::Healed);
+        newest_first.partition(|(_, status)| *status == FaultStatus::Healed);
     let faults: Vec<_> = present.into_iter().chain(healed).take(FAULTS_MAX).collect();
-    let entries = faults.iter().flat_map(|(fault, stage)| fault_now(&names, fault, *stage));
+    let entries = faults.iter().flat_map(|(fault, status)| fault_now(&names, fault, *status));
     lanes[0].extend(entries);
-    if lanes[0].is_empty() && !standing(run).is_empty() {
+    if lanes[0].is_empty() && !active_findings(run).is_empty() {
         lanes[0].push(note(" none injected"));
     }
-    let told = run.chains.iter().flat_map(|c| c.errors.iter().chain(&c.failures));
-    let told: BTreeSet<(&str, Subject)> = told.map(|f| (f.property, f.subject)).collect();
-    let explains = |finding: &Finding| told.contains(&(finding.property, finding.subject));
+    let in_chain = run.chains.iter().flat_map(|c| c.errors.iter().chain(&c.failures));
+    let in_chain: BTreeSet<(&str, Subject)> = in_chain.map(|f| (f.property, f.subject)).collect();
+    let explains = |finding: &Finding| in_chain.contains(&(finding.property, finding.subject));
     let open: Vec<&Finding> =
-        standing(run).into_iter().filter(|finding| !explains(finding)).collect();
-    for (lane, grave) in [(1, false), (2, true)] {
-        let of_lane = |finding: &&&Finding| is_failure(finding.grade) == grave;
+        active_findings(run).into_iter().filter(|finding| !explains(finding)).collect();
+    for (lane, is_failure_lane) in [(1, false), (2, true)] {
+        let of_lane = |finding: &&&Finding| is_failure(finding.grade) == is_failure_lane;
         let found: Vec<&Finding> = open.iter().filter(of_lane).copied().collect();
         unexplained(&found, &faults, &mut lanes[lane]);
     }
@@ -292,8 +292,8 @@ fn lanes(run: &RunView<'_>) -> Lanes {
         lanes[1] = (0..beside_failure).map(|_| Entry::blank()).collect();
         lanes[1].push(past_error(run));
     }
-    let commands = run.faults.iter().any(|(_, stage)| *stage == FaultStatus::Active);
-    if commands && lanes[2].is_empty() {
+    let has_active_fault = run.faults.iter().any(|(_, status)| *status == FaultStatus::Active);
+    if has_active_fault && lanes[2].is_empty() {
         lanes[2].push(note("  none so far"));
     }
     lanes
@@ -322,13 +322,13 @@ fn note(text: &str) -> Entry {
 fn unexplained(findings: &[&Finding], faults: &[&(Fault, FaultStatus)], lane: &mut Vec<Entry>) {
     let is_later = |fault: &Fault, finding: &Finding| fault.at > finding.at;
     // Group the findings raised between the same two faults, newest group first.
-    let mut spells: BTreeMap<usize, Vec<&Finding>> = BTreeMap::new();
+    let mut by_interval: BTreeMap<usize, Vec<&Finding>> = BTreeMap::new();
     for finding in findings {
         let later = faults.iter().filter(|(fault, _)| is_later(fault, finding)).count();
-        spells.entry(later).or_default().push(finding);
+        by_interval.entry(later).or_default().push(finding);
     }
     let top = lane.len();
-    for found in spells.values() {
+    for found in by_interval.values() {
         for entry in by_property(found) {
             let beside = |row: usize| faults.get((row - top) / FAULT_ROWS);
             while beside(lane.len()).is_some_and(|(fault, _)| is_later(fault, found[0])) {
@@ -345,11 +345,11 @@ const fn is_failure(grade: Severity) -> bool {
 
 /// Appends one causal chain to the fault, error and failure columns, then pads them to equal length
 /// so that the next chain starts below it.
-fn explained(names: &Names<'_>, chain: &causes::Chain, lanes: &mut Lanes) {
+fn explained(names: &FaultContext<'_>, chain: &causes::Chain, lanes: &mut Lanes) {
     lanes[0].extend(chain.faults.iter().flat_map(|named| cause_entries(names, *named)));
     let is_mislabel = |error: &&Finding| {
         outage_classification::explains_at(
-            names.moment.session,
+            names.run.session,
             error.property,
             error.subject,
             error.at,
@@ -368,22 +368,27 @@ fn explained(names: &Names<'_>, chain: &causes::Chain, lanes: &mut Lanes) {
     }
 }
 
-fn fault_now(names: &Names<'_>, fault: &Fault, stage: FaultStatus) -> [Entry; FAULT_ROWS] {
+fn fault_now(names: &FaultContext<'_>, fault: &Fault, status: FaultStatus) -> [Entry; FAULT_ROWS] {
     let target = names.injected.get(&fault.id).map(|id| Selection::Record(*id));
     let target = target.unwrap_or_default();
-    let name = format!(" {} {} {}", fault.id, stage.glyph(), faults::class(&fault.spec).title());
-    let detail = vec![format!(" ({})", stage.title())];
-    let head = Entry { detail, ..Entry::new(status_style(stage), [name], target) };
-    [head, variant(names, fault, stage, target)]
+    let name = format!(" {} {} {}", fault.id, status.glyph(), faults::class(&fault.spec).title());
+    let detail = vec![format!(" ({})", status.title())];
+    let head = Entry { detail, ..Entry::new(status_style(status), [name], target) };
+    [head, variant(names, fault, status, target)]
 }
 
 /// Returns a row with a fault's subtype, followed by its description or, if that does not fit, its
 /// target.
-fn variant(names: &Names<'_>, fault: &Fault, stage: FaultStatus, target: Selection) -> Entry {
-    let session = names.moment.session;
+fn variant(
+    names: &FaultContext<'_>,
+    fault: &Fault,
+    status: FaultStatus,
+    target: Selection,
+) -> Entry {
+    let session = names.run.session;
     let targets = session.targets_of(fault.id).filter(|nodes| !nodes.is_empty());
     let nodes = targets.map(|nodes| event_text::group(nodes.iter().copied(), 2));
-    let detail = std::iter::once(at_stage(session, fault, stage)).chain(nodes);
+    let detail = std::iter::once(with_status(session, fault, status)).chain(nodes);
     let wordings = [faults::variant(&fault.spec).title(), mark(&fault.spec)];
     Entry {
         detail: detail.map(|detail| format!(": {detail}")).collect(),
@@ -393,25 +398,25 @@ fn variant(names: &Names<'_>, fault: &Fault, stage: FaultStatus, target: Selecti
 
 /// The data needed to describe each fault and link it to its injection event.
 #[derive(Debug)]
-struct Names<'a> {
-    moment: &'a RunView<'a>,
+struct FaultContext<'a> {
+    run: &'a RunView<'a>,
     /// The id of the trace event at which each fault was injected.
     injected: BTreeMap<FaultId, EventId>,
 }
 
-impl<'a> Names<'a> {
-    fn read(run: &'a RunView<'a>) -> Names<'a> {
+impl<'a> FaultContext<'a> {
+    fn read(run: &'a RunView<'a>) -> FaultContext<'a> {
         let injections = milestones_so_far(run.session).filter_map(|milestone| {
             let MilestoneEvent::Injected(fault) = milestone.what else { return None };
             Some((fault, milestone.record))
         });
         let injected = injections.take(FAULTS_MAX).collect();
-        Names { moment: run, injected }
+        FaultContext { run: run, injected }
     }
 }
 
-fn cause_entries(names: &Names<'_>, cause: Named) -> Vec<Entry> {
-    let known = names.moment.faults.iter().find(|(fault, _)| fault.id == cause.fault);
+fn cause_entries(names: &FaultContext<'_>, cause: Named) -> Vec<Entry> {
+    let known = names.run.faults.iter().find(|(fault, _)| fault.id == cause.fault);
     let class = known.map_or("", |(fault, _)| faults::class(&fault.spec).title());
     let (glyph, style, word) = match cause.confirmed {
         Confirmed::ButFor | Confirmed::Minimal => ('✓', StyleRole::Active, "confirmed"),
@@ -426,7 +431,7 @@ fn cause_entries(names: &Names<'_>, cause: Named) -> Vec<Entry> {
     };
     let (id, target) = (cause.fault, Selection::Record(cause.via));
     let wordings = [format!(" {glyph} {id} {word}: {class}"), format!(" {glyph} {id} {class}")];
-    let variant = known.map(|(fault, stage)| variant(names, fault, *stage, target));
+    let variant = known.map(|(fault, status)| variant(names, fault, *status, target));
     let entries = [Entry::new(style, wordings, target)].into_iter().chain(variant);
     entries.chain([rerun(proof, target)]).collect()
 }
@@ -478,7 +483,7 @@ fn by_property(findings: &[&Finding]) -> Vec<Entry> {
             detail: std::iter::once(format!(": {}", finding.text)).chain(subject).collect(),
             ..Entry::new(style, [format!("{name}{times}"), name], target)
         };
-        let class = display_names::of(finding.property).class;
+        let class = display_names::for_property(finding.property).class;
         let class = class.map(|class| Entry::new(style, [format!("  {}", class.title())], target));
         std::iter::once(head).chain(class)
     };
@@ -505,12 +510,12 @@ mod tests {
     fn failure_is_never_shown_beside_a_later_fault() {
         use crate::faults::{Cut, FaultSpec, Target};
         let mut session = Session::new(startup_options::first_run(), 1);
-        let mut strike = |fault| {
+        let mut inject = |fault| {
             session.advance_to(session.clock() + Span::secs(2), u64::MAX);
             session.apply(RunCommand::Inject { fault, heal_after: None });
         };
-        strike(FaultSpec::Partition { kind: Cut::Complete, isolate: Target::Leader });
-        strike(FaultSpec::CrashStop { node: Target::Node(Address::Node(4)) });
+        inject(FaultSpec::Partition { kind: Cut::Complete, isolate: Target::Leader });
+        inject(FaultSpec::CrashStop { node: Target::Node(Address::Node(4)) });
         let (scene, active, faults) =
             (session.scene(), session.active_findings(), session.faults());
         assert!(active.iter().any(|finding| finding.grade == Severity::Failure));

@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::context::{Hit, Pane, RunView, Selection, View, ViewOptions};
-use super::{RECORDS_READ_MAX, health, is_selected, open};
+use super::{RECORDS_READ_MAX, draw_pane_border, health, is_selected};
 use crate::sim::{Address, CallId, ClientReport, EventKind, Instant, Op, Outcome, Record, Span};
 use crate::tui::widgets::text::{Row, rows};
 use crate::tui::widgets::theme::StyleRole;
@@ -14,7 +14,7 @@ use crate::tui::widgets::{event_text, text};
 pub(super) const RECENT: usize = 8;
 
 /// Minimum row width at which the success count is followed by the word "completed".
-const COUNTED_FROM: usize = 90;
+const COMPLETED_LABEL_MIN_WIDTH: usize = 90;
 /// A request that has been pending for at least this long is listed first in its client's row,
 /// ahead of the last finished request.
 const LONG: Span = Span::millis(250);
@@ -27,11 +27,11 @@ pub struct Clients;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum State {
     /// Waiting for a response.
-    Waits,
+    Pending,
     /// A response was received.
-    Answered(Outcome),
+    Completed(Outcome),
     /// Timed out.
-    GivenUp,
+    TimedOut,
 }
 
 /// A request as seen by its client.
@@ -68,7 +68,7 @@ impl View for Clients {
         hits: &mut Vec<Hit>,
     ) {
         let note = Row::new(options.theme).say(StyleRole::Muted, " latest requests ");
-        let inner = open(self, &note, options, area, buf);
+        let inner = draw_pane_border(self, &note, options, area, buf);
         if inner.is_empty() {
             return;
         }
@@ -87,7 +87,7 @@ impl View for Clients {
         let shown = (1..=number as u16).zip(&calls).skip(skipped);
         for ((client, calls), place) in shown.zip(rows(inner)) {
             let target = Selection::Member(Address::Client(client));
-            let share = share(calls, options, usize::from(place.width));
+            let share = success_strip(calls, options, usize::from(place.width));
             let left = place.width.saturating_sub(share.width() as u16 + 1);
             let words = row(Address::Client(client), calls, run, options);
             words.draw(Rect { width: left, ..place }, buf);
@@ -111,7 +111,7 @@ fn monitors(
 ) -> Rect {
     let mut used = 0;
     let room = Rect { height: area.height / 2, ..area };
-    for ((monitor, row), place) in health::of_all(run, options).iter().zip(rows(room)) {
+    for ((monitor, row), place) in health::monitor_summaries(run, options).iter().zip(rows(room)) {
         row.draw(place, buf);
         let target = Selection::Member(*monitor);
         if is_selected(options, target) {
@@ -137,13 +137,13 @@ pub(super) fn recent(run: &RunView<'_>) -> Vec<Calls> {
 /// Merges one client report into `clients`. Records must be passed newest first.
 fn merge_report(clients: &mut [Calls], record: &Record, note: &ClientReport) {
     let (call, state, op) = match *note {
-        ClientReport::Called { call, op } => (call, State::Waits, Some(op)),
+        ClientReport::Called { call, op } => (call, State::Pending, Some(op)),
         ClientReport::Retried { call, .. } | ClientReport::Spared { call, .. } => {
-            (call, State::Waits, None)
+            (call, State::Pending, None)
         }
-        ClientReport::Returned { call, op, outcome } => (call, State::Answered(outcome), Some(op)),
+        ClientReport::Returned { call, op, outcome } => (call, State::Completed(outcome), Some(op)),
         ClientReport::Circuit { .. } => return,
-        ClientReport::GaveUp { call, op } => (call, State::GivenUp, Some(op)),
+        ClientReport::GaveUp { call, op } => (call, State::TimedOut, Some(op)),
         ClientReport::Saw(_)
         | ClientReport::Avoided { .. }
         | ClientReport::Watches { .. }
@@ -153,10 +153,10 @@ fn merge_report(clients: &mut [Calls], record: &Record, note: &ClientReport) {
     let Some(calls) = clients.get_mut(call.client.index()) else { return };
     let began = matches!(note, ClientReport::Called { .. }).then_some(record.at);
     let room = calls.len() <= RECENT * 2;
-    match calls.iter_mut().find(|known| known.id.serial == call.serial) {
-        Some(known) => {
-            known.began = known.began.or(began);
-            known.op = known.op.or(op);
+    match calls.iter_mut().find(|existing| existing.id.serial == call.serial) {
+        Some(existing) => {
+            existing.began = existing.began.or(began);
+            existing.op = existing.op.or(op);
         }
         None if room => {
             calls.push(Call { id: call, state, op, began, last: record.at });
@@ -174,23 +174,23 @@ fn row<'a>(
     let now = run.scene.now;
     let mut row = Row::new(options.theme).say(StyleRole::Text, format!(" {client} "));
     row.tab(5);
-    let waits = calls.iter().filter(|call| call.state == State::Waits && call.began.is_some());
+    let waits = calls.iter().filter(|call| call.state == State::Pending && call.began.is_some());
     let oldest = waits.min_by_key(|call| call.began);
-    let ended = calls.iter().find(|call| call.state != State::Waits);
+    let ended = calls.iter().find(|call| call.state != State::Pending);
     let long = |call: &&Call| call.began.is_some_and(|began| now.since(began) >= LONG);
     match (ended, oldest) {
         (None, None) => row.add(StyleRole::Muted, "no recent requests"),
-        (Some(call), None) => told(&mut row, call, run),
-        (None, Some(call)) => waiting(&mut row, call, now),
-        (Some(told_last), Some(waits)) => {
+        (Some(call), None) => append_outcome(&mut row, call, run),
+        (None, Some(call)) => append_pending(&mut row, call, now),
+        (Some(last_finished), Some(waits)) => {
             if long(&waits) {
-                waiting(&mut row, waits, now);
+                append_pending(&mut row, waits, now);
                 row.add(StyleRole::Muted, " · ");
-                told(&mut row, told_last, run);
+                append_outcome(&mut row, last_finished, run);
             } else {
-                told(&mut row, told_last, run);
+                append_outcome(&mut row, last_finished, run);
                 row.add(StyleRole::Muted, " · ");
-                waiting(&mut row, waits, now);
+                append_pending(&mut row, waits, now);
             }
         }
     }
@@ -198,23 +198,26 @@ fn row<'a>(
 }
 
 /// Appends the outcome and latency of a finished request to `row`.
-pub(super) fn told(row: &mut Row<'_>, call: &Call, run: &RunView<'_>) {
+pub(super) fn append_outcome(row: &mut Row<'_>, call: &Call, run: &RunView<'_>) {
     let op = call.op.map_or_else(|| call.id.to_string(), |op| op.to_string());
-    let took = call.began.map(|began| event_text::span(call.last.since(began)));
+    let latency = call.began.map(|began| event_text::span(call.last.since(began)));
     match call.state {
-        State::Waits => {}
-        State::Answered(outcome) => {
+        State::Pending => {}
+        State::Completed(outcome) => {
             row.add(StyleRole::Healthy, "✓ ");
             let result =
                 if outcome == Outcome::Written { String::new() } else { format!(" {outcome}") };
             row.add(StyleRole::Text, format!("{op}{result}"));
-            row.add(StyleRole::Muted, took.map_or_else(String::new, |took| format!(" in {took}")));
+            row.add(
+                StyleRole::Muted,
+                latency.map_or_else(String::new, |latency| format!(" in {latency}")),
+            );
         }
-        State::GivenUp => {
+        State::TimedOut => {
             row.add(StyleRole::Failure, format!("✖ {}", event_text::gave_up(run.words())));
             row.add(
                 StyleRole::Text,
-                took.map_or_else(String::new, |took| format!(" after {took}")),
+                latency.map_or_else(String::new, |latency| format!(" after {latency}")),
             );
             row.add(StyleRole::Muted, format!(": {op}"));
         }
@@ -222,7 +225,7 @@ pub(super) fn told(row: &mut Row<'_>, call: &Call, run: &RunView<'_>) {
 }
 
 /// Appends how long an open request has been pending.
-pub(super) fn waiting(row: &mut Row<'_>, call: &Call, now: Instant) {
+pub(super) fn append_pending(row: &mut Row<'_>, call: &Call, now: Instant) {
     let began = call.began.unwrap_or(call.last);
     row.add(StyleRole::Candidate, format!("… pending for {}", event_text::span(now.since(began))));
     if call.id.attempt > 1 {
@@ -232,9 +235,9 @@ pub(super) fn waiting(row: &mut Row<'_>, call: &Call, now: Instant) {
 
 /// Builds a row with a `✓` or `✖` for each recent request, oldest first, and the number that got a
 /// response.
-fn share<'a>(calls: &Calls, options: &ViewOptions<'a>, width: usize) -> Row<'a> {
-    let ended = calls.iter().filter(|call| call.state != State::Waits).take(RECENT);
-    let ended: Vec<bool> = ended.map(|call| call.state != State::GivenUp).collect();
+fn success_strip<'a>(calls: &Calls, options: &ViewOptions<'a>, width: usize) -> Row<'a> {
+    let ended = calls.iter().filter(|call| call.state != State::Pending).take(RECENT);
+    let ended: Vec<bool> = ended.map(|call| call.state != State::TimedOut).collect();
     let mut row = Row::new(options.theme);
     for answered in ended.iter().rev() {
         let (glyph, style) =
@@ -243,7 +246,7 @@ fn share<'a>(calls: &Calls, options: &ViewOptions<'a>, width: usize) -> Row<'a> 
     }
     let answered = ended.iter().filter(|answered| **answered).count();
     if !ended.is_empty() {
-        let word = if width >= COUNTED_FROM { " completed" } else { "" };
+        let word = if width >= COMPLETED_LABEL_MIN_WIDTH { " completed" } else { "" };
         row.add(StyleRole::Muted, format!(" {answered} of {}{word} ", ended.len()));
     }
     row

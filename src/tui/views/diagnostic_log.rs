@@ -7,7 +7,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::context::{Hit, Pane, RunView, View, ViewOptions};
-use super::open;
+use super::draw_pane_border;
 use crate::tui::widgets::text::Row;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -33,7 +33,7 @@ impl View for Log {
         _hits: &mut Vec<Hit>,
     ) {
         let note = Row::new(options.theme).say(StyleRole::Muted, " diagnostics ");
-        let inner = open(self, &note, options, area, buf);
+        let inner = draw_pane_border(self, &note, options, area, buf);
         if inner.is_empty() {
             return;
         }

@@ -6,7 +6,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::context::{Hit, Pane, RunView, Selection, View, ViewOptions};
-use super::{RECORDS_READ_MAX, found_so_far, is_selected, milestones_so_far, open};
+use super::{RECORDS_READ_MAX, draw_pane_border, found_so_far, is_selected, milestones_so_far};
 use crate::lab::{Kind, Milestone, MilestoneEvent, Session};
 use crate::oracles::Severity;
 use crate::sim::{
@@ -30,28 +30,28 @@ pub struct Events;
 #[derive(Debug)]
 enum Line<'a> {
     /// A notable record, which gets its own row.
-    Loud(&'a Record),
+    Notable(&'a Record),
     /// An error or failure that an oracle found, with the id of the trace record that raised it.
     Found(EventId, &'a Milestone),
     /// Consecutive routine records, collapsed into one row of counts.
-    Quiet(Quiet),
+    Routine(RoutineCounts),
 }
 
 /// Counts of consecutive routine records.
 #[derive(Clone, Copy, Debug, Default)]
-struct Quiet {
+struct RoutineCounts {
     at: Instant,
     newest: EventId,
     probes: usize,
     messages: usize,
     writes: usize,
     timers: usize,
-    steps: usize,
+    log_updates: usize,
     updates: usize,
     changes: usize,
     attempts: usize,
     calls: usize,
-    answers: usize,
+    responses: usize,
     failed_calls: usize,
     lost: usize,
     lost_by: Option<FaultId>,
@@ -78,7 +78,7 @@ impl View for Events {
         hits: &mut Vec<Hit>,
     ) {
         let note = Row::new(options.theme).say(StyleRole::Muted, " simulated time, newest last ");
-        let inner = open(self, &note, options, area, buf);
+        let inner = draw_pane_border(self, &note, options, area, buf);
         if inner.is_empty() {
             return;
         }
@@ -90,7 +90,7 @@ impl View for Events {
         for (line, place) in shown.iter().rev().zip(rows(inner)) {
             line.row(run.words(), options).draw(place, buf);
             let target = Selection::Record(line.id());
-            if is_selected(options, target) && !matches!(line, Line::Quiet(_)) {
+            if is_selected(options, target) && !matches!(line, Line::Routine(_)) {
                 text::select(place, options.theme, buf);
             }
             hits.push(Hit { area: place, pane: Pane::Events, target });
@@ -102,7 +102,7 @@ impl View for Events {
 fn first_shown(lines: &[Line<'_>], event: Option<EventId>, scroll: usize, height: usize) -> usize {
     let last_page = lines.len().saturating_sub(height);
     let selected = event.and_then(|id| {
-        lines.iter().position(|line| !matches!(line, Line::Quiet(_)) && line.id() == id)
+        lines.iter().position(|line| !matches!(line, Line::Routine(_)) && line.id() == id)
     });
     match selected {
         Some(at) if at < scroll || at >= scroll + height => at.saturating_sub(height / 2),
@@ -121,25 +121,25 @@ fn lines(session: &Session, selected: Option<EventId>, enough: usize) -> Vec<Lin
     let from = selected.filter(far).map_or(next.0, |id| id.0 + AFTER_SELECTED);
     let mut found = found_so_far(session).skip_while(|(id, _)| id.0 >= from).peekable();
     let mut lines = Vec::new();
-    let mut quiet = Quiet::default();
+    let mut quiet = RoutineCounts::default();
     let mut seen = selected.is_none_or(|id| id >= next);
     let records = (0..from).rev().map_while(|id| session.record(EventId(id)));
     for record in records.take(RECORDS_READ_MAX) {
         let is_selected = selected == Some(record.id);
         seen |= is_selected;
-        let known = found_at(&mut found, record.id);
-        if known.is_empty() && !is_selected && !is_notable(record) {
+        let findings = found_at(&mut found, record.id);
+        if findings.is_empty() && !is_selected && !is_notable(record) {
             quiet.add(record);
             continue;
         }
-        quiet.settle(&mut lines);
-        lines.extend(known.into_iter().map(|milestone| Line::Found(record.id, milestone)));
-        lines.push(Line::Loud(record));
+        quiet.flush(&mut lines);
+        lines.extend(findings.into_iter().map(|milestone| Line::Found(record.id, milestone)));
+        lines.push(Line::Notable(record));
         if seen && lines.len() > enough {
             break;
         }
     }
-    quiet.settle(&mut lines);
+    quiet.flush(&mut lines);
     if lines.len() <= enough {
         let oldest = EventId(from.saturating_sub(RECORDS_READ_MAX as u32));
         lines.extend(earlier(session, oldest).take(enough - lines.len()));
@@ -150,15 +150,16 @@ fn lines(session: &Session, selected: Option<EventId>, enough: usize) -> Vec<Lin
 /// Returns rows for the milestones (notable events) before the record `oldest`. They continue the
 /// event list beyond the limit on trace records read per frame.
 fn earlier(session: &Session, oldest: EventId) -> impl Iterator<Item = Line<'_>> {
-    let loud = milestones_so_far(session).skip_while(move |milestone| milestone.record >= oldest);
-    loud.filter(|milestone| milestone.kind() != Kind::Commit).filter_map(
-        |milestone| match milestone.kind() {
+    let milestones =
+        milestones_so_far(session).skip_while(move |milestone| milestone.record >= oldest);
+    milestones.filter(|milestone| milestone.kind() != Kind::Commit).filter_map(|milestone| {
+        match milestone.kind() {
             Kind::Error | Kind::Failure | Kind::Gray => {
                 Some(Line::Found(milestone.record, milestone))
             }
-            _ => session.record(milestone.record).map(Line::Loud),
-        },
-    )
+            _ => session.record(milestone.record).map(Line::Notable),
+        }
+    })
 }
 
 /// Removes the findings raised at `record` from the iterator and returns them.
@@ -213,7 +214,7 @@ fn is_caused_by_absence(record: &Record) -> bool {
     record.because.iter().any(|cause| matches!(cause, CausalParent::LackOf(_)))
 }
 
-impl Quiet {
+impl RoutineCounts {
     /// Counts one record. Records must be added newest first.
     fn add(&mut self, record: &Record) {
         if self.total() == 0 {
@@ -238,7 +239,7 @@ impl Quiet {
             EventKind::Saved { .. } => &mut self.writes,
             EventKind::Fired { .. } => &mut self.timers,
             EventKind::Client(ClientReport::Called { .. }) => &mut self.calls,
-            EventKind::Client(ClientReport::Returned { .. }) => &mut self.answers,
+            EventKind::Client(ClientReport::Returned { .. }) => &mut self.responses,
             EventKind::Noted(ProtocolEvent::Contained { by, .. }) => {
                 self.contained_by = by;
                 &mut self.contained
@@ -251,7 +252,7 @@ impl Quiet {
                 ProtocolEvent::Appended { .. }
                 | ProtocolEvent::Prepared { .. }
                 | ProtocolEvent::Decided { .. },
-            ) => &mut self.steps,
+            ) => &mut self.log_updates,
             EventKind::Noted(_) => &mut self.changes,
             _ => return,
         };
@@ -260,18 +261,18 @@ impl Quiet {
 
     fn total(&self) -> usize {
         let messages = self.probes + self.messages + self.lost;
-        let notes = self.steps + self.updates + self.changes + self.contained;
-        let calls = self.calls + self.attempts + self.answers + self.failed_calls;
+        let notes = self.log_updates + self.updates + self.changes + self.contained;
+        let calls = self.calls + self.attempts + self.responses + self.failed_calls;
         messages + self.writes + self.timers + notes + calls
     }
 
     /// Appends the accumulated counts of routine records to `lines` as one row, if there are any,
     /// and resets them.
-    fn settle(&mut self, lines: &mut Vec<Line<'_>>) {
+    fn flush(&mut self, lines: &mut Vec<Line<'_>>) {
         if self.total() > 0 {
-            lines.push(Line::Quiet(*self));
+            lines.push(Line::Routine(*self));
         }
-        *self = Quiet::default();
+        *self = RoutineCounts::default();
     }
 
     fn row<'a>(&self, options: &ViewOptions<'a>) -> Row<'a> {
@@ -285,12 +286,12 @@ impl Quiet {
             row.add(StyleRole::Contained, format!("▣ {} contained by {by}  ", self.contained));
         }
         let counted = [
-            (self.answers, "response"),
+            (self.responses, "response"),
             (self.failed_calls, "failed call"),
             (self.probes, "heartbeat"),
             (self.messages, "message"),
             (self.writes, "disk write"),
-            (self.steps, "log update"),
+            (self.log_updates, "log update"),
             (self.updates, "update"),
             (self.changes, "state change"),
             (self.attempts, "repeated attempt"),
@@ -317,16 +318,16 @@ impl Quiet {
 impl Line<'_> {
     fn id(&self) -> EventId {
         match self {
-            Line::Loud(record) => record.id,
+            Line::Notable(record) => record.id,
             Line::Found(id, _) => *id,
-            Line::Quiet(quiet) => quiet.newest,
+            Line::Routine(quiet) => quiet.newest,
         }
     }
 
     fn row<'a>(&self, terms: &Terminology, options: &ViewOptions<'a>) -> Row<'a> {
         let row = Row::new(options.theme);
         match self {
-            Line::Quiet(quiet) => quiet.row(options),
+            Line::Routine(quiet) => quiet.row(options),
             Line::Found(_, milestone) => {
                 let is_classified =
                     matches!(milestone.what, MilestoneEvent::Found(_, Severity::Failure, _));
@@ -345,7 +346,7 @@ impl Line<'_> {
                     .say(style, head)
                     .say(style, milestone.to_string())
             }
-            Line::Loud(record) => {
+            Line::Notable(record) => {
                 let (glyph, style) = crate::tui::widgets::event_text::mark(record);
                 let text = if is_caused_by_absence(record) { ": no message arrived" } else { "" };
                 let plain = matches!(style, StyleRole::Muted | StyleRole::Message);

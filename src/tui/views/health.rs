@@ -73,7 +73,7 @@ pub(super) enum Status {
 }
 
 impl Status {
-    fn of(run: &RunView<'_>, node: Address, monitor: Address, cell: Cell) -> Status {
+    fn classify(run: &RunView<'_>, node: Address, monitor: Address, cell: Cell) -> Status {
         let is_gray = || {
             let wanted = (gray_failure::KIND.property, Subject::Pair(node, monitor));
             run.standing.iter().any(|found| (found.property, found.subject) == wanted)
@@ -97,7 +97,7 @@ impl Status {
         }
     }
 
-    const fn word(self) -> &'static str {
+    const fn label(self) -> &'static str {
         match self {
             Status::Healthy => "healthy",
             Status::Undetected => "undetected",
@@ -121,7 +121,10 @@ impl Status {
 }
 
 /// Finds the monitor whose view of a node differs most from the clients' view.
-pub(super) fn furthest(views: &ObservedHealth, node: Address) -> Option<(&Eye, &Standing)> {
+pub(super) fn most_divergent_monitor(
+    views: &ObservedHealth,
+    node: Address,
+) -> Option<(&Eye, &Standing)> {
     let of: Vec<_> = views.of(node).collect();
     of.into_iter().rev().max_by_key(|(_, active)| rank(active.cell))
 }
@@ -134,10 +137,10 @@ pub(super) fn brief<'a>(
     node: Address,
     width: usize,
 ) -> Option<(Status, Row<'a>)> {
-    let (eye, active) = furthest(views(run), node)?;
-    let monitor = eye.monitor;
-    let status = Status::of(run, node, monitor, active.cell);
-    let (word, (glyph, style)) = (status.word(), status.mark());
+    let (observer, active) = most_divergent_monitor(views(run), node)?;
+    let monitor = observer.monitor;
+    let status = Status::classify(run, node, monitor, active.cell);
+    let (word, (glyph, style)) = (status.label(), status.mark());
     let long = match status {
         Status::Healthy | Status::Recovering => word.to_owned(),
         Status::Undetected | Status::Detected => format!("{word} by monitor {monitor}"),
@@ -154,7 +157,7 @@ pub(super) fn brief<'a>(
 }
 
 /// Describes a node's health in full: the clients' view, then a table with a row per monitor.
-pub(super) fn of_node<'a>(
+pub(super) fn node_rows<'a>(
     run: &RunView<'_>,
     options: &ViewOptions<'a>,
     node: Address,
@@ -175,16 +178,16 @@ pub(super) fn of_node<'a>(
     row.tab(VALUE_COLUMN);
     let mut lines = vec![row.say(style, said)];
     lines.push(heading(options, "monitor", size));
-    for (eye, active) in views.of(node) {
-        let name = format!("{} {}", eye.monitor, eye.probe);
-        let status = Status::of(run, node, eye.monitor, active.cell);
+    for (observer, active) in views.of(node) {
+        let name = format!("{} {}", observer.monitor, observer.probe);
+        let status = Status::classify(run, node, observer.monitor, active.cell);
         lines.push(entry(options, &name, (active, status), run.scene.now, size));
     }
     lines
 }
 
 /// Describes a monitor in full: its settings and its report on each node.
-pub(super) fn of_monitor<'a>(
+pub(super) fn monitor_rows<'a>(
     run: &RunView<'_>,
     options: &ViewOptions<'a>,
     monitor: Address,
@@ -210,13 +213,13 @@ pub(super) fn of_monitor<'a>(
     lines.push(heading(options, "failed/all", size));
     let views = views(run);
     let nodes = run.scene.nodes.iter().map(|node| node.address);
-    let of_mine = |node| views.of(node).find(|(eye, _)| eye.monitor == monitor);
+    let of_mine = |node| views.of(node).find(|(observer, _)| observer.monitor == monitor);
     let mut found: Vec<_> = nodes.filter_map(|node| Some((node, of_mine(node)?.1))).collect();
     found.sort_by_key(|(_, active)| Reverse(rank(active.cell)));
     for (node, active) in found {
         let users = views.users(node);
         let name = format!("{:<4} {}/{}", node.to_string(), users.bad, users.all);
-        let status = Status::of(run, node, monitor, active.cell);
+        let status = Status::classify(run, node, monitor, active.cell);
         lines.push(entry(options, &name, (active, status), run.scene.now, size));
     }
     lines.push(pair("interval", format!("{every}, timeout {timeout}")));
@@ -262,7 +265,7 @@ fn entry<'a>(
     let mut row = Row::new(options.theme).say(StyleRole::Text, format!(" {name}"));
     row.tab(PROBE_COLUMN);
     row.add(said, format!("{judged:<6}"));
-    row.add(style, format!("{:<STATUS$}", format!("{glyph} {}", status.word())));
+    row.add(style, format!("{:<STATUS$}", format!("{glyph} {}", status.label())));
     for cell in Cell::ALL.into_iter().filter(|_| size.width >= WIDE) {
         let style = if cell == active.cell { StyleRole::Text } else { StyleRole::Muted };
         row.add(style, format!("{:>TIME$}", seconds(active.time_in(cell, now))));
@@ -291,15 +294,18 @@ const REPORTS: [(Status, &str); 6] = [
 ];
 
 /// Builds one row per monitor that compares its reports with what clients experience.
-pub(super) fn of_all<'a>(run: &RunView<'_>, options: &ViewOptions<'a>) -> Vec<(Address, Row<'a>)> {
+pub(super) fn monitor_summaries<'a>(
+    run: &RunView<'_>,
+    options: &ViewOptions<'a>,
+) -> Vec<(Address, Row<'a>)> {
     let views = views(run);
     let nodes: Vec<Address> = run.scene.nodes.iter().map(|node| node.address).collect();
     let mut rows = Vec::new();
-    for eye in views.eyes() {
-        let (monitor, probe) = (eye.monitor, eye.probe);
+    for observer in views.eyes() {
+        let (monitor, probe) = (observer.monitor, observer.probe);
         let status = |node: &Address| {
-            let (_, active) = views.of(*node).find(|(eye, _)| eye.monitor == monitor)?;
-            Some((*node, Status::of(run, *node, monitor, active.cell)))
+            let (_, active) = views.of(*node).find(|(observer, _)| observer.monitor == monitor)?;
+            Some((*node, Status::classify(run, *node, monitor, active.cell)))
         };
         let statuses: Vec<(Address, Status)> = nodes.iter().filter_map(status).collect();
         let mut row = Row::new(options.theme).say(StyleRole::Text, format!(" monitor {monitor} "));
@@ -314,7 +320,7 @@ pub(super) fn of_all<'a>(run: &RunView<'_>, options: &ViewOptions<'a>) -> Vec<(A
                 row.add(StyleRole::Muted, " · ");
             }
             let (names, (glyph, style)) = (group(those.into_iter(), 4), status.mark());
-            row.add(style, format!("{glyph} {names} {}: {probe} {reason}", status.word()));
+            row.add(style, format!("{glyph} {names} {}: {probe} {reason}", status.label()));
         }
         if row.width() == begins {
             let (glyph, style) = Status::Healthy.mark();

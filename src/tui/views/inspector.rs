@@ -6,7 +6,7 @@ use ratatui::layout::{Rect, Size};
 
 use super::chain_lanes::grade_mark;
 use super::context::{Hit, Pane, RunView, Selection, View, ViewOptions};
-use super::{clients, health, open};
+use super::{clients, draw_pane_border, health};
 use crate::lab::Session;
 use crate::lab::session::outage_classification;
 use crate::lab::text::message_label;
@@ -53,7 +53,7 @@ impl View for Inspector {
     ) {
         let (name, lines) = lines(run, options, area.as_size());
         let note = Row::new(options.theme).say(StyleRole::Accent, format!(" {name} "));
-        let inner = open(self, &note, options, area, buf);
+        let inner = draw_pane_border(self, &note, options, area, buf);
         let height = usize::from(inner.height);
         let scroll = if options.focus == Pane::Inspector { options.scroll } else { 0 };
         let scroll = scroll.min(lines.len().saturating_sub(height));
@@ -95,7 +95,7 @@ fn lines<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, size: Size) -> (Strin
             )
         }
         Selection::Member(who @ Address::Monitor(_)) => {
-            (who.to_string(), plain(health::of_monitor(run, options, who, size)))
+            (who.to_string(), plain(health::monitor_rows(run, options, who, size)))
         }
         Selection::Member(who) => (who.to_string(), plain(client_rows(run, options, who))),
         Selection::Link(from, to) => {
@@ -147,7 +147,7 @@ fn node_rows<'a>(
             lines.push(pair(options, "fault", super::chain_lanes::status_style(*stage), text));
         }
     }
-    lines.extend(health::of_node(run, options, scene.address, size));
+    lines.extend(health::node_rows(run, options, scene.address, size));
     if scene.life == ProcessState::Down {
         lines.push(heading(options, "last state before the crash"));
     }
@@ -234,12 +234,12 @@ fn client_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, who: Address) -
     for call in calls {
         let mut row =
             Row::new(options.theme).say(StyleRole::Muted, format!(" #{:<6}", call.id.serial));
-        if call.state == clients::State::Waits {
-            clients::waiting(&mut row, call, run.scene.now);
+        if call.state == clients::State::Pending {
+            clients::append_pending(&mut row, call, run.scene.now);
             let op = call.op.map_or_else(String::new, |op| format!(": {op}"));
             row.add(StyleRole::Text, op);
         } else {
-            clients::told(&mut row, call, run);
+            clients::append_outcome(&mut row, call, run);
         }
         lines.push(row);
     }
@@ -340,8 +340,11 @@ fn record_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, id: EventId) ->
     let found = run.standing.iter().filter(|finding| finding.event == id);
     for finding in found.filter(|finding| !outage_classification::explains(run.session, finding)) {
         let (glyph, style) = grade_mark(finding.grade);
-        let text =
-            format!("{glyph} {}: {}", display_names::of(finding.property).violation, finding.text);
+        let text = format!(
+            "{glyph} {}: {}",
+            display_names::for_property(finding.property).violation,
+            finding.text
+        );
         lines.push((pair(options, "violation", style, text), Selection::Nothing));
     }
     lines
@@ -368,7 +371,7 @@ fn run_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, size: Size) -> Vec
             (_, Severity::Deviation) => (style, fit(format!("{glyph} seen"))),
             (state, _) => (style, fit(format!("{glyph} {}", state.word()))),
         };
-        let names = display_names::of(verdict.property);
+        let names = display_names::for_property(verdict.property);
         let is_error = verdict.grade == Severity::Deviation;
         let name = if is_error { names.violation } else { names.guarantee };
         lines.push(verdict_row(options, name, style, text));

@@ -19,7 +19,7 @@ use crate::tui::widgets::{event_text, text};
 const LOST_SHOWN: Span = Span::millis(400);
 /// In a cluster with more nodes than this, in-flight messages with the same sender and kind share a
 /// row.
-const MERGED_FROM: usize = 12;
+const MERGE_ABOVE_NODES: usize = 12;
 /// Maximum number of rows of dropped messages collected per frame, after merging duplicates.
 const LOSSES_MAX: usize = 64;
 /// Minimum length, in cells, of the line drawn from a message's sender to its receiver.
@@ -58,7 +58,7 @@ pub(super) fn draw(
         loss_row(loss, options, usize::from(area.width)).draw(place, buf);
         register_row(options, Selection::Link(loss.from, loss.to), loss.newest, place, buf, hits);
     }
-    let wires = wires(run);
+    let wires = flight_rows(run);
     let left: Vec<Rect> = places.collect();
     let fits = if wires.len() > left.len() { left.len().saturating_sub(1) } else { wires.len() };
     for ((flight, number), place) in wires.iter().take(fits).zip(&left) {
@@ -103,9 +103,9 @@ fn register_row(
 ///
 /// Control messages come first, and each class is ordered by arrival time. In a large cluster, a
 /// broadcast takes one row.
-fn wires<'a>(run: &RunView<'a>) -> Vec<(&'a Flight, usize)> {
+fn flight_rows<'a>(run: &RunView<'a>) -> Vec<(&'a Flight, usize)> {
     let flights = &run.scene.flights;
-    let many = run.scene.nodes.len() > MERGED_FROM;
+    let many = run.scene.nodes.len() > MERGE_ABOVE_NODES;
     let mut wires: Vec<(&Flight, usize)> = Vec::new();
     let mut senders: BTreeMap<(Address, char), usize> = BTreeMap::new();
     for flight in flights {

@@ -140,7 +140,7 @@ fn title(run: &RunView<'_>, options: &ViewOptions<'_>, area: Rect, buf: &mut Buf
 }
 
 /// Draws a pane's top border, with its title and a right-aligned note. Returns the area below it.
-fn open(
+fn draw_pane_border(
     view: &dyn View,
     note: &Row<'_>,
     options: &ViewOptions<'_>,

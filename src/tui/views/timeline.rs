@@ -31,7 +31,7 @@ struct Axis {
 impl Axis {
     /// Chooses the time range to show: the whole run if it fits, or else a window around the
     /// playback position.
-    fn of(session: &Session, width: u16) -> Axis {
+    fn for_session(session: &Session, width: u16) -> Axis {
         let clock = session.clock();
         let end = session.frontier().at.max(clock);
         // Round up to a multiple of five seconds, so that markers do not drift as time advances.
@@ -60,7 +60,7 @@ impl Axis {
 /// time simulated.
 pub fn instant_at(session: &Session, area: Rect, column: u16) -> Option<Instant> {
     let inside = area.width > 0 && (area.left()..area.right()).contains(&column);
-    let axis = Axis::of(session, area.width);
+    let axis = Axis::for_session(session, area.width);
     inside.then(|| axis.instant(column - area.x).min(session.frontier().at))
 }
 
@@ -85,7 +85,7 @@ impl View for Timeline {
         if area.is_empty() {
             return;
         }
-        let axis = Axis::of(run.session, area.width);
+        let axis = Axis::for_session(run.session, area.width);
         let row = |k: u16| Rect { y: area.y + k, height: 1, ..area };
         draw_axis(run, options, axis, row(0), buf);
         if area.height >= 2 {
@@ -114,7 +114,7 @@ const fn weight(kind: Kind) -> u8 {
     }
 }
 
-const fn ink(kind: Kind) -> StyleRole {
+const fn marker_style(kind: Kind) -> StyleRole {
     match kind {
         Kind::Commit => StyleRole::Muted,
         Kind::Suspicion => StyleRole::Candidate,
@@ -156,7 +156,7 @@ fn draw_axis(
         }
         *place = weight(kind);
         let ahead = milestone.record >= session.next_record();
-        let style = if ahead { StyleRole::Future } else { ink(kind) };
+        let style = if ahead { StyleRole::Future } else { marker_style(kind) };
         text::glyph((area.x + column, area.y), kind.glyph(), style, options.theme, buf);
     }
     mark_selected(run, options, axis, area, buf);
@@ -195,10 +195,11 @@ fn label(run: &RunView<'_>, options: &ViewOptions<'_>, area: Rect, buf: &mut Buf
     if !options.pace.speed.is_empty() {
         speed.add(StyleRole::Muted, format!("speed {} ", options.pace.speed));
     }
-    let mut loud = milestones_so_far(session).filter(|milestone| milestone.kind() != Kind::Commit);
-    if let Some(last) = loud.next() {
+    let mut notable =
+        milestones_so_far(session).filter(|milestone| milestone.kind() != Kind::Commit);
+    if let Some(last) = notable.next() {
         row.add(StyleRole::Muted, "  last: ");
-        row.add(ink(last.kind()), format!("{} {last}", last.kind().glyph()));
+        row.add(marker_style(last.kind()), format!("{} {last}", last.kind().glyph()));
         row.add(StyleRole::Muted, format!(", {}", event_text::ago(session.clock(), last.at)));
     }
     let beside =
@@ -224,7 +225,7 @@ fn scale(run: &RunView<'_>, options: &ViewOptions<'_>, axis: Axis, area: Rect, b
     ];
     let watched = run.scene.monitors > 0;
     for (kind, word) in kinds.into_iter().filter(|(kind, _)| watched || *kind != Kind::Gray) {
-        legend.add(ink(kind), kind.glyph().to_string());
+        legend.add(marker_style(kind), kind.glyph().to_string());
         legend.add(StyleRole::Muted, format!(" {word}   "));
     }
     legend.draw(area, buf);

@@ -68,7 +68,7 @@ impl Canvas<'_> {
 
     /// Writes the first of the alternative texts that fits in the top row of `at`. Writes nothing
     /// if none fits.
-    pub(crate) fn longest(&mut self, at: Rect, wordings: &[String], style: StyleRole) {
+    pub(crate) fn put_first_fit(&mut self, at: Rect, wordings: &[String], style: StyleRole) {
         let fits = |form: &&String| self.theme.tell(*form).width() <= usize::from(at.width);
         if let Some(form) = wordings.iter().find(fits) {
             self.put(at.x, at.y, form, style);
@@ -99,7 +99,7 @@ impl Canvas<'_> {
     }
 
     /// Draws an empty box.
-    pub fn wall(&mut self, at: Rect, wall: BorderStyle, style: StyleRole) {
+    pub fn draw_box(&mut self, at: Rect, wall: BorderStyle, style: StyleRole) {
         if at.width < 2 || at.height < 2 {
             return;
         }

@@ -7,7 +7,7 @@ pub use crate::lab::text::descriptions::{fault, group};
 pub use crate::lab::text::durations::{ago, instant, of, span, waits};
 pub(crate) use crate::lab::text::trace_record::gave_up;
 pub use crate::lab::text::trace_record::{describe, message, plain, withheld};
-pub(crate) use crate::oracles::finding::{exact, over};
+pub(crate) use crate::oracles::finding::{exact, format_over_bound};
 use crate::sim::{
     ClientReport, EventKind, Instant, NodeSnapshot, ProcessState, ProtocolEvent, Record, Role,
 };

@@ -102,7 +102,7 @@ pub const THEMES: [(&str, &str); 6] = [
 
 /// A text modifier in a theme file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
-enum With {
+enum TextModifier {
     Bold,
     Dim,
     Italic,
@@ -110,14 +110,14 @@ enum With {
     Reversed,
 }
 
-impl With {
+impl TextModifier {
     const fn modifier(self) -> Modifier {
         match self {
-            With::Bold => Modifier::BOLD,
-            With::Dim => Modifier::DIM,
-            With::Italic => Modifier::ITALIC,
-            With::Underlined => Modifier::UNDERLINED,
-            With::Reversed => Modifier::REVERSED,
+            TextModifier::Bold => Modifier::BOLD,
+            TextModifier::Dim => Modifier::DIM,
+            TextModifier::Italic => Modifier::ITALIC,
+            TextModifier::Underlined => Modifier::UNDERLINED,
+            TextModifier::Reversed => Modifier::REVERSED,
         }
     }
 }
@@ -125,13 +125,13 @@ impl With {
 /// A style in a theme file: `(fg: "light red", with: [Bold])`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-struct Look {
+struct StyleSpec {
     fg: Option<Color>,
     bg: Option<Color>,
-    with: Vec<With>,
+    with: Vec<TextModifier>,
 }
 
-impl Look {
+impl StyleSpec {
     fn style(&self) -> Style {
         let mut style = Style::new();
         (style.fg, style.bg) = (self.fg, self.bg);
@@ -144,7 +144,7 @@ impl Look {
 #[serde(deny_unknown_fields)]
 struct ThemeFile {
     name: String,
-    inks: BTreeMap<StyleRole, Look>,
+    inks: BTreeMap<StyleRole, StyleSpec>,
 }
 
 /// Styles, character set and node names used for drawing.
@@ -153,7 +153,7 @@ pub struct Theme {
     pub name: String,
     /// Whether every glyph must be ASCII.
     pub ascii: bool,
-    inks: [Style; StyleRole::ALL.len()],
+    styles: [Style; StyleRole::ALL.len()],
     /// Display names of nodes, such as `db` for n7.
     names: Names,
 }
@@ -178,21 +178,21 @@ impl Theme {
     pub fn read(text: &str) -> Result<Theme, String> {
         let options = ron::Options::default().with_default_extension(Extensions::IMPLICIT_SOME);
         let file: ThemeFile = options.from_str(text).map_err(|error| error.to_string())?;
-        let mut inks = [Style::new(); StyleRole::ALL.len()];
-        for (style, style_role) in inks.iter_mut().zip(StyleRole::ALL) {
+        let mut styles = [Style::new(); StyleRole::ALL.len()];
+        for (style, style_role) in styles.iter_mut().zip(StyleRole::ALL) {
             let look = file.inks.get(&style_role);
             let look =
                 look.ok_or_else(|| format!("`{}` leaves out the ink {style_role:?}", file.name))?;
             *style = look.style();
         }
-        Ok(Theme { name: file.name, ascii: false, inks, names: Names::default() })
+        Ok(Theme { name: file.name, ascii: false, styles, names: Names::default() })
     }
 
     /// Removes all colours but keeps modifiers such as bold and dim. Used for `NO_COLOR`.
     #[must_use]
     pub fn without_colour(mut self) -> Theme {
         let paper = self.ink(StyleRole::Text).bg;
-        for style in &mut self.inks {
+        for style in &mut self.styles {
             // Use reverse video for styles that relied on their background colour.
             if style.bg.is_some() && style.bg != paper {
                 *style = style.add_modifier(Modifier::REVERSED);
@@ -207,7 +207,7 @@ impl Theme {
     /// colour.
     #[must_use]
     pub fn with_few_colours(mut self) -> Theme {
-        for style in &mut self.inks {
+        for style in &mut self.styles {
             (style.fg, style.bg) = (style.fg.map(nearest), style.bg.map(nearest));
         }
         self
@@ -240,7 +240,7 @@ impl Theme {
 
     /// Returns the style for a role.
     pub fn ink(&self, style: StyleRole) -> Style {
-        self.inks[style as usize]
+        self.styles[style as usize]
     }
 
     /// Converts every glyph in `area` to ASCII if the theme is ASCII-only. This is the last step in

@@ -12,8 +12,8 @@ impl RegisterClient {
     /// Makes the client record the outcome of each attempt and send it to `monitors`. If `ejects`
     /// is set, the client avoids nodes reported as unhealthy.
     #[must_use]
-    pub fn watched(mut self, tells: Vec<Address>, ejects: bool) -> RegisterClient {
-        self.tells = Some(tells);
+    pub fn watched(mut self, monitors: Vec<Address>, ejects: bool) -> RegisterClient {
+        self.monitors = Some(monitors);
         self.rotation.set_ejects(ejects);
         self
     }
@@ -30,17 +30,17 @@ impl RegisterClient {
 
     /// Sends the outcome and latency of an attempt at `node` to the monitors, if monitoring is
     /// enabled.
-    pub(super) fn saw(
+    pub(super) fn report_attempt(
         &self,
         node: Address,
         sent_at: Instant,
         answered: bool,
         out: &mut ClientOutbox,
     ) {
-        let Some(tells) = &self.tells else { return };
+        let Some(monitors) = &self.monitors else { return };
         let sample = Sample { node, took: out.now().since(sent_at), answered };
         out.note(ClientReport::Saw(sample));
-        for monitor in tells {
+        for monitor in monitors {
             out.say(*monitor, HealthMessage::Saw(sample));
         }
     }
@@ -54,25 +54,27 @@ impl RegisterClient {
         out: &mut ClientOutbox,
     ) {
         let open = self.open.get(&call.serial);
-        if let Some(open) = open.filter(|open| open.waits && open.attempt == call.attempt) {
-            self.saw(from, open.sent_at, outcome != Outcome::Busy, out);
+        if let Some(open) = open.filter(|open| open.awaits_response && open.attempt == call.attempt)
+        {
+            self.report_attempt(from, open.sent_at, outcome != Outcome::Busy, out);
         }
     }
 
     /// Reports to the monitors which nodes did not respond to an attempt within its timeout.
-    pub(super) fn missed(&self, serial: u32, out: &mut ClientOutbox) {
-        let Some(open) = self.open.get(&serial).filter(|_| self.tells.is_some()) else { return };
-        if !open.waits || out.now().since(open.sent_at) < self.timeout {
+    pub(super) fn report_unresponsive_nodes(&self, serial: u32, out: &mut ClientOutbox) {
+        let Some(open) = self.open.get(&serial).filter(|_| self.monitors.is_some()) else { return };
+        if !open.awaits_response || out.now().since(open.sent_at) < self.timeout {
             return;
         }
         if !self.is_broadcast(open.tried) {
-            return self.saw(open.asked, open.sent_at, false, out);
+            return self.report_attempt(open.target, open.sent_at, false, out);
         }
-        let heard = self.heard.get(&serial);
+        let responses = self.responses.get(&serial);
         let nodes = (1..=self.nodes).map(Address::Node);
-        let silent = nodes.filter(|node| heard.is_none_or(|heard| !heard.contains_key(node)));
+        let silent =
+            nodes.filter(|node| responses.is_none_or(|responses| !responses.contains_key(node)));
         for node in silent.take(MISSED_MAX) {
-            self.saw(node, open.sent_at, false, out);
+            self.report_attempt(node, open.sent_at, false, out);
         }
     }
 }

@@ -10,7 +10,7 @@ use std::ops::RangeInclusive;
 use litemap::LiteMap;
 
 use super::breaker::{Breaker, Says};
-use super::endpoint_selection::{EJECTION, Rotation, after};
+use super::endpoint_selection::{EJECTION, Rotation, next_node};
 use super::retry::{NoMore, Retry};
 use crate::sim::client::DELETED;
 use crate::sim::client::breaker_state::Circuit;
@@ -37,20 +37,20 @@ pub const EXTRA_SERIALS: u32 = CallId::SERIES;
 
 /// Number of consecutive values reserved for one client's writes, which keeps written values
 /// unique. A client that uses up its block moves on to another.
-const BLOCK: u64 = 1_000_000;
+const VALUE_BLOCK_SIZE: u64 = 1_000_000;
 /// Number of client IDs that have their own blocks of unique values to write.
 const CLIENTS: u64 = 1_000;
 
 /// Returns the value that a request writes. It is unique within the run and readable: `c2`'s 17th
 /// request writes 2,000,017.
 pub const fn value(client: u16, serial: u32) -> u64 {
-    let (round, place) = (serial as u64 / BLOCK, serial as u64 % BLOCK);
-    (client as u64 + round * CLIENTS) * BLOCK + place
+    let (round, place) = (serial as u64 / VALUE_BLOCK_SIZE, serial as u64 % VALUE_BLOCK_SIZE);
+    (client as u64 + round * CLIENTS) * VALUE_BLOCK_SIZE + place
 }
 
 /// A request that has neither completed nor been abandoned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-struct Open {
+struct OpenRequest {
     op: Op,
     /// Number of the latest transmission, from 1. Every retry and redirect increments it.
     attempt: u16,
@@ -59,11 +59,11 @@ struct Open {
     /// How many redirects this attempt has followed.
     hops: u8,
     /// Node to which the request was last sent.
-    asked: Address,
+    target: Address,
     /// Time of the latest transmission.
     sent_at: Instant,
     /// Whether a response to the latest transmission is still expected.
-    waits: bool,
+    awaits_response: bool,
 }
 
 /// A client that reads and writes registers (single-value keys) at a steady rate.
@@ -83,7 +83,7 @@ pub struct RegisterClient {
     /// Mean time between requests, or `None` if the rate is zero.
     gap: Option<Span>,
     /// Mean time between the extra requests of a traffic surge, or `None` if no surge is active.
-    extra: Option<Span>,
+    surge_gap: Option<Span>,
     /// Number of extra requests that injected traffic surges and bursts have added so far.
     extras: u32,
     /// Earliest time of the first request.
@@ -93,13 +93,13 @@ pub struct RegisterClient {
     /// Selects the node for the next request. The initial node is random.
     rotation: Rotation,
     /// Monitors that receive the outcome of each attempt, or `None` if monitoring is disabled.
-    tells: Option<Vec<Address>>,
+    monitors: Option<Vec<Address>>,
     /// Which nodes a request is sent to, and how many matching responses it needs.
     calls: Calls,
-    open: LiteMap<u32, Open>,
+    open: LiteMap<u32, OpenRequest>,
     /// The responses received so far, by request serial number and node. Used only if a request
     /// needs several matching responses, as in BFT protocols.
-    heard: LiteMap<u32, LiteMap<Address, Outcome>>,
+    responses: LiteMap<u32, LiteMap<Address, Outcome>>,
 }
 
 impl RegisterClient {
@@ -119,15 +119,15 @@ impl RegisterClient {
             breaker: Breaker::new(spec.breaker, with.breaker),
             times_out: true,
             gap,
-            extra: None,
+            surge_gap: None,
             extras: 0,
             start: spec.start,
             serial: 0,
             rotation: Rotation::new(nodes, spec.pick, false),
-            tells: None,
+            monitors: None,
             calls: Calls::default(),
             open: LiteMap::new(),
-            heard: LiteMap::new(),
+            responses: LiteMap::new(),
         }
     }
 
@@ -148,7 +148,7 @@ impl RegisterClient {
     /// made, so that neither the timing nor the content of requests depends on earlier responses.
     fn on_tick(&mut self, out: &mut ClientOutbox) {
         let Some(gap) = self.gap else { return };
-        out.arm(ClientTimer::Next, around(gap));
+        out.arm(ClientTimer::Next, jittered_gap(gap));
         // The serial number never saturates in practice, because a run ends long before 2^32 trace
         // records.
         self.serial = self.serial.saturating_add(1);
@@ -157,7 +157,7 @@ impl RegisterClient {
 
     /// Starts an extra request for a traffic surge or burst. It uses a separate range of serial
     /// numbers, so that the scheduled requests stay the same.
-    fn add(&mut self, out: &mut ClientOutbox) {
+    fn begin_extra_request(&mut self, out: &mut ClientOutbox) {
         self.extras = self.extras.saturating_add(1);
         self.begin(EXTRA_SERIALS.saturating_add(self.extras), out);
     }
@@ -179,8 +179,16 @@ impl RegisterClient {
         let call = CallId { client: self.me, serial, attempt: 1 };
         out.note(ClientReport::Called { call, op });
         self.retry.called();
-        let (asked, sent_at) = (self.choose(call, out), out.now());
-        let open = Open { op, attempt: 1, tried: 1, hops: 0, asked, sent_at, waits: true };
+        let (target, sent_at) = (self.choose(call, out), out.now());
+        let open = OpenRequest {
+            op,
+            attempt: 1,
+            tried: 1,
+            hops: 0,
+            target,
+            sent_at,
+            awaits_response: true,
+        };
         self.open.insert(serial, open);
         self.attempt(call, out);
         if self.open.contains_key(&serial) {
@@ -191,13 +199,13 @@ impl RegisterClient {
     /// Sends an attempt for an open request to a node that the circuit breaker allows.
     fn attempt(&mut self, call: CallId, out: &mut ClientOutbox) {
         let Some(open) = self.open.get(&call.serial) else { return };
-        let (wanted, tried) = (open.asked, open.tried);
-        let Some(to) = self.admitted(wanted, tried, call, out) else {
+        let (wanted, tried) = (open.target, open.tried);
+        let Some(to) = self.first_allowed_node(wanted, tried, call, out) else {
             out.note(ClientReport::Spared { call, by: "circuit breaker" });
             return self.attempt_failed(call.serial, out);
         };
         let Some(open) = self.open.get_mut(&call.serial) else { return };
-        open.asked = to;
+        open.target = to;
         let op = open.op;
         if call.attempt > 1 {
             out.note(ClientReport::Retried { call, to });
@@ -211,7 +219,7 @@ impl RegisterClient {
 
     /// Returns `wanted`, or the next node that the circuit breaker allows. Attempts that go to all
     /// nodes bypass the breaker.
-    fn admitted(
+    fn first_allowed_node(
         &mut self,
         wanted: Address,
         tried: u16,
@@ -223,15 +231,15 @@ impl RegisterClient {
         }
         let mut to = wanted;
         for _ in 0..self.nodes.max(1) {
-            let says = self.breaker.asks(to, out.now());
-            if says == Says::Refuses {
-                to = after(to, self.nodes);
+            let decision = self.breaker.asks(to, out.now());
+            if decision == Says::Refuses {
+                to = next_node(to, self.nodes);
                 continue;
             }
             if to != wanted {
                 out.note(ClientReport::Avoided { call, node: wanted, by: "circuit breaker" });
             }
-            if says == Says::Tries {
+            if decision == Says::Tries {
                 let node = self.breaker.circuit(to);
                 out.note(ClientReport::Circuit { call, node, state: Circuit::HalfOpen });
             }
@@ -266,9 +274,9 @@ impl RegisterClient {
         if self.calls.matching <= 1 {
             return true;
         }
-        let heard = self.heard.entry(serial).or_default();
-        heard.insert(from, outcome);
-        let same = heard.values().filter(|other| **other == outcome).count();
+        let responses = self.responses.entry(serial).or_default();
+        responses.insert(from, outcome);
+        let same = responses.values().filter(|other| **other == outcome).count();
         same >= usize::from(self.calls.matching)
     }
 
@@ -276,7 +284,7 @@ impl RegisterClient {
     fn resend(&mut self, serial: u32, to: Address, out: &mut ClientOutbox) {
         let Some(open) = self.open.get_mut(&serial) else { return };
         open.attempt = open.attempt.saturating_add(1);
-        (open.asked, open.waits, open.sent_at) = (to, true, out.now());
+        (open.target, open.awaits_response, open.sent_at) = (to, true, out.now());
         let call = CallId { client: self.me, serial, attempt: open.attempt };
         self.attempt(call, out);
     }
@@ -296,8 +304,8 @@ impl RegisterClient {
         if outcome == Outcome::Busy {
             // A busy response fails the attempt only if it was sent to a single node. If it went to
             // all nodes, the others may still respond.
-            if one && call.attempt == open.attempt && open.waits {
-                self.failed_at(from, call, out);
+            if one && call.attempt == open.attempt && open.awaits_response {
+                self.record_breaker_failure(from, call, out);
                 self.attempt_failed(serial, out);
             }
             return;
@@ -321,7 +329,7 @@ impl RegisterClient {
             self.close(serial, out);
             return out.note(ClientReport::Returned { call, op, outcome });
         };
-        if call.attempt != open.attempt || !open.waits {
+        if call.attempt != open.attempt || !open.awaits_response {
             return; // a redirect that comes after the client has moved on
         }
         match to {
@@ -338,8 +346,8 @@ impl RegisterClient {
     /// retry is allowed.
     fn attempt_failed(&mut self, serial: u32, out: &mut ClientOutbox) {
         let Some(open) = self.open.get_mut(&serial) else { return };
-        open.waits = false;
-        self.rotation.leave(open.asked);
+        open.awaits_response = false;
+        self.rotation.leave(open.target);
         let wait = match self.retry.again(open.tried) {
             Ok(wait) => wait,
             Err(no_more) => {
@@ -357,7 +365,7 @@ impl RegisterClient {
     }
 
     /// Reports a failed attempt at `node` to the circuit breaker.
-    fn failed_at(&mut self, node: Address, call: CallId, out: &mut ClientOutbox) {
+    fn record_breaker_failure(&mut self, node: Address, call: CallId, out: &mut ClientOutbox) {
         if let Some(state) = self.breaker.failed(node, out.now()) {
             let node = self.breaker.circuit(node);
             out.note(ClientReport::Circuit { call, node, state });
@@ -366,11 +374,13 @@ impl RegisterClient {
 
     /// Reports a pending attempt that timed out to the monitors and the circuit breaker.
     fn report_timeout(&mut self, serial: u32, out: &mut ClientOutbox) {
-        self.missed(serial, out);
-        let Some(open) = self.open.get(&serial).copied().filter(|open| open.waits) else { return };
+        self.report_unresponsive_nodes(serial, out);
+        let Some(open) = self.open.get(&serial).copied().filter(|open| open.awaits_response) else {
+            return;
+        };
         let call = CallId { client: self.me, serial, attempt: open.attempt };
         if !self.is_broadcast(open.tried) {
-            self.failed_at(open.asked, call, out);
+            self.record_breaker_failure(open.target, call, out);
         }
     }
 
@@ -381,17 +391,17 @@ impl RegisterClient {
         }
     }
 
-    fn close(&mut self, serial: u32, out: &mut ClientOutbox) -> Option<Open> {
+    fn close(&mut self, serial: u32, out: &mut ClientOutbox) -> Option<OpenRequest> {
         out.disarm(ClientTimer::Patience { serial });
         out.disarm(ClientTimer::Retry { serial });
         out.disarm(ClientTimer::Deadline { serial });
-        self.heard.remove(&serial);
+        self.responses.remove(&serial);
         self.open.remove(&serial)
     }
 }
 
 /// Returns the range for the time until the next request: 0.5 to 1.5 times the mean.
-fn around(gap: Span) -> RangeInclusive<Span> {
+fn jittered_gap(gap: Span) -> RangeInclusive<Span> {
     Span(gap.0 / 2)..=Span(gap.0 + gap.0 / 2)
 }
 
@@ -409,9 +419,9 @@ impl Client for RegisterClient {
         match event {
             ClientEvent::Timeout(ClientTimer::Next) => self.on_tick(out),
             ClientEvent::Timeout(ClientTimer::Extra) => {
-                if let Some(gap) = self.extra {
-                    out.arm(ClientTimer::Extra, around(gap));
-                    self.add(out);
+                if let Some(gap) = self.surge_gap {
+                    out.arm(ClientTimer::Extra, jittered_gap(gap));
+                    self.begin_extra_request(out);
                 }
             }
             ClientEvent::Timeout(ClientTimer::Patience { serial }) => {
@@ -443,7 +453,7 @@ impl Client for RegisterClient {
             BUDGET => self.retry.budget.on = on,
             TIMEOUT => self.times_out = on,
             BREAKER => self.breaker.set(on),
-            EJECTION if self.tells.is_some() => self.rotation.set_ejects(on),
+            EJECTION if self.monitors.is_some() => self.rotation.set_ejects(on),
             _ => return false,
         }
         true
@@ -458,14 +468,15 @@ impl Client for RegisterClient {
             (TIMEOUT, self.times_out),
             (BREAKER, self.breaker.on),
         ];
-        switches.extend(self.tells.as_ref().map(|_| (EJECTION, self.rotation.ejects())));
+        switches.extend(self.monitors.as_ref().map(|_| (EJECTION, self.rotation.ejects())));
         switches
     }
 
     fn surge(&mut self, factor: u32, out: &mut ClientOutbox) {
         let more = u64::from(factor.saturating_sub(1));
-        self.extra = self.gap.filter(|_| more > 0).map(|gap| Span((gap.0 / more.max(1)).max(1)));
-        match self.extra {
+        self.surge_gap =
+            self.gap.filter(|_| more > 0).map(|gap| Span((gap.0 / more.max(1)).max(1)));
+        match self.surge_gap {
             Some(gap) => out.arm(ClientTimer::Extra, Span::ZERO..=gap),
             None => out.disarm(ClientTimer::Extra),
         }
@@ -473,7 +484,7 @@ impl Client for RegisterClient {
 
     fn burst(&mut self, calls: u32, out: &mut ClientOutbox) {
         for _ in 0..calls {
-            self.add(out);
+            self.begin_extra_request(out);
         }
     }
 }

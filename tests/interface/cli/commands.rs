@@ -201,8 +201,8 @@ fn invalid_token_is_rejected_with_a_message() {
         (with("seed:1", "seed:-1"), "token:1:"),
     ];
     for (token, expected) in table {
-        let said = refused(&["run", &token, "--json"]);
-        assert!(said.contains(expected), "{token:.60}: {said}");
+        let message = refused(&["run", &token, "--json"]);
+        assert!(message.contains(expected), "{token:.60}: {message}");
     }
     assert!(refused(&["run", &good, "--seed", "3"]).contains("has its own seed"));
 }
@@ -210,12 +210,15 @@ fn invalid_token_is_rejected_with_a_message() {
 #[test]
 fn invalid_input_is_rejected_with_its_location() {
     let typo = file("typo.ron", &UNMET_EXPECTATION.replace("nodes: 3", "nodez: 3"));
-    let said = refused(&["run", typo.to_str().expect("a plain name")]);
-    assert!(said.contains("typo.ron:4:5") && said.contains("nodez"), "{said}");
+    let message = refused(&["run", typo.to_str().expect("a plain name")]);
+    assert!(message.contains("typo.ron:4:5") && message.contains("nodez"), "{message}");
     let many = file("many.ron", &UNMET_EXPECTATION.replace("nodes: 3", "nodes: 3000"));
     assert!(refused(&["run", many.to_str().expect("a plain name")]).contains("1 to 1000"));
-    let said = refused(&["run", "stedy"]);
-    assert!(said.contains("there is no scenario `stedy`") && said.contains("steady"), "{said}");
+    let message = refused(&["run", "stedy"]);
+    assert!(
+        message.contains("there is no scenario `stedy`") && message.contains("steady"),
+        "{message}"
+    );
     assert!(refused(&["run", "no/such/file.ron"]).contains("no/such/file.ron"));
     assert!(refused(&["run", "."]).contains("cannot read"));
     assert!(refused(&["run", "steady", "--until", "5"]).contains("isn't a duration"));
@@ -251,11 +254,11 @@ fn invalid_setting_is_rejected_with_a_message() {
         ("split-vote", "latency=2", "within 0 to 1"),
         ("split-vote", "latency=0.2..0.1", "a range `a..b`"),
     ] {
-        let said = refused(&["experiment", experiment, "--set", setting, "--trials", "1"]);
-        assert!(said.contains(expected), "{setting}: {said}");
+        let message = refused(&["experiment", experiment, "--set", setting, "--trials", "1"]);
+        assert!(message.contains(expected), "{setting}: {message}");
     }
-    let said = refused(&["experiment", "raft"]);
-    assert!(said.contains("expected one of") && said.contains("raft-election"), "{said}");
+    let message = refused(&["experiment", "raft"]);
+    assert!(message.contains("expected one of") && message.contains("raft-election"), "{message}");
     assert!(refused(&["experiment", "split-vote", "--trials", "0"]).contains("1 to 1000000"));
 }
 
@@ -389,10 +392,10 @@ fn mechanisms_are_listed_with_limitations_and_costs() {
 
 #[test]
 fn check_passes_for_all_builtin_scenarios() {
-    let said = ends(&["check"], 0);
+    let message = ends(&["check"], 0);
     assert!(
-        said.lines().count() >= 10 && said.lines().all(|line| line.ends_with(": ok")),
-        "{said}"
+        message.lines().count() >= 10 && message.lines().all(|line| line.ends_with(": ok")),
+        "{message}"
     );
 }
 

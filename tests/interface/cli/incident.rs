@@ -50,8 +50,11 @@ fn a_mistake_is_reported_at_its_line() {
     ];
     for (from, to, message) in mistakes {
         let (path, line) = changed("wrong-incident.ron", from, to);
-        let said = refused(&["check", &path]);
-        assert!(said.contains(message) && said.contains(&format!(".ron:{line}:")), "{to}: {said}");
+        let error_text = refused(&["check", &path]);
+        assert!(
+            error_text.contains(message) && error_text.contains(&format!(".ron:{line}:")),
+            "{to}: {error_text}"
+        );
     }
 }
 
@@ -67,8 +70,11 @@ fn check_fails_if_the_run_misses_what_is_documented() {
     ];
     for (from, to, message) in misses {
         let output = faultlab(&["check", &changed("missed-incident.ron", from, to).0]);
-        let said = unwrapped(&String::from_utf8_lossy(&output.stderr));
-        assert!(output.status.code() == Some(1) && said.contains(message), "{to}: {said}");
+        let error_text = unwrapped(&String::from_utf8_lossy(&output.stderr));
+        assert!(
+            output.status.code() == Some(1) && error_text.contains(message),
+            "{to}: {error_text}"
+        );
     }
 }
 

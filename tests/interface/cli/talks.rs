@@ -214,7 +214,7 @@ fn rehearsal_reports_problems_in_a_talk() {
 #[test]
 fn invalid_talk_is_reported_with_its_location() {
     let text = TALKS.iter().find(|(name, _)| *name == "silence").unwrap().1;
-    for (right, wrong, said) in [
+    for (right, wrong, message) in [
         ("run: \"gray\"", "run: \"grey\"", "the talk has no run `grey`"),
         ("Named(\"steady\")", "Named(\"stedy\")", "`stedy` isn't a built-in scenario"),
         ("Right(\"Never\"", "Wrong(\"Never\"", "0 answers are marked `Right`"),
@@ -225,7 +225,7 @@ fn invalid_talk_is_reported_with_its_location() {
     ] {
         assert!(text.contains(right), "{right}");
         let report = read_talk("talk.ron", &text.replacen(right, wrong, 1)).unwrap_err();
-        assert!(report.message.contains(said) && report.line > 1, "{report}");
+        assert!(report.message.contains(message) && report.line > 1, "{report}");
     }
 }
 
@@ -349,9 +349,9 @@ fn killed_talk_resumes_at_the_same_step() {
 #[test]
 fn grade_turns_a_list_of_tokens_into_a_table() {
     let data = folder("grade");
-    let word = submission().to_token();
+    let token = submission().to_token();
     let list = data.join("words.txt");
-    std::fs::write(&list, format!("Ada {word}\nBob, {word}\nEve FL3-AAAA\n")).unwrap();
+    std::fs::write(&list, format!("Ada {token}\nBob, {token}\nEve FL3-AAAA\n")).unwrap();
     let list = list.to_str().unwrap();
     let (code, table) = faultlab(&data, &["grade", list, "--talk", "silence"]);
     let joined = table.replace("\n ", " ");

@@ -188,7 +188,7 @@ fn ctrl_z_suspends_and_fg_resumes() {
         pty.wait_text("Stopped");
         // Do not check bracketed paste mode here, because the shell's line editor enables it
         // itself.
-        pty.assert_given_back();
+        pty.assert_screen_restored();
         pty.send("clear; fg\n");
         pty.wait("the lab again", |screen| {
             screen.alternate_screen() && screen.contents().contains("seed 1")
@@ -313,13 +313,13 @@ fn ctrl_z_does_not_suspend_without_job_control() {
 
 #[test]
 fn a_closed_window_ends_the_program_with_and_without_a_signal() {
-    for says_so in [true, false] {
+    for sends_signal in [true, false] {
         let mut command = Pty::command(PROGRAM, &["lab", "raft"], &[]);
-        command.set_controlling_tty(says_so);
+        command.set_controlling_tty(sends_signal);
         let mut pty = Pty::run(command, (80, 24));
         pty.wait_text("is the leader, with");
         pty.close();
-        assert_eq!(pty.exit_code(), 129, "with a signal: {says_so}");
+        assert_eq!(pty.exit_code(), 129, "with a signal: {sends_signal}");
     }
 }
 
@@ -347,7 +347,7 @@ fn screen_is_redrawn_after_an_external_sigstop() {
     // over the terminal again.
     pty.send("clear; kill %1; sleep 1\n");
     pty.wait_text("Exit 143");
-    pty.assert_given_back();
+    pty.assert_screen_restored();
     pty.send("exit\n");
     pty.exit_code();
 }

@@ -13,7 +13,7 @@ const DOCS: &str = include_str!("../../../docs/teaching.md");
 
 /// Returns the text of a talk file with one step. `fields` is added to that step at line 4, column
 /// 1, so that tests can check error positions.
-fn one_beat(scenario: &str, fields: &str) -> String {
+fn talk_with_one_step(scenario: &str, fields: &str) -> String {
     format!(
         "Talk(title: \"T\", goal: \"G\",\n\
          runs: [(name: \"r\", scenario: Named({scenario:?}), seed: 1)],\n\
@@ -78,12 +78,12 @@ fn a_mistake_is_reported_at_its_line_and_column() {
         ("steady", "asks: (question: \"One\n two\", answers: [])", "\"One", "has a line break"),
     ];
     for (scenario, fields, found, says) in mistakes {
-        let report = read_talk("t.ron", &one_beat(scenario, fields)).unwrap_err();
+        let report = read_talk("t.ron", &talk_with_one_step(scenario, fields)).unwrap_err();
         let column = fields.find(found).unwrap() as u32 + 1;
         assert_eq!((report.line, report.column), (4, column), "{report}");
         assert!(report.to_string().contains(says), "{report}");
     }
-    let path = file("unknown-heal.ron", &one_beat("steady", "does: [Heal(3)]"));
+    let path = file("unknown-heal.ron", &talk_with_one_step("steady", "does: [Heal(3)]"));
     let path = path.to_str().unwrap();
     for arguments in [&["check", path][..], &["present", path, "--check"]] {
         assert!(refused(arguments).contains("unknown-heal.ron:4:13"));
@@ -93,14 +93,14 @@ fn a_mistake_is_reported_at_its_line_and_column() {
 #[test]
 fn a_switch_that_a_fault_reveals_is_accepted() {
     let set = r#"Set(switch: "inbox_first", on: false)"#;
-    assert!(read_talk("t", &one_beat("steady", &format!("does: [{set}]"))).is_err());
+    assert!(read_talk("t", &talk_with_one_step("steady", &format!("does: [{set}]"))).is_err());
     let pause = r#"Inject(fault: Pause(node: Node("n2"), lasts: "1s"))"#;
-    read_talk("t", &one_beat("steady", &format!("does: [{pause}, {set}]"))).unwrap();
+    read_talk("t", &talk_with_one_step("steady", &format!("does: [{pause}, {set}]"))).unwrap();
 }
 
 #[test]
 fn with_changes_the_settings_of_a_run() {
-    let text = one_beat("steady", "").replace("seed: 1", "with: \"nodes = 3\", seed: 1");
+    let text = talk_with_one_step("steady", "").replace("seed: 1", "with: \"nodes = 3\", seed: 1");
     assert_eq!(read_talk("t", &text).unwrap().runs[0].scenario().nodes, 3);
     let report = read_talk("t", &text.replace("nodes =", "nods =")).unwrap_err();
     assert_eq!((report.line, &*report.found), (2, "\"nods = 3\""));
@@ -111,7 +111,7 @@ fn variants_play_side_by_side_and_hide_their_headlines_at_a_question() {
     let fields = r#"asks: (question: "Q", answers: [Right("A"), Wrong("B", "b")]),
         does: [Inject(fault: CrashStop(node: Node("db")))], shows: "outage",
         beside: [(name: "unharmed", does: [], shows: "OUTAGE")]"#;
-    let talk = read_talk("t", &one_beat("mesh-steady", fields)).unwrap();
+    let talk = read_talk("t", &talk_with_one_step("mesh-steady", fields)).unwrap();
     let shown = give(&talk, Pace::Hurried, |_, _| {});
     assert!(give(&talk, Pace::Patient(33_000), |_, _| {}) == shown);
     let [asking, result] = [shown[1].text(), shown[2].text()];
@@ -131,7 +131,7 @@ fn comparison_columns_suit_the_model() {
     ] {
         let table =
             r#"), (name: "c", run: "r", at: "2s", says: "S", takes: "1m", compares: [("b", "B")]"#;
-        let talk = read_talk("t", &one_beat(scenario, table)).unwrap();
+        let talk = read_talk("t", &talk_with_one_step(scenario, table)).unwrap();
         let text = unwrapped(&screen(&talk, Stop::stands(1)));
         assert!(text.contains(header) && !text.contains("no leader"), "{text}");
     }
@@ -196,7 +196,7 @@ fn text_from_the_file_is_never_markup() {
         );
         let top =
             format!("{text:?}, goal: {text:?}, words: [({text:?}, {text:?})], sources: [{text:?}]");
-        let talk = one_beat("steady", &fields).replace("\"T\", goal: \"G\"", &top);
+        let talk = talk_with_one_step("steady", &fields).replace("\"T\", goal: \"G\"", &top);
         let path = file(&format!("markup-{k}.ron"), &talk);
         let page = ends(&["handout", path.to_str().unwrap()], 0);
         let options = Options::ENABLE_TABLES | Options::ENABLE_STRIKETHROUGH | Options::ENABLE_MATH;

@@ -50,11 +50,11 @@ fn stored_replays_and_tokens_keep_all_user_commands() {
         let replay = Replay::from_ron(&name, &text);
         (name, replay)
     });
-    let words = samples("words").into_iter().map(|(name, text)| (name, Replay::from_token(&text)));
-    for (name, replay) in files.chain(words) {
-        let replay = replay.unwrap_or_else(|refusal| panic!("{name}: {refusal}"));
+    let tokens = samples("words").into_iter().map(|(name, text)| (name, Replay::from_token(&text)));
+    for (name, replay) in files.chain(tokens) {
+        let replay = replay.unwrap_or_else(|error| panic!("{name}: {error}"));
         let Reopened { session, .. } =
-            replay.reopen().unwrap_or_else(|refusal| panic!("{name}: {refusal}"));
+            replay.reopen().unwrap_or_else(|error| panic!("{name}: {error}"));
         let left =
             EXPECTED_REPLAYS.iter().find(|left| left.0 == name).expect("each sample is listed");
         let found = (session.acts().len(), session.clock(), session.in_past());

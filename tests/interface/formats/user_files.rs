@@ -158,14 +158,14 @@ fn control_characters_never_reach_the_output_and_tables_align() {
         }),
         what_if: {"db.takes = 3ms /*\u{1b}]0;x\u{7}*/": Violated("served")})"#;
     let run = |arguments: &[&str]| {
-        let said = with_file("m.ron", mesh.as_bytes(), arguments);
-        assert!(!said.contains(|c: char| c.is_control() && c != '\n'), "{said:?}");
-        said
+        let output_text = with_file("m.ron", mesh.as_bytes(), arguments);
+        assert!(!output_text.contains(|c: char| c.is_control() && c != '\n'), "{output_text:?}");
+        output_text
     };
-    let said = run(&["run", "m.ron"]);
-    let table = said.lines().skip_while(|line| !line.starts_with("all ")).take(5);
+    let output_text = run(&["run", "m.ron"]);
+    let table = output_text.lines().skip_while(|line| !line.starts_with("all ")).take(5);
     let widths: Vec<usize> = table.map(UnicodeWidthStr::width).collect();
-    assert_eq!(widths, [widths[0]; 5], "{said}");
+    assert_eq!(widths, [widths[0]; 5], "{output_text}");
     assert!(run(&["run", "m.ron", "--json"]).contains(r"a\u001b[31m\u0007\u009b\r\nb"));
     run(&["check", "m.ron"]);
     run(&["run", "\u{1b}[2J.ron"]);

@@ -168,8 +168,8 @@ fn sit_exam(attempt: u32, weak: &str) -> (Vec<u64>, String) {
 
 #[test]
 fn each_attempt_at_the_exam_has_new_seeds_and_ends_with_what_to_revisit() {
-    let driver = LESSONS[..COURSE].iter();
-    let mut seen: BTreeSet<u64> = driver.map(|(it, _)| built_in(it).seed).collect();
+    let course_lessons = LESSONS[..COURSE].iter();
+    let mut seen: BTreeSet<u64> = course_lessons.map(|(it, _)| built_in(it).seed).collect();
     for attempt in 0..3 {
         let (seeds, page) = sit_exam(attempt, "split");
         assert!(seeds.len() >= 9, "each class has a run");

@@ -72,11 +72,11 @@ fn review_asks_due_questions_once_per_day() {
             press(&mut state, key);
         }
     }
-    let said = state.toast.as_ref().expect("it says how it went").text.clone();
-    assert!(state.lab.is_none() && said.contains("of 2 correct"), "{said}");
+    let message = state.toast.as_ref().expect("it says how it went").text.clone();
+    assert!(state.lab.is_none() && message.contains("of 2 correct"), "{message}");
     state.open(Start::Review);
-    let said = &state.toast.as_ref().expect("it says why it doesn't begin").text;
-    assert!(state.lab.is_none() && said.contains("nothing is due"), "{said}");
+    let message = &state.toast.as_ref().expect("it says why it doesn't begin").text;
+    assert!(state.lab.is_none() && message.contains("nothing is due"), "{message}");
 }
 
 #[test]

@@ -400,13 +400,13 @@ fn live_reload_shows_edits_and_errors() {
         ("nodes: 3,", "nodes: 5,", "Stop a follower."),
         ("Say(name: \"hello\"", "Say(name: \"first\", text: \"!\"), Say(name: \"hello\"", "Stop a"),
     ];
-    for (old, new, said) in edits {
+    for (old, new, expected) in edits {
         assert_eq!(SMALL.matches(old).count(), 1, "{old} is there once");
         std::fs::write(&file, SMALL.replace(old, new)).expect("written");
         assert!(screens::user_lessons::read(&mut state), "{new} is seen");
         let lab = state.lab.as_ref().expect("the lab stays open");
         let page = &lab.guide.as_ref().expect("the lesson stays open").page;
-        assert!(page.plain().contains(said) && page.kind == "do", "{new}: {}", page.plain());
+        assert!(page.plain().contains(expected) && page.kind == "do", "{new}: {}", page.plain());
         assert_eq!(page.plain().contains("has an error"), new.contains("minutez"));
     }
     let lab = state.lab.as_ref().expect("the lab stays open");
@@ -470,14 +470,14 @@ const BAD: &[(&str, &str, &str)] = &[
 
 #[test]
 fn invalid_lesson_is_reported_with_its_location() {
-    for (good, bad, said) in BAD {
+    for (good, bad, expected) in BAD {
         assert_eq!(SMALL.matches(good).count(), 1, "{good} is there once");
         let bad = bad.replace("WORDS", &"word ".repeat(81));
         let marked = SMALL.replace(good, &bad);
         let text = marked.replace('▶', "");
         let reports = lint("bad.ron", &text);
-        let found = reports.iter().find(|report| report.to_string().contains(said));
-        let Some(report) = found else { panic!("{said}: {reports:#?}") };
+        let found = reports.iter().find(|report| report.to_string().contains(expected));
+        let Some(report) = found else { panic!("{expected}: {reports:#?}") };
         if let Some(place) = marked.find('▶') {
             let line = marked[..place].matches('\n').count() + 1;
             let start = marked[..place].rfind('\n').map_or(0, |at| at + 1);

@@ -166,12 +166,12 @@ fn modules_import_only_lower_layers() {
         let Some(below) = allowed.get(source.top_module()) else { continue };
         let code = source.text.split("\nmod tests {").next().unwrap_or_default();
         for mention in mentions(code) {
-            let ["crate", room, ..] = mention.path[..] else { continue };
+            let ["crate", module_name, ..] = mention.path[..] else { continue };
             seen += 1;
             // Allow glob imports from `compat`, which is how a module re-exports its deprecated
             // names.
-            let is_old_name = room == "compat" && mention.binds == Some("*");
-            if room != source.top_module() && !is_old_name && !below.contains(&room) {
+            let is_old_name = module_name == "compat" && mention.binds == Some("*");
+            if module_name != source.top_module() && !is_old_name && !below.contains(&module_name) {
                 wrong.push(format!("{}: {}", source.path, mention.path.join("::")));
             }
         }

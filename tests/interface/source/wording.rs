@@ -18,7 +18,7 @@ use faultlab::tui::widgets::event_text::describe;
 const RUN_LIMIT: (Instant, u64) = (Instant(5_000_000), 5_000);
 
 /// Number of trace records of each kind whose descriptions are checked per scenario.
-const EACH: usize = 8;
+const RECORDS_PER_KIND: usize = 8;
 
 /// Banned phrases, each with a suggested replacement.
 const BANNED_PHRASES: &[(&str, &str)] = &[
@@ -81,7 +81,7 @@ const BANNED_PHRASES: &[(&str, &str)] = &[
 ];
 
 /// Returns an error message if the text contains a banned phrase.
-fn wrong(text: &str) -> Option<String> {
+fn banned_phrase_error(text: &str) -> Option<String> {
     let (phrase, better) = BANNED_PHRASES.iter().find(|(phrase, _)| text.contains(phrase))?;
     Some(format!("`{phrase}` (better: {better}) in: {text}"))
 }
@@ -102,7 +102,7 @@ fn is_new(what: &EventKind, kinds: &mut BTreeMap<String, usize>) -> bool {
     };
     let seen = kinds.entry(kind).or_default();
     *seen += 1;
-    *seen <= EACH
+    *seen <= RECORDS_PER_KIND
 }
 
 /// Runs a scenario for a few seconds and returns the wording problems in all text generated for it.
@@ -121,8 +121,8 @@ fn wording_problems(name: &str, text: &str) -> BTreeSet<String> {
     let found = found.flat_map(|finding| [finding.text.clone(), descriptions::found(finding)]);
     let broke = session.faults();
     let broke = broke.iter().map(|(fault, _)| descriptions::broke(&session, fault));
-    let said = events.chain(milestones).chain(found).chain(broke);
-    said.filter_map(|text| wrong(&text)).collect()
+    let texts = events.chain(milestones).chain(found).chain(broke);
+    texts.filter_map(|text| banned_phrase_error(&text)).collect()
 }
 
 #[test]
@@ -154,14 +154,14 @@ fn catalogues_have_no_banned_phrases() {
         [entry.title, entry.bears, entry.breaks, entry.ordinary].into_iter().chain(entry.lies)
     });
     let oracles = ORACLES.iter().map(|kind| kind.says);
-    let said = faults.chain(mechanisms).chain(protocols).chain(oracles);
-    let wrong: Vec<String> = said.filter_map(wrong).collect();
+    let texts = faults.chain(mechanisms).chain(protocols).chain(oracles);
+    let wrong: Vec<String> = texts.filter_map(banned_phrase_error).collect();
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
 /// Returns the string literals of a source file, excluding its tests. Literals of up to three words
 /// are skipped, because they may be stable names in file formats or JSON.
-fn quoted(source: &str) -> Vec<String> {
+fn string_literals(source: &str) -> Vec<String> {
     let code = source.split("#[cfg(test)]\nmod ").next().unwrap_or_default();
     let lines = code.lines().map(str::trim).filter(|line| !line.starts_with("//"));
     let code = lines.fold(String::new(), |code, line| match code.strip_suffix('\\') {
@@ -185,11 +185,11 @@ fn string_literals_have_no_banned_phrases() {
             } else if !path.ends_with("tests.rs") && !path.ends_with("lint/style.rs") {
                 // `lint/style.rs` is excluded above, because it contains a list of banned phrases
                 // itself.
-                let said = quoted(&std::fs::read_to_string(&path).expect("it is text"));
-                read += said.len();
+                let texts = string_literals(&std::fs::read_to_string(&path).expect("it is text"));
+                read += texts.len();
                 // Exempt questions, because they may legitimately begin with the banned word `Who`.
-                let said = said.iter().filter(|text| !text.ends_with('?'));
-                let wrong = said.filter_map(|text| wrong(text));
+                let texts = texts.iter().filter(|text| !text.ends_with('?'));
+                let wrong = texts.filter_map(|text| banned_phrase_error(text));
                 wrongs.extend(wrong.map(|wrong| format!("{}: {wrong}", path.display())));
             }
         }

@@ -25,8 +25,8 @@ fn listed(progress: &BTreeMap<String, LessonProgress>) -> Vec<Listed> {
 fn at_home(size: (u16, u16)) -> State {
     let options = Options {
         listing: || listed(&BTreeMap::new()),
-        open: |room, name| {
-            builtin_entries::lesson(room, name).map_or_else(|| builtin_entries::named(name), Ok)
+        open: |kind, name| {
+            builtin_entries::lesson(kind, name).map_or_else(|| builtin_entries::named(name), Ok)
         },
         ..Options::default()
     };

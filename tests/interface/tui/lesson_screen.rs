@@ -84,8 +84,8 @@ fn the_experiment_is_locked_until_the_prediction_is_made() {
     press(&mut state, KeyCode::Enter);
     assert_eq!(guide(&state).page.kind, "predict");
     press(&mut state, KeyCode::Char('8'));
-    let said = state.toast.as_ref().expect("a locked key says why").text.clone();
-    assert!(said.contains("make a prediction"), "{said}");
+    let message = state.toast.as_ref().expect("a locked key says why").text.clone();
+    assert!(message.contains("make a prediction"), "{message}");
     assert!(text(&mut state, 120, 36).contains("make a prediction"));
     assert!(state.lab.as_ref().is_some_and(|lab| lab.session.faults().is_empty()));
     // Digits first select the answer and then the confidence. Only after that do they inject

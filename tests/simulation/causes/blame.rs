@@ -79,7 +79,7 @@ fn first(session: &Session, property: &str) -> Finding {
     found.unwrap_or_else(|| panic!("the run has `{property}`"))
 }
 
-fn named(chain: &Chain) -> Vec<(u32, Confirmed)> {
+fn blamed(chain: &Chain) -> Vec<(u32, Confirmed)> {
     chain.faults.iter().map(|named| (named.fault.0, named.confirmed)).collect()
 }
 
@@ -98,9 +98,10 @@ fn schedule(seed: u64, nodes: u16) -> Vec<PlannedFault> {
         let lasts = 300 + draw(base + 4, 1_500);
         let rate = Rate::ppm(300_000 + draw(base + 5, 700_000) as u32);
         let kinds = [Cut::Complete, Cut::Partial, Cut::CannotSend, Cut::CannotReceive];
-        let moods =
+        let durabilities =
             [CrashDurability::Durable, CrashDurability::UnsyncedLost, CrashDurability::Wiped];
-        let (kind, disk) = (kinds[draw(base + 6, 4) as usize], moods[draw(base + 6, 3) as usize]);
+        let (kind, disk) =
+            (kinds[draw(base + 6, 4) as usize], durabilities[draw(base + 6, 3) as usize]);
         let down = Span::millis(lasts);
         let fault = match draw(base + 7, 8) {
             0 => FaultSpec::CrashStop { node: target },
@@ -125,7 +126,7 @@ fn schedule(seed: u64, nodes: u16) -> Vec<PlannedFault> {
 
 /// Counts, over many runs, how many faults the root-cause analysis proposes, names and confirms.
 #[derive(Debug, Default)]
-struct Tally {
+struct BlameStats {
     episodes: u32,
     explained: u32,
     named: u32,
@@ -134,7 +135,7 @@ struct Tally {
     proposed_rightly: u32,
 }
 
-impl Tally {
+impl BlameStats {
     fn count(&mut self, session: &Session) -> Vec<Chain> {
         let chains = episodes(session).into_iter().map(|episode| {
             let mut analysis = CauseAnalysis::of_episode(session, &episode.finding, &episode.also);
@@ -162,10 +163,10 @@ fn leader_crash_is_blamed_for_slow_requests() {
     let session = play(scenario(3, RaftSpec::default(), faults), 1);
     let late = findings(&session).into_iter().find(|f| f.at > Instant(2_000_000));
     let mut analysis = CauseAnalysis::new(&session, &late.expect("calls come late"));
-    assert_eq!(named(&analysis.chain()), [(1, Confirmed::Proposed)]);
+    assert_eq!(blamed(&analysis.chain()), [(1, Confirmed::Proposed)]);
     assert!(!analysis.progress().is_complete());
     let chain = analysis.finish();
-    assert_eq!(named(&chain), [(1, Confirmed::ButFor)]);
+    assert_eq!(blamed(&chain), [(1, Confirmed::ButFor)]);
     assert_eq!(chain.path.first(), Some(&chain.finding.event));
     let text = chain.tell(&session);
     assert!(text.len() <= LINES_MAX, "{text:#?}");
@@ -185,7 +186,7 @@ fn finding_before_any_fault_blames_no_fault() {
     let early = findings(&session).remove(0);
     assert!(early.at < Instant(2_000_000), "a bound that the network alone breaks");
     let chain = CauseAnalysis::new(&session, &early).finish();
-    assert_eq!(named(&chain), []);
+    assert_eq!(blamed(&chain), []);
 }
 
 #[test]
@@ -200,7 +201,7 @@ fn partition_is_contained_by_quorum_and_retries() {
     assert_eq!(episodes.len(), 1, "{episodes:#?}");
     let (finding, also) = (&episodes[0].finding, &episodes[0].also);
     let chain = CauseAnalysis::of_episode(&session, finding, also).finish();
-    assert_eq!(named(&chain), [(1, Confirmed::ButFor)]);
+    assert_eq!(blamed(&chain), [(1, Confirmed::ButFor)]);
     assert_eq!(chain.failures, []);
     let held = |by: &str| chain.containment.iter().find(|held| held.by == by);
     assert_eq!(held("quorum").expect("a majority decides").confirmed, None);
@@ -230,7 +231,7 @@ fn lost_write_after_amnesia_blames_all_three_faults() {
     let session = sessions.find(loses).expect("acknowledged writes are lost");
     let all = [(1, Confirmed::ButFor), (2, Confirmed::ButFor), (3, Confirmed::ButFor)];
     let chain = CauseAnalysis::new(&session, &first(&session, "durable")).finish();
-    assert_eq!(named(&chain), all);
+    assert_eq!(blamed(&chain), all);
     let errors: Vec<&str> = chain.errors.iter().map(|error| error.property).collect();
     assert!(errors.contains(&"forgotten writes"), "{errors:?}");
 }
@@ -242,7 +243,7 @@ fn redundant_causes_are_found_by_removing_both() {
     let session = play(scenario(3, RaftSpec::default(), faults), 1);
     let late = findings(&session).into_iter().find(|f| f.at > Instant(2_000_000));
     let chain = CauseAnalysis::new(&session, &late.expect("something goes wrong")).finish();
-    assert_eq!(named(&chain), [(1, Confirmed::Minimal), (2, Confirmed::Minimal)]);
+    assert_eq!(blamed(&chain), [(1, Confirmed::Minimal), (2, Confirmed::Minimal)]);
 }
 
 #[test]
@@ -257,7 +258,7 @@ fn a_false_alarm_over_a_slow_link_is_traced_to_it() {
     assert_eq!(episodes[0].finding.property, "false alarm");
     let chain =
         CauseAnalysis::of_episode(&session, &episodes[0].finding, &episodes[0].also).finish();
-    assert_eq!(named(&chain), [(1, Confirmed::ButFor)]);
+    assert_eq!(blamed(&chain), [(1, Confirmed::ButFor)]);
 }
 
 /// A node that drops half of its incoming messages suspects a member, and the others spread the
@@ -348,7 +349,7 @@ fn evicted_records_are_regenerated() {
 #[test]
 #[ignore = "a long sweep"]
 fn nearly_all_causes_that_are_named_are_confirmed() {
-    let (mut tally, mut unexplained) = (Tally::default(), 0);
+    let (mut tally, mut unexplained) = (BlameStats::default(), 0);
     for seed in 1..=200 {
         let nodes = 3 + 2 * (seed % 2) as u16;
         let session = play(scenario(nodes, RaftSpec::default(), schedule(seed, nodes)), seed);
@@ -369,7 +370,7 @@ fn nearly_all_causes_that_are_named_are_confirmed() {
 #[test]
 #[ignore = "a long sweep"]
 fn harmless_fault_is_never_blamed() {
-    let mut tally = Tally::default();
+    let mut tally = BlameStats::default();
     for seed in 1..=60 {
         let draw = |k: u64, below: u64| mix(seed * 7_919 + k) % below;
         let client = |k| Target::Node(Address::Client(k));

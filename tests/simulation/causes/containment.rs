@@ -21,7 +21,7 @@ fn run_to_end(what: &str) -> Session {
 
 /// Runs a scenario and returns the fault-tolerance mechanisms that its cause analyses credit with
 /// containing an error.
-fn names(what: &str) -> BTreeSet<&'static str> {
+fn credited_mechanisms(what: &str) -> BTreeSet<&'static str> {
     let session = run_to_end(what);
     let mut named = BTreeSet::new();
     let mut faults = BTreeSet::new();
@@ -38,8 +38,8 @@ fn names(what: &str) -> BTreeSet<&'static str> {
 }
 
 #[track_caller]
-fn named(what: &str, mechanisms: &[&str]) {
-    let found = names(what);
+fn assert_credited(what: &str, mechanisms: &[&str]) {
+    let found = credited_mechanisms(what);
     for mechanism in mechanisms {
         assert!(found.contains(mechanism), "{mechanism} is not among {found:?}\n{what}");
     }
@@ -56,9 +56,9 @@ fn client_side_mechanisms_are_named() {
         "workload: Register(pick: InTurn), mechanisms: [Retry, Idempotency, CircuitBreaker], \
          faults: [(id: \"stop\", at: \"2s\", until: \"5s\", fault: CrashStop(node: Node(\"n1\")))]",
     );
-    named(&turns, &["retry", "timeout", "circuit breaker"]);
+    assert_credited(&turns, &["retry", "timeout", "circuit breaker"]);
     let lossy = "faults: [(id: \"loss\", at: \"1s\", fault: GrayLink(node: All, rate: 0.3))]";
-    named(&raft(lossy), &["retry", "request id"]);
+    assert_credited(&raft(lossy), &["retry", "request id"]);
 }
 
 #[test]
@@ -71,16 +71,16 @@ fn overload_mechanisms_are_named() {
              faults: [(id: \"burst\", at: \"2s\", fault: Burst(calls: 100))]"
         ))
     };
-    named(&burst(", LoadShedding"), &["backoff", "bulkhead", "load shedding"]);
-    named(&burst(""), &["jitter"]);
-    named("raft-s7-retry-budget", &["retry budget"]);
-    named("raft-s8-deadlines", &["deadlines"]);
+    assert_credited(&burst(", LoadShedding"), &["backoff", "bulkhead", "load shedding"]);
+    assert_credited(&burst(""), &["jitter"]);
+    assert_credited("raft-s7-retry-budget", &["retry budget"]);
+    assert_credited("raft-s8-deadlines", &["deadlines"]);
 }
 
 #[test]
 fn lease_fencing_and_catch_up_are_named() {
-    named("primary-backup-s1-pauses-fenced", &["lease", "fencing token"]);
-    named("primary-backup-s2-catches-up", &["catch-up"]);
+    assert_credited("primary-backup-s1-pauses-fenced", &["lease", "fencing token"]);
+    assert_credited("primary-backup-s2-catches-up", &["catch-up"]);
 }
 
 #[test]
@@ -91,8 +91,8 @@ fn checksum_and_scrub_are_named() {
              faults: [(id: \"flip\", at: \"2s\", fault: FlipBit(node: All, {place}))]"
         ))
     };
-    named(&flips("place: Transit, rate: 0.2"), &["checksum"]);
-    named(&flips("place: Disk"), &["scrub"]);
+    assert_credited(&flips("place: Transit, rate: 0.2"), &["checksum"]);
+    assert_credited(&flips("place: Disk"), &["scrub"]);
 }
 
 #[test]
@@ -103,16 +103,16 @@ fn gray_failure_detectors_are_named() {
              faults: [(id: \"gray\", at: \"3s\", fault: Gray(node: Leader, rate: 0.9))]"
         ))
     };
-    named(&watched("Deep"), &["deep health check"]);
-    named(&watched("Synthetic"), &["synthetic transaction"]);
-    named(&watched("Anomaly"), &["anomaly detection"]);
+    assert_credited(&watched("Deep"), &["deep health check"]);
+    assert_credited(&watched("Synthetic"), &["synthetic transaction"]);
+    assert_credited(&watched("Anomaly"), &["anomaly detection"]);
 }
 
 #[test]
 fn correlated_failure_mechanisms_are_named() {
-    named("raft-s5-zone-spread", &["anti-affinity"]);
-    named("raft-s6-version-staggered", &["staggered versions"]);
-    named("raft-s9-staged-rollout", &["staged rollout"]);
+    assert_credited("raft-s5-zone-spread", &["anti-affinity"]);
+    assert_credited("raft-s6-version-staggered", &["staggered versions"]);
+    assert_credited("raft-s9-staged-rollout", &["staged rollout"]);
 }
 
 #[test]
@@ -138,13 +138,13 @@ fn masked_crash_is_credited_to_the_quorum() {
             "Scenario(title: \"a test\", protocol: {protocol}, nodes: 5, until: \"4s\", \
              faults: [(id: \"stop\", at: \"2s\", fault: CrashStop(node: Node(\"n5\")))])"
         );
-        named(&stopped, &["quorum"]);
+        assert_credited(&stopped, &["quorum"]);
     }
 }
 
 #[test]
 fn long_latent_fault_is_reported_with_its_containment() {
-    named(
+    assert_credited(
         "Scenario(title: \"a test\", protocol: Raft(), nodes: 3, until: \"10s\", \
          mechanisms: [Retry, Idempotency, Checksum], faults: [\
          (id: \"flip\", at: \"1s\", fault: FlipBit(node: Node(\"n2\"), place: Disk)), \

@@ -21,38 +21,44 @@ fn scenario() -> Scenario {
 fn service_events(scenario: &Scenario) -> Vec<(u64, String, &'static str)> {
     let names = Names::of(scenario);
     let seed = Incident::find(NAME).expect("it comes along").seed;
-    let mut said = Vec::new();
+    let mut events = Vec::new();
     let mut trial = Trial::new(scenario, seed, TraceLevel::Milestones);
     trial.run(Instant(scenario.until.0), |record, _| {
         let name = record.who.and_then(|who| names.name(who)).unwrap_or_default();
-        let part = name.split('.').next().unwrap_or_default().to_owned();
+        let service = name.split('.').next().unwrap_or_default().to_owned();
         match record.what {
-            EventKind::Noted(ProtocolEvent::Impaired { by }) => said.push((record.at.0, part, by)),
-            EventKind::Noted(ProtocolEvent::Repairs) => said.push((record.at.0, part, "repairs")),
+            EventKind::Noted(ProtocolEvent::Impaired { by }) => {
+                events.push((record.at.0, service, by))
+            }
+            EventKind::Noted(ProtocolEvent::Repairs) => {
+                events.push((record.at.0, service, "repairs"))
+            }
             _ => {}
         }
         ControlFlow::Continue(())
     });
-    said
+    events
 }
 
-fn first(said: &[(u64, String, &str)], part: &str) -> Option<u64> {
-    said.iter().find(|(_, who, _)| who == part).map(|(at, ..)| at / 1_000_000)
+fn first(events: &[(u64, String, &str)], service: &str) -> Option<u64> {
+    events.iter().find(|(_, who, _)| who == service).map(|(at, ..)| at / 1_000_000)
 }
 
 #[test]
 fn cascade_matches_the_documented_timeline() {
-    let said = service_events(&scenario());
-    let minute = |part| first(&said, part).unwrap_or_else(|| panic!("nothing of {part}: {said:?}"));
+    let events = service_events(&scenario());
+    let minute = |service| {
+        first(&events, service).unwrap_or_else(|| panic!("nothing of {service}: {events:?}"))
+    };
     // Times are in minutes after 15:30. The documented times are 15:38 for the backbone, 15:40 to
     // 15:52 for DNS, and 16:10 at the latest for the engineers' tools.
     assert_eq!(minute("backbone"), 8);
-    let sites = said.iter().filter(|(_, who, _)| who == "dns").map(|(at, ..)| at / 1_000_000);
+    let sites = events.iter().filter(|(_, who, _)| who == "dns").map(|(at, ..)| at / 1_000_000);
     let sites: Vec<u64> = sites.collect();
     assert_eq!(sites.len(), 12, "each site withdraws once: {sites:?}");
     assert!(sites[0] >= 9 && sites[11] <= 22 && sites[11] - sites[0] >= 2, "{sites:?}");
-    assert!((28..=40).contains(&minute("engineers")), "{said:?}");
-    let undone = said.iter().find(|(.., what)| *what == "repairs").expect("they undo it").0;
+    assert!((28..=40).contains(&minute("engineers")), "{events:?}");
+    let undone = events.iter().find(|(.., what)| *what == "repairs").expect("they undo it").0;
     assert!((300..=330).contains(&(undone / 1_000_000)), "about 20:45: {undone}");
 }
 
@@ -66,8 +72,8 @@ fn no_outage_without_the_bug() {
 fn out_of_band_access_avoids_the_site_visit() {
     let tools = "engineers.resolver.times = 0, engineers.backbone.times = 0";
     for how in [tools, "out-of-band.check.asks = []"] {
-        let said = service_events(&overrides::set(&scenario(), how).expect("the settings exist"));
-        let undone = said.iter().find(|(.., what)| *what == "repairs").expect("they undo it").0;
+        let events = service_events(&overrides::set(&scenario(), how).expect("the settings exist"));
+        let undone = events.iter().find(|(.., what)| *what == "repairs").expect("they undo it").0;
         assert!(undone / 1_000_000 < 45, "{how}: {undone}");
     }
 }

@@ -38,7 +38,7 @@ fn evaluate_remedies(session: &Session) -> Remedies {
     remedies
 }
 
-fn word(remedies: &[Remedy], name: &str) -> &'static str {
+fn outcome_of(remedies: &[Remedy], name: &str) -> &'static str {
     let of = |remedy: &&Remedy| remedy.change.name() == name;
     remedies.iter().find(of).unwrap_or_else(|| panic!("{name} was tried")).outcome.word()
 }
@@ -54,8 +54,8 @@ fn check_quorum_remedies_an_asymmetric_partition() {
     );
     let all = evaluate_remedies(&session);
     let of_chain = all.of(&chain);
-    assert_eq!(word(&of_chain, "CheckQuorum"), "prevented");
-    assert_eq!(word(&of_chain, "PreVote"), "no difference");
+    assert_eq!(outcome_of(&of_chain, "CheckQuorum"), "prevented");
+    assert_eq!(outcome_of(&of_chain, "PreVote"), "no difference");
     assert_eq!(all.dormant(&chain, &of_chain), ["CheckQuorum disabled"]);
     let said = &remedies::tell(&of_chain)[0];
     assert!(said.starts_with("With CheckQuorum on, this would not have happened"), "{said}");
@@ -105,8 +105,11 @@ fn failure_from_a_leader_crash_is_likely_from_the_start() {
 #[test]
 fn masked_fault_reports_what_it_affected() {
     let session = run_builtin("hotstuff-s4-denies-its-certificates", 4);
-    let told = harmless(&session, &std::collections::BTreeSet::new());
-    assert!(told.iter().any(|(_, text)| text.contains("masked, after affecting")), "{told:?}");
+    let descriptions = harmless(&session, &std::collections::BTreeSet::new());
+    assert!(
+        descriptions.iter().any(|(_, text)| text.contains("masked, after affecting")),
+        "{descriptions:?}"
+    );
 }
 
 #[test]
@@ -146,7 +149,7 @@ fn idempotency_keys_are_the_remedy_for_a_write_that_was_applied_twice() {
     assert_eq!((remedy.outcome.word(), remedy.is_apt), ("prevented", true));
 }
 
-fn apt(text: &str, property: &str) -> Vec<String> {
+fn relevant_remedies(text: &str, property: &str) -> Vec<String> {
     let session = key_steps::run(text, 1);
     let all = evaluate_remedies(&session).of(&key_steps::explained(&session, property));
     all.iter().filter(|remedy| remedy.is_apt).map(|remedy| remedy.change.to_string()).collect()
@@ -170,22 +173,34 @@ fn read_index_ranks_above_check_quorum_against_stale_reads() {
     let settings = "protocol: Raft(read_index: false), nodes: 5, \
                     workload: Register(clients: 6, rate_per_second: 120, keys: 2)";
     let cut = r#"at: "4s", until: "8s", fault: Partition(kind: Complete, isolate: Leader)"#;
-    assert_eq!(apt(&key_steps::scenario(settings, &[cut]), "linearizable")[0], "ReadIndex on");
+    assert_eq!(
+        relevant_remedies(&key_steps::scenario(settings, &[cut]), "linearizable")[0],
+        "ReadIndex on"
+    );
 }
 
 #[test]
 fn heuristic_decisions_are_never_recommended() {
-    assert_eq!(apt("two-phase-commit-v1-blocked", "non-blocking"), Vec::<String>::new());
+    assert_eq!(
+        relevant_remedies("two-phase-commit-v1-blocked", "non-blocking"),
+        Vec::<String>::new()
+    );
 }
 
 #[test]
 fn a_timeout_is_suggested() {
-    assert!(apt("hotstuff-s2-silent-leader", "on time")[0].starts_with("protocol.timeout = "));
+    assert!(
+        relevant_remedies("hotstuff-s2-silent-leader", "on time")[0]
+            .starts_with("protocol.timeout = ")
+    );
 }
 
 #[test]
 fn more_nodes_are_not_suggested_if_quorums_would_stop_overlapping() {
     let settings = "protocol: QuorumStore(read: 1, write: 3), nodes: 3";
     let crash = r#"at: "3s", until: "7s", fault: CrashStop(node: Node("n3"))"#;
-    assert_eq!(apt(&key_steps::scenario(settings, &[crash]), "available"), ["majority quorums"]);
+    assert_eq!(
+        relevant_remedies(&key_steps::scenario(settings, &[crash]), "available"),
+        ["majority quorums"]
+    );
 }

@@ -17,7 +17,7 @@ fn explained(services: &str, fault: &str, property: &str) -> String {
 }
 
 #[track_caller]
-fn names(text: &str, phrases: &[&str]) {
+fn assert_mentions(text: &str, phrases: &[&str]) {
     for phrase in phrases {
         assert!(text.contains(phrase), "`{phrase}` is missing from: {text}");
     }
@@ -28,8 +28,8 @@ fn probes_that_wait_for_a_worker_restart_busy_instances() {
     let graph = r#""users": (rate: "45/s", depends_on: ["web"]),
         "web": (replicas: 3, workers: 2, service_time: "100ms", startup: "5s",
             liveness: (interval: "2s", initial_delay: "5s", uses_worker: true))"#;
-    let told = explained(graph, r#"until: "40s", fault: Surge(factor: 2)"#, "served");
-    names(&told, &["are restarted", "the liveness probe waits for a worker"]);
+    let explanation = explained(graph, r#"until: "40s", fault: Surge(factor: 2)"#, "served");
+    assert_mentions(&explanation, &["are restarted", "the liveness probe waits for a worker"]);
 }
 
 #[test]
@@ -38,8 +38,8 @@ fn a_health_check_that_shares_the_pool_takes_instances_out() {
         "web": (replicas: 2, workers: 1000, depends_on: {"db": (pool: 1)},
             health_check: (depends_on: ["db"], interval: "2s", failure_threshold: 1)),
         "db": (service_time: "30ms")"#;
-    let told = explained(graph, r#"until: "40s", fault: Surge(factor: 3)"#, "served");
-    names(&told, &["waits for a connection to db in the same pool"]);
+    let explanation = explained(graph, r#"until: "40s", fault: Surge(factor: 3)"#, "served");
+    assert_mentions(&explanation, &["waits for a connection to db in the same pool"]);
 }
 
 #[test]
@@ -51,7 +51,10 @@ fn an_instance_that_fails_fast_attracts_a_least_request_balancer() {
         )
     };
     let fault = r#"fault: Errors(node: Node("web.3"), rate: 1.0)"#;
-    names(&explained(&graph("LeastRequest"), fault, "served"), &["looks idle", "with an error"]);
+    assert_mentions(
+        &explained(&graph("LeastRequest"), fault, "served"),
+        &["looks idle", "with an error"],
+    );
     assert!(!explained(&graph("RoundRobin"), fault, "served").contains("looks idle"));
 }
 
@@ -61,26 +64,26 @@ fn a_connection_that_is_held_while_a_second_is_needed_deadlocks() {
         "web": (call_order: ["db", "tax", "db"],
             depends_on: {"db": (pool: 8, pool_timeout: "10s", hold_connection: true), "tax": ()}),
         "db": (), "tax": (service_time: (p50: "300ms", p99: "400ms"))"#;
-    let told = explained(graph, "fault: Burst(calls: 20)", "served");
-    names(&told, &["keeps its connection while it calls tax", "deadlock"]);
+    let explanation = explained(graph, "fault: Burst(calls: 20)", "served");
+    assert_mentions(&explanation, &["keeps its connection while it calls tax", "deadlock"]);
 }
 
 #[test]
 fn a_service_that_calls_itself_waits_for_its_own_worker() {
     let graph = r#""users": (rate: "2/s", depends_on: {"web": (timeout: "5s")}),
         "web": (workers: 1, depends_on: {"web": (max_depth: 1, timeout: "4s")})"#;
-    names(&explained(graph, "", "served"), &["come back to web"]);
+    assert_mentions(&explained(graph, "", "served"), &["come back to web"]);
 }
 
 #[test]
 fn a_failure_without_a_fault_names_the_call_that_is_too_slow() {
     let many = r#""users": (rate: "10/s", depends_on: {"web": (timeout: "300ms")}),
         "web": (depends_on: {"db": (per_request: 12)}), "db": (service_time: "20ms")"#;
-    names(&explained(many, "", "served"), &["12 calls to db, one after another"]);
+    assert_mentions(&explained(many, "", "served"), &["12 calls to db, one after another"]);
     // Service times are exponential with a mean of 500 ms, so e^-2 = 13.5% exceed the 1 s timeout.
     let one = r#""users": (rate: "30/s", depends_on: {"web": (timeout: "1s")}),
         "web": (service_time: "500ms")"#;
-    names(&explained(one, "", "served"), &["exceeds that in 14% of calls"]);
+    assert_mentions(&explained(one, "", "served"), &["exceeds that in 14% of calls"]);
 }
 
 #[test]
@@ -89,8 +92,11 @@ fn autoscaled_pools_use_up_the_connections_of_a_shared_database() {
         "web": (workers: 10, queue: 1000, depends_on: {"db": (pool: 10)},
             autoscale: (max_replicas: 6, target: 0.5, interval: "2s", delay: "1s")),
         "db": (max_connections: 20, service_time: "200ms")"#;
-    let told = explained(graph, "fault: Surge(factor: 6)", "served");
-    names(&told, &["the autoscaler takes web from 1", "all its 20 connections", "6 × 10 for web"]);
+    let explanation = explained(graph, "fault: Surge(factor: 6)", "served");
+    assert_mentions(
+        &explanation,
+        &["the autoscaler takes web from 1", "all its 20 connections", "6 × 10 for web"],
+    );
 }
 
 #[test]
@@ -98,8 +104,9 @@ fn work_that_outlasts_the_visibility_timeout_is_redelivered() {
     let graph = r#""shop": (rate: "4/s", depends_on: ["jobs"]),
         "jobs": (message_queue: (visibility_timeout: "2s"), depends_on: ["mailer"]),
         "mailer": (workers: 20)"#;
-    let told = explained(graph, r#"fault: Slow(node: Node("mailer"), by: "3s")"#, "processed");
-    names(&told, &["the visibility timeout", "delivered again"]);
+    let explanation =
+        explained(graph, r#"fault: Slow(node: Node("mailer"), by: "3s")"#, "processed");
+    assert_mentions(&explanation, &["the visibility timeout", "delivered again"]);
 }
 
 #[test]
@@ -107,8 +114,11 @@ fn a_partial_response_names_the_missing_dependency_and_the_inverted_timeouts() {
     let graph = r#""users": (rate: "10/s", depends_on: ["page"]),
         "page": (depends_on: {"ads": (timeout: "1s", optional: true)}),
         "ads": (depends_on: ["db"]), "db": ()"#;
-    let told = explained(graph, r#"fault: Slow(node: Node("db"), by: "2s")"#, "whole");
-    names(&told, &["page responds without ads", "outer timeout ends before the inner"]);
+    let explanation = explained(graph, r#"fault: Slow(node: Node("db"), by: "2s")"#, "whole");
+    assert_mentions(
+        &explanation,
+        &["page responds without ads", "outer timeout ends before the inner"],
+    );
 }
 
 #[test]
@@ -116,8 +126,11 @@ fn a_fallback_that_overloads_the_database_is_named() {
     let graph = r#""users": (rate: "100/s", depends_on: {"web": (timeout: "2s")}),
         "web": (depends_on: {"cache": (fallback: "db"), "db": (per_request: 0, timeout: "1s")}),
         "cache": (), "db": (workers: 1, service_time: "20ms")"#;
-    let told = explained(graph, r#"fault: Kill(node: Node("cache"))"#, "served");
-    names(&told, &["web falls back from cache to db", "all workers of db are busy"]);
+    let explanation = explained(graph, r#"fault: Kill(node: Node("cache"))"#, "served");
+    assert_mentions(
+        &explanation,
+        &["web falls back from cache to db", "all workers of db are busy"],
+    );
 }
 
 #[test]
@@ -125,6 +138,9 @@ fn a_crashed_service_is_not_called_busy_and_a_healthy_one_not_slow() {
     let graph = r#""users": (rate: "60/s", depends_on: {"web": (timeout: "10s")}),
         "web": (workers: 1000, depends_on: {"list": (per_request: 5), "pay": (timeout: "5s")}),
         "list": (service_time: "40ms"), "pay": (workers: 1)"#;
-    let told = explained(graph, r#"fault: CrashStop(node: Node("pay"))"#, "served");
-    assert!(!told.contains("workers of pay") && !told.contains("to list"), "{told}");
+    let explanation = explained(graph, r#"fault: CrashStop(node: Node("pay"))"#, "served");
+    assert!(
+        !explanation.contains("workers of pay") && !explanation.contains("to list"),
+        "{explanation}"
+    );
 }

@@ -175,12 +175,12 @@ fn adversarial_scheduler_prevents_a_decision() {
     for protocol in ["protocol=paxos", "protocol=raft"] {
         for (nodes, steps) in [("nodes=3", 10_000), ("nodes=3", 777), ("nodes=5", 3_000)] {
             let outcome = run("flp", 100, 1, &[protocol, nodes, &format!("steps={steps}")]);
-            let [hostile, dice] = outcome.rows.as_slice() else { panic!("two schedules") };
+            let [hostile, random] = outcome.rows.as_slice() else { panic!("two schedules") };
             assert_eq!(number(hostile, "decided"), 0.0, "{hostile:?}");
             assert!(number(hostile, "longest_wait") < 100.0, "it is fair: {hostile:?}");
-            assert_eq!(number(dice, "decided"), number(dice, "runs"), "{dice:?}");
-            assert!(number(dice, "median_step") < 500.0, "{dice:?}");
-            for row in [hostile, dice] {
+            assert_eq!(number(random, "decided"), number(random, "runs"), "{random:?}");
+            assert!(number(random, "median_step") < 500.0, "{random:?}");
+            for row in [hostile, random] {
                 assert_eq!(number(row, "disagreements"), 0.0, "{row:?}");
             }
         }

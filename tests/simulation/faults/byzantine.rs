@@ -36,7 +36,7 @@ fn property_state(trial: &Trial, property: &str) -> State {
     verdict.expect("the property is judged").state
 }
 
-fn life(trial: &Trial) -> &'static str {
+fn first_node_state(trial: &Trial) -> &'static str {
     let node = trial.panel().truth().member(Address::Node(1));
     node.expect("there is a first node").life.word()
 }
@@ -98,8 +98,8 @@ fn healing_ends_byzantine_behaviour() {
     assert_eq!(property_state(&trial, "linearizable"), State::Violated);
     let (trial, _) = play(&scenario(3, "Retry, Idempotency", ""), 4);
     assert_eq!(property_state(&trial, "linearizable"), State::Held);
-    let twofaced = "(id: \"two\", at: \"1s\", until: \"2s\", fault: Equivocate(nodes: Leader))";
-    let (trial, _) = play(&scenario(3, "Retry, Idempotency", twofaced), 4);
+    let equivocation = "(id: \"two\", at: \"1s\", until: \"2s\", fault: Equivocate(nodes: Leader))";
+    let (trial, _) = play(&scenario(3, "Retry, Idempotency", equivocation), 4);
     assert_eq!(property_state(&trial, "progress"), State::Held, "the first face goes on alone");
 }
 
@@ -148,10 +148,10 @@ fn disk_corruption_is_detected_by_checksum_and_repaired_by_scrub() {
                   down: \"200ms\"))";
     let (trial, records) = play(&scenario(3, "Retry, Idempotency, Checksum", faults), 1);
     assert_eq!(contained(&records, "checksum"), 1);
-    assert_eq!(life(&trial), "down");
+    assert_eq!(first_node_state(&trial), "down");
     let (trial, records) = play(&scenario(3, "Retry, Idempotency, Checksum, Scrub", faults), 1);
     assert_eq!((contained(&records, "scrub"), contained(&records, "checksum")), (1, 0));
-    assert_eq!(life(&trial), "up");
+    assert_eq!(first_node_state(&trial), "up");
     let (_, records) = play(&scenario(3, "Retry, Idempotency", faults), 1);
     assert_eq!(contained(&records, "checksum"), 0);
     let flipped = |record: &&Record| matches!(record.what, EventKind::Corrupted { .. });

@@ -98,13 +98,13 @@ fn pause_without_a_duration_does_not_end() {
 #[test]
 fn partial_partition_leaves_a_bridge_node() {
     let fault = FaultSpec::Partition { kind: Cut::Partial, isolate: Target::Leader };
-    let levers = applied_primitives(&play(&scenario(vec![("2s", fault)])));
+    let primitives = applied_primitives(&play(&scenario(vec![("2s", fault)])));
     let [
         FaultPrimitive::Link { from, to, .. },
         FaultPrimitive::Link { from: back_from, to: back_to, .. },
-    ] = &levers[..]
+    ] = &primitives[..]
     else {
-        panic!("two directions: {levers:?}");
+        panic!("two directions: {primitives:?}");
     };
     assert_eq!((from, to), (back_to, back_from));
     let (NodeSelector::Only(leader), NodeSelector::Only(beyond)) = (from, to) else {
@@ -122,17 +122,17 @@ fn asymmetric_partition_drops_one_direction() {
     for (kind, from_n2) in [(Cut::CannotSend, true), (Cut::CannotReceive, false)] {
         let fault = FaultSpec::Partition { kind, isolate: node(2) };
         let records = play(&scenario(vec![("2s", fault)]));
-        let mut taken = 0;
+        let mut dropped = 0;
         for record in &records {
             let EventKind::Withheld { from, why: DropReason::Fault(_), .. } = record.what else {
                 continue;
             };
-            taken += 1;
+            dropped += 1;
             let to = record.who.expect("a message is withheld from somebody");
             let side = if from_n2 { from } else { to };
             assert_eq!(side, Address::Node(2), "{from} to {to}");
         }
-        assert!(taken > 10, "{kind:?} took {taken}");
+        assert!(dropped > 10, "{kind:?} took {dropped}");
     }
 }
 
@@ -241,14 +241,15 @@ fn a_leak_is_latent_then_gray_then_complete_at_the_node_where_it_began() {
     let end = FaultPrimitive::Power { node: NodeSelector::Only(first), to: ProcessState::Down };
     assert_eq!(applied_primitives(&records).last(), Some(&end), "whoever leads by then");
     let records = play(&scenario(vec![("1s", spec(2_000, 1_000))]));
-    let levers = applied_primitives(&records);
-    let first = levers.first().and_then(FaultPrimitive::held).expect("a leader was found").to_vec();
+    let primitives = applied_primitives(&records);
+    let first =
+        primitives.first().and_then(FaultPrimitive::held).expect("a leader was found").to_vec();
     let leaks = |primitive: &&FaultPrimitive| matches!(primitive, FaultPrimitive::Gray { .. });
     assert!(
-        levers.iter().filter(leaks).all(|primitive| primitive.held() == Some(&first)),
-        "{levers:?}"
+        primitives.iter().filter(leaks).all(|primitive| primitive.held() == Some(&first)),
+        "{primitives:?}"
     );
-    assert!(levers.iter().filter(leaks).count() > 8, "it grows in steps");
+    assert!(primitives.iter().filter(leaks).count() > 8, "it grows in steps");
     let lost = records.iter().filter(|r| match r.what {
         EventKind::Withheld { why: DropReason::Fault(fault), .. } => fault.0 == 1,
         _ => false,

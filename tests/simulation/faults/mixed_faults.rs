@@ -16,20 +16,20 @@ const MIXES: u64 = 40;
 const UNTIL: Span = Span::secs(8);
 
 /// A protocol configuration, with the minimum and maximum cluster size to test.
-struct Setting {
+struct ProtocolConfig {
     protocol: &'static str,
     nodes: (u16, u16),
     /// The enabled mechanisms, as in a scenario file.
     mechanisms: &'static str,
 }
 
-const fn setting(protocol: &'static str, nodes: (u16, u16)) -> Setting {
-    Setting { protocol, nodes, mechanisms: "Retry, Idempotency" }
+const fn setting(protocol: &'static str, nodes: (u16, u16)) -> ProtocolConfig {
+    ProtocolConfig { protocol, nodes, mechanisms: "Retry, Idempotency" }
 }
 
 /// Configurations that are safe without timing assumptions, given only crash faults and disks that
 /// keep acknowledged writes.
-const SAFE: [Setting; 9] = [
+const SAFE: [ProtocolConfig; 9] = [
     setting("Raft()", (1, 9)),
     setting("Paxos()", (1, 7)),
     setting("MultiPaxos()", (1, 7)),
@@ -39,7 +39,7 @@ const SAFE: [Setting; 9] = [
     setting("TwoPhaseCommit()", (2, 7)),
     setting("PrimaryBackup(fencing: true)", (3, 6)),
     // Disable retries, because a retry at another coordinator would be a second write.
-    Setting {
+    ProtocolConfig {
         protocol: "QuorumStore(ask_first: true, wait_for_repair: true)",
         nodes: (1, 7),
         mechanisms: "Idempotency",
@@ -47,7 +47,7 @@ const SAFE: [Setting; 9] = [
 ];
 
 /// Configurations whose safety depends on assumptions that the fault mixes violate.
-const CONDITIONAL: [Setting; 8] = [
+const CONDITIONAL: [ProtocolConfig; 8] = [
     setting("ThreePhaseCommit()", (2, 6)),
     setting("PrimaryBackup(fencing: false)", (2, 6)),
     setting("QuorumStore()", (1, 7)),
@@ -66,7 +66,7 @@ const UNSAFE_CLASSES: [&str; 3] = ["byzantine", "silent corruption", "configurat
 
 /// Builds the scenario for a seed, with a random fault schedule that includes one fault from a
 /// class in `extra_classes`.
-fn mixed(setting: &Setting, seed: u64, besides: &[&str]) -> Scenario {
+fn mixed(setting: &ProtocolConfig, seed: u64, extra_classes: &[&str]) -> Scenario {
     let (fewest, most) = setting.nodes;
     let nodes = fewest + (mix(seed) % u64::from(most - fewest + 1)) as u16;
     let (protocol, mechanisms) = (setting.protocol, setting.mechanisms);
@@ -80,7 +80,7 @@ fn mixed(setting: &Setting, seed: u64, besides: &[&str]) -> Scenario {
         Err(report) => panic!("{report}"),
     };
     scenario.until = UNTIL;
-    let more = besides[(mix(seed ^ 2) % besides.len() as u64) as usize];
+    let more = extra_classes[(mix(seed ^ 2) % extra_classes.len() as u64) as usize];
     // Partitions and link faults need at least two nodes, so a single node only crashes and
     // restarts.
     let only = (nodes == 1).then_some("crash-recovery");
@@ -96,11 +96,11 @@ fn mixed(setting: &Setting, seed: u64, besides: &[&str]) -> Scenario {
             amnesia: false,
         };
         let strikes = storm(seed ^ salt, &fault_mix).into_iter().zip(1..);
-        scenario.faults.extend(strikes.map(|(strike, k)| PlannedFault {
+        scenario.faults.extend(strikes.map(|(scheduled, k)| PlannedFault {
             id: format!("strike-{salt}-{k}"),
-            at: strike.at,
-            until: Some(strike.until),
-            fault: strike.fault,
+            at: scheduled.at,
+            until: Some(scheduled.until),
+            fault: scheduled.fault,
         }));
     }
     scenario
@@ -162,7 +162,7 @@ fn every_mix_runs_deterministically_without_panicking() {
 #[test]
 fn mixes_break_unsafe_configurations() {
     let broken_by = |protocol, nodes, mechanisms| {
-        let setting = Setting { protocol, nodes, mechanisms };
+        let setting = ProtocolConfig { protocol, nodes, mechanisms };
         let runs = (0..MIXES).map(|seed| play(&mixed(&setting, seed, &EXTRA_CLASSES), seed));
         runs.filter(|trial| !broken(trial).is_empty()).count()
     };

@@ -74,8 +74,8 @@ fn retry_storm_outlasts_its_trigger_unless_retries_are_limited() {
 
 #[test]
 fn metastable_failure_is_traced_to_its_trigger() {
-    let (chain, told) = explained(scenario("raft-v9-retry-storm"), 1, "metastable");
-    assert_eq!(names(&chain), [1], "{told:#?}");
+    let (chain, explanation) = explained(scenario("raft-v9-retry-storm"), 1, "metastable");
+    assert_eq!(names(&chain), [1], "{explanation:#?}");
 }
 
 #[test]
@@ -100,9 +100,9 @@ fn surge_does_not_change_regular_requests() {
 /// Without a separate queue for peer messages, a busy leader loses its leadership.
 #[test]
 fn bulkhead_protects_the_leader_and_is_credited() {
-    let (chain, told) = explained(scenario("overload-bulkhead"), 1, "overloaded");
-    assert_eq!(names(&chain), [1], "{told:#?}");
-    assert_eq!(contained(&chain, "bulkhead"), Some(true), "{told:#?}");
+    let (chain, explanation) = explained(scenario("overload-bulkhead"), 1, "overloaded");
+    assert_eq!(names(&chain), [1], "{explanation:#?}");
+    assert_eq!(contained(&chain, "bulkhead"), Some(true), "{explanation:#?}");
 }
 
 #[test]
@@ -118,9 +118,9 @@ fn staged_rollout_stops_at_the_first_unhealthy_node() {
         }
     });
     assert_eq!(changed, [Address::Node(1)], "nobody else was touched");
-    let (chain, told) = explained(guarded, 1, "false suspicion");
-    assert_eq!(names(&chain), [1], "{told:#?}");
-    assert_eq!(contained(&chain, "staged rollout"), Some(true), "{told:#?}");
+    let (chain, explanation) = explained(guarded, 1, "false suspicion");
+    assert_eq!(names(&chain), [1], "{explanation:#?}");
+    assert_eq!(contained(&chain, "staged rollout"), Some(true), "{explanation:#?}");
 }
 
 /// Requests to a crashed node time out until the breaker opens. After that it is rarely tried.
@@ -136,13 +136,13 @@ fn circuit_breaker_avoids_a_crashed_node() {
         if breaker {
             crashed.mechanisms.push(Mechanism::CircuitBreaker);
         }
-        let (mut spared, mut opened) = (0, 0);
+        let (mut suppressed, mut opened) = (0, 0);
         let late = verdicts(&crashed, 1, |record| match record.what {
-            EventKind::Client(ClientReport::Spared { .. }) => spared += 1,
+            EventKind::Client(ClientReport::Spared { .. }) => suppressed += 1,
             EventKind::Client(ClientReport::Circuit { .. }) => opened += 1,
             _ => {}
         });
-        (opened, spared, late.iter().find(|v| v.property == "on time").map_or(0, |v| v.count))
+        (opened, suppressed, late.iter().find(|v| v.property == "on time").map_or(0, |v| v.count))
     };
     let (without, with) = (tried(false), tried(true));
     assert_eq!((without.0, without.1), (0, 0));

@@ -49,14 +49,14 @@ fn leaders(records: &[Record]) -> Vec<(Instant, Address)> {
 /// Counts the writes acknowledged between `from` and `to`, in seconds.
 fn written(records: &[Record], from: u64, to: u64) -> usize {
     let within = Instant(from * 1_000_000)..Instant(to * 1_000_000);
-    let told = |record: &&Record| {
+    let acknowledged = |record: &&Record| {
         let done = matches!(
             record.what,
             EventKind::Client(ClientReport::Returned { outcome: Outcome::Written, .. })
         );
         done && within.contains(&record.at)
     };
-    records.iter().filter(told).count()
+    records.iter().filter(acknowledged).count()
 }
 
 #[test]
@@ -118,17 +118,22 @@ fn fault_waits_for_its_trigger_event() {
         let fault = format!("After(event: {event}, lasts: \"1s\", fault: CrashStop(node: Leader))");
         let faults = format!("faults: [(id: \"f\", at: \"2s\", fault: {fault})]");
         let (records, _) = play(&scenario("Raft()", &faults), 1);
-        let lives = records.iter().filter(|record| matches!(record.what, EventKind::Life(_)));
-        let lives: Vec<Instant> = lives.map(|record| record.at).collect();
-        (records, lives)
+        let state_changes =
+            records.iter().filter(|record| matches!(record.what, EventKind::Life(_)));
+        let state_changes: Vec<Instant> = state_changes.map(|record| record.at).collect();
+        (records, state_changes)
     };
-    let (records, lives) = stop("Acknowledged, times: 3");
-    let mut told = records.iter().filter(|record| {
+    let (records, state_changes) = stop("Acknowledged, times: 3");
+    let mut acknowledged = records.iter().filter(|record| {
         let done = matches!(record.what, EventKind::Client(ClientReport::Returned { .. }));
         done && record.at >= Instant(2_000_000)
     });
-    assert_eq!(Some(lives[0]), told.nth(2).map(|record| record.at));
-    assert_eq!(lives[1].since(lives[0]), Span::secs(1), "it lasts from when it struck");
+    assert_eq!(Some(state_changes[0]), acknowledged.nth(2).map(|record| record.at));
+    assert_eq!(
+        state_changes[1].since(state_changes[0]),
+        Span::secs(1),
+        "it lasts from when it struck"
+    );
     assert_eq!(stop("Returns").1, [], "nobody came back, so nobody stops");
 }
 

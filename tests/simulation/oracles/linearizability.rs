@@ -36,7 +36,7 @@ impl TestRng {
 }
 
 /// Parameters of a random history.
-struct Shape {
+struct HistoryParams {
     clients: u16,
     keys: u64,
     calls: usize,
@@ -46,7 +46,7 @@ struct Shape {
 
 /// Generates a linearizable history by applying each operation atomically. An abandoned operation
 /// may take effect at any later time, or never.
-fn linearizable_history(rng: &mut TestRng, shape: &Shape) -> Vec<Operation> {
+fn linearizable_history(rng: &mut TestRng, shape: &HistoryParams) -> Vec<Operation> {
     let mut store: BTreeMap<u64, u64> = BTreeMap::new();
     let mut open: Vec<Option<(usize, Option<Outcome>)>> = vec![None; usize::from(shape.clients)];
     let mut orphans: Vec<usize> = Vec::new();
@@ -212,7 +212,7 @@ fn some_order_explains(history: &[Operation]) -> bool {
 
 /// Truncates a history just after `event`: later operations are removed, and later responses are
 /// treated as not yet received.
-fn known_at(history: &[Operation], event: EventId) -> Vec<Operation> {
+fn history_until(history: &[Operation], event: EventId) -> Vec<Operation> {
     let begun = history.iter().filter(|operation| operation.called <= event);
     begun
         .map(|operation| match operation.ended {
@@ -232,7 +232,7 @@ fn the_checker_agrees_with_porcupine() {
         let mut rng = TestRng(seed << 32);
         let clients = 2 + rng.below(5) as u16;
         let (keys, calls) = (1 + rng.below(3), 6 + rng.below(30) as usize);
-        let shape = Shape { clients, keys, calls, give_up_percent: rng.below(3) * 10 };
+        let shape = HistoryParams { clients, keys, calls, give_up_percent: rng.below(3) * 10 };
         let mut history = linearizable_history(&mut rng, &shape);
         assert_eq!(check(&history), Ok(()), "seed {seed}: a legal history is called wrong");
         if rng.hits(75) {
@@ -256,7 +256,7 @@ fn the_checker_agrees_with_trying_every_order() {
     for seed in 0..6_000 {
         let mut rng = TestRng(seed << 32 | 1 << 63);
         let (clients, calls) = (2 + rng.below(3) as u16, 3 + rng.below(5) as usize);
-        let shape = Shape { clients, keys: 1, calls, give_up_percent: 12 };
+        let shape = HistoryParams { clients, keys: 1, calls, give_up_percent: 12 };
         let mut history = linearizable_history(&mut rng, &shape);
         mutate(&mut rng, &mut history);
         let Err(finding) = check(&history) else {
@@ -265,8 +265,8 @@ fn the_checker_agrees_with_trying_every_order() {
             continue;
         };
         violated += 1;
-        let before = known_at(&history, EventId(finding.event.0 - 1));
-        let after = known_at(&history, finding.event);
+        let before = history_until(&history, EventId(finding.event.0 - 1));
+        let after = history_until(&history, finding.event);
         assert!(some_order_explains(&before), "seed {seed}: found too late: {finding:?}");
         assert!(!some_order_explains(&after), "seed {seed}: found too soon: {finding:?}");
 
@@ -302,7 +302,7 @@ fn value_of(operation: &Operation) -> Option<u64> {
 #[test]
 fn stale_read_is_found_in_a_long_history() {
     let mut rng = TestRng(77);
-    let shape = Shape { clients: 10, keys: 10, calls: 5_000, give_up_percent: 0 };
+    let shape = HistoryParams { clients: 10, keys: 10, calls: 5_000, give_up_percent: 0 };
     let mut history = linearizable_history(&mut rng, &shape);
     assert_eq!(check(&history), Ok(()));
     assert!(porcupine_agrees_with(&history));
@@ -429,12 +429,12 @@ fn forked_oracle_set_gives_the_same_signals() {
     for seed in 0..60 {
         let mut rng = TestRng(seed << 32);
         let run = random_trace(&mut rng, 600);
-        let (mut straight, mut said) =
+        let (mut straight, mut signals) =
             (OracleSet::new(&Bounds::default(), NODES, &every_property()), Vec::new());
         for record in &run {
-            straight.observe(record, &mut said);
+            straight.observe(record, &mut signals);
         }
-        heard.extend(said.iter().map(Signal::property));
+        heard.extend(signals.iter().map(Signal::property));
 
         let (mut forked, mut same) =
             (OracleSet::new(&Bounds::default(), NODES, &every_property()), Vec::new());
@@ -453,7 +453,7 @@ fn forked_oracle_set_gives_the_same_signals() {
             forked.observe(&noise(record), &mut same);
             forked.observe(record, &mut same);
         }
-        assert_eq!(said, same, "seed {seed}");
+        assert_eq!(signals, same, "seed {seed}");
         let now = run.last().expect("a run has records").at;
         assert_eq!(straight.verdicts(now), forked.verdicts(now), "seed {seed}");
     }
@@ -466,12 +466,12 @@ fn forked_oracle_set_gives_the_same_signals() {
 fn signals_come_in_pairs() {
     for seed in 100..160 {
         let mut rng = TestRng(seed << 32);
-        let mut panel = OracleSet::new(&Bounds::default(), NODES, &every_property());
-        let (mut active, mut said) = (BTreeSet::new(), Vec::new());
+        let mut oracles = OracleSet::new(&Bounds::default(), NODES, &every_property());
+        let (mut active, mut signals) = (BTreeSet::new(), Vec::new());
         for record in random_trace(&mut rng, 600) {
-            said.clear();
-            panel.observe(&record, &mut said);
-            for signal in &said {
+            signals.clear();
+            oracles.observe(&record, &mut signals);
+            for signal in &signals {
                 let about = (signal.property(), signal.subject());
                 match signal {
                     Signal::Raised(finding) => {
@@ -486,7 +486,7 @@ fn signals_come_in_pairs() {
                 }
             }
             let now: BTreeSet<_> =
-                panel.active_findings().map(|f| (f.property, f.subject)).collect();
+                oracles.active_findings().map(|f| (f.property, f.subject)).collect();
             assert_eq!(now, active, "seed {seed} at {}", record.id);
         }
     }

@@ -31,16 +31,16 @@ fn read(text: &str) -> Scenario {
 /// Builds a scenario with as many Byzantine or crashed nodes as the protocol tolerates, plus
 /// message loss, a partition and a restart. The injected faults end within four seconds.
 fn random_scenario(protocol: &str, seed: u64) -> Scenario {
-    let mut thrown = seed;
+    let mut rng_state = seed;
     let mut below = |end: u64| {
-        thrown = mix(thrown);
-        thrown % end
+        rng_state = mix(rng_state);
+        rng_state % end
     };
     let nodes = [4, 4, 7, 5, 10][below(5) as usize];
-    let bears = (nodes - 1) / 3;
+    let tolerated = (nodes - 1) / 3;
     let mut faults = Vec::new();
     let first = below(nodes);
-    for k in 0..bears {
+    for k in 0..tolerated {
         let node = (first + k) % nodes + 1;
         let other = node % nodes + 1;
         let (at, lasts) = (300 + below(1500), 500 + below(1500));
@@ -78,11 +78,11 @@ fn random_scenario(protocol: &str, seed: u64) -> Scenario {
 
 /// If the run violates any of `properties`, returns a description of the violations and of the
 /// injected faults.
-fn wrong(scenario: &Scenario, seed: u64, never: &[&str]) -> Option<String> {
+fn describe_violations(scenario: &Scenario, seed: u64, properties: &[&str]) -> Option<String> {
     let verdicts = play(scenario, seed);
     let bad: Vec<String> = verdicts
         .iter()
-        .filter(|v| never.contains(&v.property) && v.state != State::Held)
+        .filter(|v| properties.contains(&v.property) && v.state != State::Held)
         .map(|v| format!("{} {:?}: {:?}", v.property, v.state, v.first.as_ref().map(|f| &f.text)))
         .collect();
     let faults: Vec<String> = scenario
@@ -96,10 +96,11 @@ fn wrong(scenario: &Scenario, seed: u64, never: &[&str]) -> Option<String> {
     })
 }
 
-fn check_random_schedules(protocol: &str, never: &[&str], seeds: std::ops::Range<u64>) {
+fn check_random_schedules(protocol: &str, properties: &[&str], seeds: std::ops::Range<u64>) {
     let all = seeds.end - seeds.start;
-    let found: Vec<String> =
-        seeds.filter_map(|seed| wrong(&random_scenario(protocol, seed), seed, never)).collect();
+    let found: Vec<String> = seeds
+        .filter_map(|seed| describe_violations(&random_scenario(protocol, seed), seed, properties))
+        .collect();
     let shown = found.iter().take(5).cloned().collect::<Vec<_>>().join("\n");
     assert!(found.is_empty(), "{} of {all} storms:\n{shown}", found.len());
 }
@@ -107,14 +108,15 @@ fn check_random_schedules(protocol: &str, never: &[&str], seeds: std::ops::Range
 #[test]
 #[ignore = "a long sweep"]
 fn tendermint_survives_faults_within_its_tolerance() {
-    let never = ["agreement", "validity", "linearizable", "accountability", "durable", "progress"];
-    check_random_schedules("Tendermint", &never, 0..120);
+    let properties =
+        ["agreement", "validity", "linearizable", "accountability", "durable", "progress"];
+    check_random_schedules("Tendermint", &properties, 0..120);
 }
 
 #[test]
 fn hotstuff_survives_faults_within_its_tolerance() {
-    let never = ["agreement", "validity", "linearizable", "durable", "progress"];
-    check_random_schedules("HotStuff", &never, 0..120);
+    let properties = ["agreement", "validity", "linearizable", "durable", "progress"];
+    check_random_schedules("HotStuff", &properties, 0..120);
 }
 
 /// Each Tendermint and `HotStuff` scenario in the fault tolerance matrix has its expected outcome

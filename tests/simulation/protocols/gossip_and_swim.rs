@@ -41,12 +41,12 @@ fn rumour_residue_matches_published_results() {
             let k = number(row, "k");
             // In table 2 of Demers et al., a rumour with k = 1 dies out after about forty messages,
             // so the result is noisy.
-            let lucky = k < 1.5 && variant[0] == "counts=blind";
+            let is_noisy = k < 1.5 && variant[0] == "counts=blind";
             let share = if k < 3.5 { 0.1 } else { 0.35 };
             let what = |column: &str| format!("{column}, {}, k = {k}", variant[0]);
             let (residue, traffic) = (number(row, "residue"), number(row, "traffic"));
             assert_within(share, residue, number(line, "residue"), &what("residue"));
-            if !lucky {
+            if !is_noisy {
                 let off = (traffic - number(line, "traffic")).abs();
                 assert!(off <= traffic * 0.03 + 0.05, "{}: {traffic}", what("traffic"));
                 assert_within(0.06, number(row, "t_last"), number(line, "t_last"), &what("t_last"));
@@ -178,17 +178,17 @@ fn suspicion_reduces_false_deaths_of_slow_nodes() {
         };
         (0..6).map(pause).collect::<Vec<_>>().join(", ")
     };
-    let buried = |protocol: &str, lasts: &str| {
+    let declared_dead = |protocol: &str, lasts: &str| {
         let scenario = scenario(protocol, &pauses(lasts));
         let found = Trials { count: 20, seed: 1, threads: 2 }
             .run(|seed| is_violated(&scenario, seed, "accuracy"));
         found.into_iter().filter(|violated| *violated).count()
     };
-    let without = buried("Swim(suspicion: false)", "700ms");
-    let with = buried("Swim()", "700ms");
+    let without = declared_dead("Swim(suspicion: false)", "700ms");
+    let with = declared_dead("Swim()", "700ms");
     assert!(without >= 15, "{without}");
     assert!(with * 5 <= without, "{with} of {without}");
-    assert_eq!(buried("Swim()", "9s"), 20, "longer than a suspicion lasts");
+    assert_eq!(declared_dead("Swim()", "9s"), 20, "longer than a suspicion lasts");
 }
 
 /// A partition may drop all gossip about a suspected node. The suspecting node probes it again in

@@ -24,9 +24,9 @@ fn read(text: &str) -> Scenario {
 }
 
 /// Builds a mesh scenario with negligible network latency.
-fn system(parts: &str, until: &str) -> Scenario {
+fn system(services: &str, until: &str) -> Scenario {
     read(&format!(
-        "(title: \"theory\", protocol: Mesh({{{parts}}}), network: (latency: Fixed(\"1us\")), \
+        "(title: \"theory\", protocol: Mesh({{{services}}}), network: (latency: Fixed(\"1us\")), \
          until: \"{until}\")"
     ))
 }
@@ -53,23 +53,23 @@ fn state(verdicts: &[Verdict], property: &str) -> State {
 /// Returns the numbers of completed and failed requests, and the mean latency in milliseconds.
 fn calls(scenario: &Scenario, seed: u64) -> (u64, u64, f64) {
     let mut begun = std::collections::BTreeMap::new();
-    let (mut answered, mut lost, mut took) = (0, 0, Span::ZERO);
+    let (mut answered, mut lost, mut latency) = (0, 0, Span::ZERO);
     play(scenario, seed, TraceLevel::Milestones, |record| match &record.what {
         EventKind::Client(ClientReport::Called { call, .. }) => {
             begun.insert(call.serial, record.at);
         }
         EventKind::Client(ClientReport::Returned { call, .. }) => {
             answered += 1;
-            took = took + record.at.since(begun[&call.serial]);
+            latency = latency + record.at.since(begun[&call.serial]);
         }
         EventKind::Client(ClientReport::GaveUp { .. }) => lost += 1,
         _ => {}
     });
-    (answered, lost, took.as_millis_f64() / answered as f64)
+    (answered, lost, latency.as_millis_f64() / answered as f64)
 }
 
 #[track_caller]
-fn near(found: f64, predicted: f64) {
+fn assert_near(found: f64, predicted: f64) {
     let off = (found / predicted - 1.0).abs();
     assert!(off < 0.03, "{found} is {:.1} % off {predicted}", off * 100.0);
 }
@@ -86,13 +86,13 @@ fn erlang_c(load: f64, workers: u32) -> f64 {
 /// ms.
 #[test]
 fn latency_and_utilisation_match_queueing_theory() {
-    let parts = "\"users\": (calls: \"150/s\", needs: {\"db\": ()}),
+    let services = "\"users\": (calls: \"150/s\", needs: {\"db\": ()}),
                  \"db\": (workers: 4, takes: \"20ms\", queue: 10_000)";
-    let scenario = system(parts, "200s");
+    let scenario = system(services, "200s");
     let (load, workers) = (3.0, 4);
     let predicted = 20.0 + 20.0 * erlang_c(load, workers) / (f64::from(workers) - load);
-    let took: f64 = SEEDS.map(|seed| calls(&scenario, seed).2).sum();
-    near(took / SEEDS.count() as f64, predicted);
+    let latency: f64 = SEEDS.map(|seed| calls(&scenario, seed).2).sum();
+    assert_near(latency / SEEDS.count() as f64, predicted);
 
     let mut trial = Trial::new(&scenario, 1, TraceLevel::Nothing);
     let looks = 10_000;
@@ -101,36 +101,36 @@ fn latency_and_utilisation_match_queueing_theory() {
         let db = trial.world().inspect(Address::Node(1), 0).expect("it is there");
         db.report.glance.length
     });
-    near(busy.sum::<u64>() as f64 / looks as f64, load);
+    assert_near(busy.sum::<u64>() as f64 / looks as f64, load);
 }
 
 /// Checks the mean latency of a mix of two request types. Per second, 75 ordinary requests take 4
 /// ms each, and 25 reports take 100 ms and call the archive twice.
 #[test]
 fn request_kind_sets_the_service_time_in_every_service() {
-    let parts = "\"users\": (calls: \"100/s\", asks: {\"report\": 0.25}, needs: {\"web\": ()}),
+    let services = "\"users\": (calls: \"100/s\", asks: {\"report\": 0.25}, needs: {\"web\": ()}),
                  \"web\": (takes: \"4ms\", kinds: {\"report\": (takes: \"100ms\", times:
                  {\"archive\": 2})}, needs: {\"archive\": (times: 0)}),
                  \"archive\": (takes: \"7ms\", kinds: {\"report\": (takes: \"50ms\")})";
-    let (answered, lost, took) = calls(&system(parts, "400s"), 1);
+    let (answered, lost, latency) = calls(&system(services, "400s"), 1);
     assert_eq!(lost, 0);
-    near(answered as f64, 40_000.0);
-    near(took, 0.75 * 4.0 + 0.25 * (100.0 + 2.0 * 50.0));
+    assert_near(answered as f64, 40_000.0);
+    assert_near(latency, 0.75 * 4.0 + 0.25 * (100.0 + 2.0 * 50.0));
 }
 
 /// Models an M/M/2/6 queue: 100 requests per second of 40 ms each are twice the capacity of two
 /// workers.
 #[test]
 fn bounded_queue_rejection_rate_matches_theory() {
-    let parts = "\"users\": (calls: \"100/s\", needs: {\"search\": ()}),
+    let services = "\"users\": (calls: \"100/s\", needs: {\"search\": ()}),
                  \"search\": (workers: 2, takes: \"40ms\", queue: 4)";
-    let (answered, lost, _) = calls(&system(parts, "300s"), 1);
+    let (answered, lost, _) = calls(&system(services, "300s"), 1);
     let (load, workers) = (4.0_f64, 2);
     let states =
         (0..=6).map(|k| (1..=k).fold(1.0, |state, k| state * load / f64::from(k.min(workers))));
     let states: Vec<f64> = states.collect();
     let served = 1.0 - states[6] / states.iter().sum::<f64>();
-    near(answered as f64 / (answered + lost) as f64, served);
+    assert_near(answered as f64 / (answered + lost) as f64, served);
 }
 
 /// Little's law: 25 requests per second per instance need 10 connections if each takes 400 ms.

@@ -31,7 +31,7 @@ fn read(text: &str) -> Scenario {
 struct Request {
     source: Address,
     began: f64,
-    took: f64,
+    latency: f64,
     outcome: Option<Outcome>,
 }
 
@@ -60,7 +60,7 @@ fn run(services: &str, faults: &[&str], until: u32) -> Run {
         };
         if let Some((call, outcome)) = ended {
             let began = open[&call.key()];
-            run.requests.push(Request { source: call.client, began, took: at - began, outcome });
+            run.requests.push(Request { source: call.client, began, latency: at - began, outcome });
         }
         match record.what {
             EventKind::Client(ClientReport::Called { call, .. }) => _ = open.insert(call.key(), at),
@@ -89,11 +89,11 @@ impl Run {
     }
 
     fn mean_millis(&self) -> f64 {
-        mean(self.requests.iter().map(|it| it.took * 1e3))
+        mean(self.requests.iter().map(|it| it.latency * 1e3))
     }
 
     fn percentile_millis(&self, percent: usize) -> f64 {
-        let mut all: Vec<f64> = self.requests.iter().map(|it| it.took * 1e3).collect();
+        let mut all: Vec<f64> = self.requests.iter().map(|it| it.latency * 1e3).collect();
         all.sort_by(f64::total_cmp);
         all[(all.len() - 1) * percent / 100]
     }
@@ -122,13 +122,13 @@ fn mean(values: impl Iterator<Item = f64>) -> f64 {
 }
 
 #[track_caller]
-fn near(found: f64, predicted: f64) {
+fn assert_near(found: f64, predicted: f64) {
     let off = (found / predicted - 1.0).abs();
     assert!(off < 0.05, "{found} is {:.1}% off {predicted}", off * 100.0);
 }
 
 #[track_caller]
-fn is_zero(found: f64) {
+fn assert_zero(found: f64) {
     assert!(found.abs() < f64::EPSILON, "{found} is not 0");
 }
 
@@ -146,43 +146,49 @@ fn a_killed_instance_fails_its_share_at_once_unless_refusals_are_retried() {
     let kill = [r#"at: "1s", fault: Kill(node: Node("db.2"))"#];
     let db = r#"replicas: 3, service_time: "10ms", health_check: (interval: "1h")"#;
     let plain = run(&chain(300, "", db), &kill, 20);
-    near(plain.failed(1.0..20.0), 1.0 / 3.0);
+    assert_near(plain.failed(1.0..20.0), 1.0 / 3.0);
     assert!(plain.percentile_millis(100) < 200.0, "not even a call in progress waits");
-    is_zero(plain.failures(CallFailure::Timeout));
-    is_zero(run(&chain(300, "attempts: 2, retry_on: [Refused]", db), &kill, 20).failed(ALWAYS));
+    assert_zero(plain.failures(CallFailure::Timeout));
+    assert_zero(run(&chain(300, "attempts: 2, retry_on: [Refused]", db), &kill, 20).failed(ALWAYS));
     let other = run(&chain(300, "attempts: 2, retry_on: [Timeout, Error]", db), &kill, 20);
-    near(other.failed(1.0..20.0), 1.0 / 3.0);
+    assert_near(other.failed(1.0..20.0), 1.0 / 3.0);
 }
 
 #[test]
 fn independent_errors_multiply_with_attempts_and_add_up_along_a_chain() {
     let errors = [r#"at: "0s", fault: Errors(node: Node("db"), rate: 0.5)"#];
     let retried = run(&chain(1_000, "attempts: 3, retry_on: [Error]", ""), &errors, 30);
-    near(retried.failed(ALWAYS), 0.125);
-    near(retried.calls_per_request(2), 1.75);
-    near(run(&chain(500, "attempts: 3, retry_on: [Refused]", ""), &errors, 10).failed(ALWAYS), 0.5);
-    near(run(&chain(500, "", "error_rate: 0.2"), &errors, 10).failed(ALWAYS), 1.0 - 0.5 * 0.8);
+    assert_near(retried.failed(ALWAYS), 0.125);
+    assert_near(retried.calls_per_request(2), 1.75);
+    assert_near(
+        run(&chain(500, "attempts: 3, retry_on: [Refused]", ""), &errors, 10).failed(ALWAYS),
+        0.5,
+    );
+    assert_near(
+        run(&chain(500, "", "error_rate: 0.2"), &errors, 10).failed(ALWAYS),
+        1.0 - 0.5 * 0.8,
+    );
 }
 
 #[test]
 fn a_gray_fault_applies_to_calls_between_services() {
     let gray = [r#"at: "0s", fault: Gray(node: Node("db"), rate: 0.5)"#];
-    near(run(&chain(500, r#"timeout: "10ms""#, ""), &gray, 10).failed(ALWAYS), 0.5);
+    assert_near(run(&chain(500, r#"timeout: "10ms""#, ""), &gray, 10).failed(ALWAYS), 0.5);
 }
 
 #[test]
 fn a_retry_budget_below_one_percent_is_not_rounded_down() {
     let run = run(&chain(1_000, "attempts: 2, retry_budget: 0.005", "error_rate: 1.0"), &[], 20);
     // The budget starts with ten retries.
-    near(run.received[&2] - run.received[&1] - 10.0, run.received[&1] * 0.005);
+    assert_near(run.received[&2] - run.received[&1] - 10.0, run.received[&1] * 0.005);
 }
 
 #[test]
 fn service_times_have_the_given_percentiles() {
     let db = r#"workers: 10000, service_time: (p50: "20ms", p99: "150ms")"#;
     let run = run(&chain(2_000, "", db), &[], 20);
-    near(run.percentile_millis(50), 20.0);
-    near(run.percentile_millis(99), 150.0);
+    assert_near(run.percentile_millis(50), 20.0);
+    assert_near(run.percentile_millis(99), 150.0);
 }
 
 /// By Little's law, 10 connections finish 10 / 0.27 s = 37 queries a second.
@@ -190,9 +196,12 @@ fn service_times_have_the_given_percentiles() {
 fn a_pool_timeout_leaves_a_query_that_has_a_connection_alone() {
     let db = r#"service_time: (p50: "270ms", p99: "270ms")"#;
     let run = run(&chain(50, r#"pool: 10, pool_timeout: "1s", timeout: "1s""#, db), &[], 400);
-    near(1.0 - run.failed(ALWAYS), 10.0 / 0.27 / 50.0);
-    is_zero(run.failures(CallFailure::Timeout));
-    near(run.failures(CallFailure::PoolTimeout), run.failed(ALWAYS) * run.requests.len() as f64);
+    assert_near(1.0 - run.failed(ALWAYS), 10.0 / 0.27 / 50.0);
+    assert_zero(run.failures(CallFailure::Timeout));
+    assert_near(
+        run.failures(CallFailure::PoolTimeout),
+        run.failed(ALWAYS) * run.requests.len() as f64,
+    );
 }
 
 #[test]
@@ -207,12 +216,12 @@ fn a_deadline_bounds_all_attempts_and_the_calls_below_it() {
     };
     let hang = [r#"at: "0s", until: "100s", fault: CrashStop(node: Node("db"))"#];
     let unbounded = run(&graph(""), &hang, 200);
-    near(unbounded.percentile_millis(100), 5_000.0);
+    assert_near(unbounded.percentile_millis(100), 5_000.0);
     let bounded = run(&graph(r#"deadline: "2500ms""#), &hang, 200);
-    near(bounded.percentile_millis(100), 2_500.0);
+    assert_near(bounded.percentile_millis(100), 2_500.0);
     // With the deadline, each request makes three attempts instead of five, and only two of them
     // run into their own timeout.
-    near(
+    assert_near(
         bounded.failures(CallFailure::Timeout),
         unbounded.failures(CallFailure::Timeout) * 2.0 / 5.0,
     );
@@ -230,7 +239,7 @@ fn expired_requests_are_dropped_so_a_backlog_ends_with_its_cause() {
         )
     };
     let pause = [r#"at: "10s", fault: Pause(node: Node("db"), lasts: "20s")"#];
-    near(run(&graph("timeout"), &pause, 70).failed(30.0..60.0), 1.0);
+    assert_near(run(&graph("timeout"), &pause, 70).failed(30.0..60.0), 1.0);
     assert!(run(&graph("deadline"), &pause, 70).failed(33.0..60.0) < 0.02);
 }
 
@@ -240,14 +249,14 @@ fn parallel_calls_take_as_long_as_the_slowest() {
     let db = r#"workers: 10000, service_time: "30ms""#;
     let harmonic: f64 = (1..=20).map(|k| 1.0 / f64::from(k)).sum();
     let at_once = run(&chain(100, "per_request: 20, parallel: true", db), &[], 20);
-    near(at_once.mean_millis(), 30.0 * harmonic);
+    assert_near(at_once.mean_millis(), 30.0 * harmonic);
     let stages = r#""users": (rate: "20/s", depends_on: ["api"]),
         "api": (depends_on: {"a": (), "b": (parallel: true), "c": (parallel: true), "d": ()}),
         "a": (service_time: (p50: "10ms", p99: "10ms")),
         "b": (service_time: (p50: "70ms", p99: "70ms")),
         "c": (service_time: (p50: "40ms", p99: "40ms")),
         "d": (service_time: (p50: "20ms", p99: "20ms"))"#;
-    near(run(stages, &[], 5).mean_millis(), 10.0 + 70.0 + 20.0);
+    assert_near(run(stages, &[], 5).mean_millis(), 10.0 + 70.0 + 20.0);
 }
 
 /// A fraction e^(−delay / mean) of calls outlasts the hedging delay. The second attempt halves
@@ -256,8 +265,8 @@ fn parallel_calls_take_as_long_as_the_slowest() {
 fn hedging_cuts_the_tail_and_adds_load() {
     let db = r#"replicas: 2, workers: 10000, service_time: "100ms""#;
     let (run, hedged) = (run(&chain(500, r#"hedge: "100ms""#, db), &[], 30), (-1.0_f64).exp());
-    near(run.mean_millis(), 100.0 * (1.0 - hedged / 2.0));
-    near(run.calls_per_request(2) + run.calls_per_request(3), 1.0 + hedged);
+    assert_near(run.mean_millis(), 100.0 * (1.0 - hedged / 2.0));
+    assert_near(run.calls_per_request(2) + run.calls_per_request(3), 1.0 + hedged);
 }
 
 #[test]
@@ -266,8 +275,8 @@ fn a_fallback_takes_the_failed_calls_and_gives_complete_responses() {
         "api": (depends_on: {"cache": (fallback: "db"), "db": (per_request: 0)}),
         "cache": (error_rate: 0.4), "db": (error_rate: 0.5)"#;
     let run = run(graph, &[], 20);
-    near(run.calls_per_request(3), 0.4);
-    near(run.failed(ALWAYS), 0.4 * 0.5);
+    assert_near(run.calls_per_request(3), 0.4);
+    assert_near(run.failed(ALWAYS), 0.4 * 0.5);
     assert!(run.requests.iter().all(|it| it.outcome != Some(Outcome::IN_PART)));
 }
 
@@ -278,8 +287,8 @@ fn a_liveness_probe_ends_a_hang_after_its_threshold_and_the_start_up_time() {
     let hang = [r#"at: "10s", fault: Pause(node: Node("db"))"#];
     let run = run(&chain(50, r#"timeout: "100ms""#, db), &hang, 40);
     assert_eq!(run.times_of(|it| matches!(it, InstanceEvent::Restarted(_))), [10.0 + 8.0 + 1.0]);
-    near(run.failed(10.0..25.9), 1.0);
-    is_zero(run.failed(26.1..40.0));
+    assert_near(run.failed(10.0..25.9), 1.0);
+    assert_zero(run.failed(26.1..40.0));
 }
 
 #[test]
@@ -318,8 +327,8 @@ fn random_balancing_is_four_mm1_queues_and_least_request_joins_the_shortest() {
         );
         run(&graph, &[], 500).mean_millis()
     };
-    near(millis("Random"), 10.0 / (1.0 - 0.7));
-    near(millis("LeastRequest"), 10.0 * shortest_queue_response_time());
+    assert_near(millis("Random"), 10.0 / (1.0 - 0.7));
+    assert_near(millis("LeastRequest"), 10.0 * shortest_queue_response_time());
 }
 
 fn queue(rate: u32, settings: &str, consumer: &str) -> String {
@@ -342,8 +351,8 @@ fn last_backlog(run: &Run) -> f64 {
 fn a_backlog_grows_by_the_excess_rate_while_producers_see_no_error() {
     let consumer = r#"workers: 4, service_time: (p50: "100ms", p99: "100ms")"#;
     let run = run(&queue(100, "", consumer), &[], 100);
-    near(last_backlog(&run), (100.0 - 40.0) * 100.0);
-    is_zero(run.failed(ALWAYS));
+    assert_near(last_backlog(&run), (100.0 - 40.0) * 100.0);
+    assert_zero(run.failed(ALWAYS));
     assert!(run.percentile_millis(100) < 5.0);
     assert_eq!(run.verdicts["processed"], State::Stalled);
 }
@@ -353,8 +362,8 @@ fn failed_messages_are_redelivered_until_they_are_dead_lettered() {
     let settings = r#"visibility_timeout: "100ms", max_deliveries: 3"#;
     // A message that waits for its redelivery does not occupy the only worker.
     let run = run(&queue(500, settings, "workers: 1, error_rate: 0.5"), &[], 60);
-    near(run.calls_per_request(2), 1.0 + 0.5 + 0.25);
-    near(run.count(|it| *it == CallEvent::DeadLettered) / run.requests.len() as f64, 0.125);
+    assert_near(run.calls_per_request(2), 1.0 + 0.5 + 0.25);
+    assert_near(run.count(|it| *it == CallEvent::DeadLettered) / run.requests.len() as f64, 0.125);
 }
 
 #[test]
@@ -383,7 +392,7 @@ fn the_autoscaler_follows_the_utilisation_after_its_delays() {
     let mut removed = run.times_of(|it| *it == InstanceEvent::Standby);
     removed.retain(|at| *at > 0.0);
     assert_eq!(removed, vec![100.5 + 50.0; added]);
-    is_zero(run.failed(ALWAYS));
+    assert_zero(run.failed(ALWAYS));
     assert!(run.received.contains_key(&9) && !run.received.contains_key(&10));
 }
 
@@ -395,8 +404,8 @@ fn a_cycle_must_end_and_is_followed_a_geometric_number_of_times() {
                "a": (depends_on: ["b"]), "b": (depends_on: {{"a": ({back})}})"#
         )
     };
-    near(run(&graph("per_request: 0.6"), &[], 20).calls_per_request(1), 1.0 / (1.0 - 0.6));
-    near(run(&graph("max_depth: 3"), &[], 2).calls_per_request(1), 4.0);
+    assert_near(run(&graph("per_request: 0.6"), &[], 20).calls_per_request(1), 1.0 / (1.0 - 0.6));
+    assert_near(run(&graph("max_depth: 3"), &[], 2).calls_per_request(1), 4.0);
     let endless = read_scenario("test", &text(&graph(""), &[], 1)).expect_err("it never ends");
     assert!(endless.to_string().contains("a → b → a"), "{endless}");
 }
@@ -413,8 +422,8 @@ fn a_held_connection_is_busy_for_the_whole_request() {
                "remote": (service_time: (p50: "500ms", p99: "500ms")), "db": ()"#
         )
     };
-    near(run(&graph(true), &[], 200).failed(ALWAYS), 0.5);
-    is_zero(run(&graph(false), &[], 20).failed(ALWAYS));
+    assert_near(run(&graph(true), &[], 200).failed(ALWAYS), 0.5);
+    assert_zero(run(&graph(false), &[], 20).failed(ALWAYS));
 }
 
 #[test]
@@ -431,8 +440,8 @@ fn idle_connections_use_up_the_limit_until_their_idle_timeout() {
         matches!(event, CallEvent::Failed { why: CallFailure::ConnectionLimit, .. })
     });
     let last = refused.map(|(at, _)| *at).fold(0.0, f64::max);
-    near(last, 15.0);
-    near(run.failed(5.1..15.0), 1.0);
+    assert_near(last, 15.0);
+    assert_near(run.failed(5.1..15.0), 1.0);
     assert!(run.failed(15.1..30.0) < 0.1);
 }
 
@@ -485,14 +494,14 @@ fn a_failover_strands_the_writes_since_the_last_fetch() {
     let cut = r#"at: "5s", until: "10s",
         fault: ChannelOmission(from: Node("standby"), to: Node("db"), rate: 1.0)"#;
     let run = run(services, &[cut], 15);
-    near(run.times_of(|it| *it == InstanceEvent::Promoted)[0], 7.0);
+    assert_near(run.times_of(|it| *it == InstanceEvent::Promoted)[0], 7.0);
     // The old primary accepts writes until it learns of the standby's promotion, about 5 s after
     // the standby last replicated from it.
     let stranded = run.instances.iter().find_map(|(_, event)| match event {
         InstanceEvent::Demoted { stranded } => Some(f64::from(*stranded)),
         _ => None,
     });
-    near(stranded.expect("the old primary is demoted"), 5_100.0);
+    assert_near(stranded.expect("the old primary is demoted"), 5_100.0);
     assert!(run.failed(11.0..15.0) < 0.001, "callers fall back to the new primary");
 }
 
@@ -522,9 +531,9 @@ fn a_bad_update_survives_a_restart_and_a_staged_rollout_stops_at_the_canaries() 
         )
     };
     let bug = r#"at: "0s", fault: SoftwareBug(nodes: Node("hosts"))"#;
-    near(run(&services("[0.25]"), &[bug], 10).failed(5.0..10.0), 0.25);
+    assert_near(run(&services("[0.25]"), &[bug], 10).failed(5.0..10.0), 0.25);
     let no_source = r#"at: "3s", fault: CrashStop(node: Node("cloud"))"#;
     let restart = r#"at: "4s", fault: Kill(node: Node("hosts"), down: "100ms")"#;
-    near(run(&services("[]"), &[bug, no_source, restart], 10).failed(5.0..10.0), 1.0);
+    assert_near(run(&services("[]"), &[bug, no_source, restart], 10).failed(5.0..10.0), 1.0);
     assert!(run(&services("[0.25]"), &[], 10).failed(ALWAYS) < 0.001);
 }

@@ -16,23 +16,23 @@ fn scenario(nodes: u16, rest: &str) -> Scenario {
 /// Runs a scenario with each seed, and asserts that it has the `wanted` verdict and meets its
 /// expectations.
 #[track_caller]
-fn all(scenario: &Scenario, seeds: impl Iterator<Item = u64>, wanted: State) {
+fn assert_verdict_for_seeds(scenario: &Scenario, seeds: impl Iterator<Item = u64>, wanted: State) {
     for seed in seeds {
         let found = judge(scenario, seed);
-        let word = || token(scenario, seed);
+        let replay_token = || token(scenario, seed);
         assert!(
             found.state == wanted && found.as_expected,
             "{} seed {seed}: {found:?}\n  faultlab replay {}",
             scenario.title,
-            word()
+            replay_token()
         );
     }
 }
 
 /// Returns the number of seeds to test: `default`, unless the environment variable `PBFT_SEEDS` is
 /// set for a longer search.
-fn seeds(few: u64) -> u64 {
-    std::env::var("PBFT_SEEDS").ok().and_then(|text| text.parse().ok()).unwrap_or(few)
+fn seeds(default: u64) -> u64 {
+    std::env::var("PBFT_SEEDS").ok().and_then(|text| text.parse().ok()).unwrap_or(default)
 }
 
 /// Runs PBFT without faults at cluster sizes that tolerate f = 0 to 4 Byzantine replicas.
@@ -41,7 +41,7 @@ fn fault_free_runs_meet_all_expectations() {
     let steady = "expect: [Held(\"available\"), Held(\"on time\"), Held(\"false suspicion\")], \
                   until: \"6s\"";
     for nodes in [1, 2, 3, 4, 5, 6, 7, 10, 13] {
-        all(&scenario(nodes, steady), 0..1, State::Held);
+        assert_verdict_for_seeds(&scenario(nodes, steady), 0..1, State::Held);
     }
 }
 
@@ -54,7 +54,7 @@ fn matrix_cells_have_their_expected_outcomes() {
             Demand::Break if cell.id == "V2" || cell.id == "V4" => State::Stalled,
             Demand::Break => State::Violated,
         };
-        all(&cell.scenario, 1..=seeds(6), wanted);
+        assert_verdict_for_seeds(&cell.scenario, 1..=seeds(6), wanted);
     }
 }
 
@@ -100,7 +100,7 @@ fn random_scenario(seed: u64) -> Scenario {
     // Pick consecutive replicas, so that one faulty primary follows another.
     for k in 0..(nodes - 1) / 3 {
         let bad = (first + k) % nodes;
-        for deed in 0..=rng.below(2) {
+        for index in 0..=rng.below(2) {
             let other = (bad + 1 + rng.below(nodes - 1)) % nodes;
             let what = rng.pick(REPLICA_FAULTS).replace("{n}", &format!("n{}", bad + 1));
             let what = what.replace("{o}", &format!("n{}", other + 1));
@@ -109,7 +109,7 @@ fn random_scenario(seed: u64) -> Scenario {
                 0 => format!("until: \"{}ms\", ", at + 500 + rng.below(4_000)),
                 _ => String::new(),
             };
-            faults += &format!("(id: \"{bad}-{deed}\", at: \"{at}ms\", {until}fault: {what}), ");
+            faults += &format!("(id: \"{bad}-{index}\", at: \"{at}ms\", {until}fault: {what}), ");
         }
     }
     if rng.below(3) == 0 {
@@ -142,6 +142,6 @@ fn random_scenario(seed: u64) -> Scenario {
 #[ignore = "a long sweep"]
 fn f_faulty_replicas_violate_neither_safety_nor_progress() {
     for seed in 0..seeds(60) {
-        all(&random_scenario(seed), std::iter::once(seed), State::Held);
+        assert_verdict_for_seeds(&random_scenario(seed), std::iter::once(seed), State::Held);
     }
 }

@@ -17,13 +17,13 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use protocol_adapters::Staged;
+use protocol_adapters::Scriptable;
 use script::Script;
 
 const FOLDER: &str = "tests/transcripts";
 
 /// Runs every script in a directory and fails if any output differs from its transcript.
-fn play<P: Staged>(folder: &str) {
+fn play<P: Scriptable>(folder: &str) {
     let rewrite = std::env::var_os("UPDATE_GOLDENFILES").is_some();
     let scripts = inside(&Path::new(FOLDER).join(folder));
     assert!(!scripts.is_empty(), "{folder} has no script");

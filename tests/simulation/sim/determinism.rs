@@ -82,9 +82,9 @@ fn session_and_trial_give_the_same_run_and_findings() {
     for seed in 0..6 {
         let scenario = with_random_faults(seed);
         let mut trial = Trial::new(&scenario, seed, TraceLevel::Milestones);
-        let mut said = Vec::new();
+        let mut all_signals = Vec::new();
         trial.run(Instant(5_000_000), |_, signals| {
-            said.extend_from_slice(signals);
+            all_signals.extend_from_slice(signals);
             ControlFlow::Continue(())
         });
         let mut session = Session::new(scenario, seed);
@@ -93,7 +93,7 @@ fn session_and_trial_give_the_same_run_and_findings() {
             session.advance_to(Instant(piece * 50_000), u64::MAX);
         }
         assert_eq!(session.digest(), trial.world().digest());
-        assert_eq!(session.signals().cloned().collect::<Vec<_>>(), said);
+        assert_eq!(session.signals().cloned().collect::<Vec<_>>(), all_signals);
     }
 }
 

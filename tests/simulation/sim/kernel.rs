@@ -21,16 +21,16 @@ struct Beacon {
 struct BeaconState {
     me: Address,
     /// Received heartbeats: sender, local arrival time and sequence number.
-    heard: Vec<(Address, Instant, u64)>,
-    beats: u64,
+    received: Vec<(Address, Instant, u64)>,
+    heartbeats_sent: u64,
     /// The disk contents at boot.
-    found: Vec<u64>,
+    disk_at_boot: Vec<u64>,
 }
 
-static BEAT: MessageKind =
+static HEARTBEAT: MessageKind =
     MessageKind { name: "Beat", glyph: '•', nature: MessageClass::Probe, fields: &["number"] };
 
-const BEAT_EVERY: Span = Span::millis(10);
+const HEARTBEAT_INTERVAL: Span = Span::millis(10);
 
 impl Protocol for Beacon {
     type Msg = u64;
@@ -40,20 +40,25 @@ impl Protocol for Beacon {
     type Delta = u64;
 
     fn boot(&self, me: Address, disk: Option<&Vec<u64>>, out: &mut Outbox<Self>) -> BeaconState {
-        out.arm((), BEAT_EVERY..=BEAT_EVERY);
-        BeaconState { me, heard: Vec::new(), beats: 0, found: disk.cloned().unwrap_or_default() }
+        out.arm((), HEARTBEAT_INTERVAL..=HEARTBEAT_INTERVAL);
+        BeaconState {
+            me,
+            received: Vec::new(),
+            heartbeats_sent: 0,
+            disk_at_boot: disk.cloned().unwrap_or_default(),
+        }
     }
 
     fn step(&self, state: &mut BeaconState, event: Event<Self>, out: &mut Outbox<Self>) {
         match event {
-            Event::Deliver { from, msg } => state.heard.push((from, out.now(), msg)),
+            Event::Deliver { from, msg } => state.received.push((from, out.now(), msg)),
             Event::Timeout(()) => {
-                state.beats += 1;
+                state.heartbeats_sent += 1;
                 let peers = (1..=self.nodes).map(Address::Node);
                 for peer in peers.filter(|peer| *peer != state.me) {
-                    out.send(peer, state.beats);
+                    out.send(peer, state.heartbeats_sent);
                 }
-                out.arm((), BEAT_EVERY..=BEAT_EVERY);
+                out.arm((), HEARTBEAT_INTERVAL..=HEARTBEAT_INTERVAL);
             }
             Event::Request { call, op: Op::Write { value, .. } } => {
                 out.save(value);
@@ -68,7 +73,7 @@ impl Protocol for Beacon {
     }
 
     fn glance(&self, state: &BeaconState) -> NodeStatus {
-        NodeStatus { length: state.heard.len() as u64, ..NodeStatus::default() }
+        NodeStatus { length: state.received.len() as u64, ..NodeStatus::default() }
     }
 
     fn report(&self, state: &BeaconState, _rows: usize) -> Report {
@@ -76,7 +81,7 @@ impl Protocol for Beacon {
     }
 
     fn describe(msg: &u64) -> MessageSummary {
-        MessageSummary::new(&BEAT, [*msg, 0, 0, 0])
+        MessageSummary::new(&HEARTBEAT, [*msg, 0, 0, 0])
     }
 
     fn timer((): &()) -> TimerKind {
@@ -106,9 +111,12 @@ impl Client for OneWrite {
     }
 }
 
-type Lab = World<Beacon, OneWrite>;
+type TestWorld = World<Beacon, OneWrite>;
 
-fn lab(keep: TraceLevel, change: impl FnOnce(&mut Setup<Beacon, OneWrite>)) -> (Lab, TraceSink) {
+fn new_world(
+    keep: TraceLevel,
+    change: impl FnOnce(&mut Setup<Beacon, OneWrite>),
+) -> (TestWorld, TraceSink) {
     let mut setup = Setup {
         protocol: Beacon { nodes: 3 },
         disks: vec![None; 3],
@@ -133,7 +141,7 @@ fn only(k: u16) -> NodeSelector {
     NodeSelector::Only(vec![node(k)])
 }
 
-fn run(world: &mut Lab, sink: &mut TraceSink, until_ms: u64) {
+fn run(world: &mut TestWorld, sink: &mut TraceSink, until_ms: u64) {
     while world.next_at().is_some_and(|at| at <= Instant(until_ms * 1_000)) {
         world.advance(sink);
     }
@@ -141,9 +149,14 @@ fn run(world: &mut Lab, sink: &mut TraceSink, until_ms: u64) {
 
 /// Runs the world until just before `at_ms`, then injects `primitives` as fault 1, half a
 /// millisecond before `at_ms`.
-fn inject(world: &mut Lab, sink: &mut TraceSink, at_ms: u64, levers: Vec<FaultPrimitive>) {
+fn inject(
+    world: &mut TestWorld,
+    sink: &mut TraceSink,
+    at_ms: u64,
+    primitives: Vec<FaultPrimitive>,
+) {
     run(world, sink, at_ms - 1);
-    let steps = levers
+    let steps = primitives
         .into_iter()
         .map(|primitive| (StartCondition::After(Span::ZERO), primitive))
         .collect();
@@ -152,18 +165,18 @@ fn inject(world: &mut Lab, sink: &mut TraceSink, at_ms: u64, levers: Vec<FaultPr
 }
 
 /// Runs the world until just before `at_ms`, then heals fault 1, half a millisecond before `at_ms`.
-fn heal(world: &mut Lab, sink: &mut TraceSink, at_ms: u64) {
+fn heal(world: &mut TestWorld, sink: &mut TraceSink, at_ms: u64) {
     run(world, sink, at_ms - 1);
     world.apply(Instant(at_ms * 1_000 - 500), &Input::Heal(FaultId(1)), sink);
 }
 
 /// Counts the heartbeats that node `who` received from node `from`.
-fn heard(world: &Lab, who: u16, from: u16) -> usize {
-    world.state(node(who)).heard.iter().filter(|(peer, _, _)| *peer == node(from)).count()
+fn heartbeats_received(world: &TestWorld, who: u16, from: u16) -> usize {
+    world.state(node(who)).received.iter().filter(|(peer, _, _)| *peer == node(from)).count()
 }
 
-fn numbers(world: &Lab, who: u16, from: u16) -> Vec<u64> {
-    let heard = world.state(node(who)).heard.iter().filter(|heard| heard.0 == node(from));
+fn numbers(world: &TestWorld, who: u16, from: u16) -> Vec<u64> {
+    let heard = world.state(node(who)).received.iter().filter(|heard| heard.0 == node(from));
     heard.map(|heard| heard.2).collect()
 }
 
@@ -174,7 +187,7 @@ fn returned_at(records: &[Record]) -> Option<Instant> {
 
 #[test]
 fn response_after_a_write_waits_for_the_disk() {
-    let (mut world, mut sink) = lab(TraceLevel::Everything, |_| {});
+    let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
     run(&mut world, &mut sink, 50);
     // The client sends at 1 ms. The request takes 1 ms, the disk 5 ms and the response 1 ms.
     assert_eq!(returned_at(&sink.records), Some(Instant(8_000)));
@@ -187,23 +200,27 @@ fn gray_node_drops_or_delays_requests_but_not_peer_messages() {
         rate,
         delay: Span::millis(delay_ms),
     };
-    let (mut calm, mut untouched) = lab(TraceLevel::Everything, |_| {});
+    let (mut calm, mut untouched) = new_world(TraceLevel::Everything, |_| {});
     run(&mut calm, &mut untouched, 50);
-    let (mut world, mut sink) = lab(TraceLevel::Everything, |_| {});
+    let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
     inject(&mut world, &mut sink, 1, vec![gray(Rate::ALWAYS, 0)]);
     run(&mut world, &mut sink, 50);
     assert_eq!(returned_at(&sink.records), None, "the call is taken");
     for (who, from) in [(1, 2), (2, 1), (3, 1)] {
-        assert_eq!(heard(&world, who, from), heard(&calm, who, from), "n{who} heard n{from}");
+        assert_eq!(
+            heartbeats_received(&world, who, from),
+            heartbeats_received(&calm, who, from),
+            "n{who} heard n{from}"
+        );
     }
     // The response takes the usual 8 ms plus a 20 ms delay: if one fault sets two gray delays, the
     // later one replaces the earlier.
-    let (mut world, mut sink) = lab(TraceLevel::Everything, |_| {});
+    let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
     inject(&mut world, &mut sink, 1, vec![gray(Rate::ALWAYS, 90), gray(Rate::ALWAYS, 20)]);
     run(&mut world, &mut sink, 50);
     assert_eq!(returned_at(&sink.records), Some(Instant(28_000)));
     // A request that is still delayed when the process crashes is not handled after the restart.
-    let (mut world, mut sink) = lab(TraceLevel::Everything, |_| {});
+    let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
     inject(&mut world, &mut sink, 1, vec![gray(Rate::ALWAYS, 20)]);
     run(&mut world, &mut sink, 5);
     let power = FaultPrimitive::Power { node: only(1), to: ProcessState::Down };
@@ -216,24 +233,24 @@ fn gray_node_drops_or_delays_requests_but_not_peer_messages() {
 
 #[test]
 fn early_response_skips_the_disk_and_cites_its_fault() {
-    let (mut world, mut sink) = lab(TraceLevel::Everything, |_| {});
+    let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
     inject(&mut world, &mut sink, 1, vec![FaultPrimitive::Early { node: only(1) }]);
     run(&mut world, &mut sink, 50);
     // The client sends at 1 ms, and the request and response take 1 ms each. The disk finishes only
     // at 7 ms.
     assert_eq!(returned_at(&sink.records), Some(Instant(3_000)));
-    let pulled = sink.records.iter().find(|r| matches!(r.what, EventKind::Pulled { .. }));
-    let pulled = pulled.expect("the lever was pulled").id;
+    let applied = sink.records.iter().find(|r| matches!(r.what, EventKind::Pulled { .. }));
+    let applied = applied.expect("the lever was pulled").id;
     let answer = sink.records.iter().find(|r| {
         matches!(r.what, EventKind::Sent { to: Address::Client(1), .. }) && r.at == Instant(2_000)
     });
     let causes = &answer.expect("it left at once").because;
-    assert!(causes.contains(&CausalParent::Of(pulled)), "{causes:?}");
+    assert!(causes.contains(&CausalParent::Of(applied)), "{causes:?}");
 }
 
 #[test]
 fn follow_up_primitive_targets_the_same_node() {
-    let (mut world, mut sink) = lab(TraceLevel::Everything, |_| {});
+    let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
     let power = |to| FaultPrimitive::Power { node: NodeSelector::Leader, to };
     let plan = Plan {
         steps: vec![(
@@ -245,14 +262,14 @@ fn follow_up_primitive_targets_the_same_node() {
     };
     world.apply(Instant(500), &Input::Inject(FaultId(1), plan), &mut sink);
     run(&mut world, &mut sink, 20);
-    let lives = sink.records.iter().filter_map(|record| match record.what {
+    let state_changes = sink.records.iter().filter_map(|record| match record.what {
         EventKind::Life(process_state) => Some((record.who, record.at, process_state)),
         _ => None,
     });
     let n2 = Some(node(2));
     let expected =
         [(n2, Instant(500), ProcessState::Paused), (n2, Instant(4_500), ProcessState::Down)];
-    assert_eq!(lives.collect::<Vec<_>>(), expected);
+    assert_eq!(state_changes.collect::<Vec<_>>(), expected);
 }
 
 #[test]
@@ -264,15 +281,15 @@ fn durability_mode_decides_what_a_crash_loses() {
         (CrashDurability::UnsyncedLost, 10, true),
         (CrashDurability::Wiped, 10, false),
     ] {
-        let (mut world, mut sink) = lab(TraceLevel::Everything, |_| {});
-        let levers = vec![
+        let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
+        let primitives = vec![
             FaultPrimitive::Disk { node: only(1), mood: durability },
             FaultPrimitive::Power { node: only(1), to: ProcessState::Down },
         ];
-        inject(&mut world, &mut sink, crash_ms, levers);
+        inject(&mut world, &mut sink, crash_ms, primitives);
         heal(&mut world, &mut sink, 20);
         run(&mut world, &mut sink, 40);
-        let found = &world.state(node(1)).found;
+        let found = &world.state(node(1)).disk_at_boot;
         assert_eq!(found == &[42], kept, "{durability:?} crashed at {crash_ms} ms found {found:?}");
         let forgot = sink.records.iter().any(|r| matches!(r.what, EventKind::Forgot { .. }));
         assert_eq!(forgot, !kept, "{durability:?}: forgetting leaves a record");
@@ -287,7 +304,7 @@ fn write_cache_loses_acknowledged_writes_on_power_failure() {
     // ms.
     for (after, kept) in [(1, true), (5, false)] {
         let unsynced = |setup: &mut Setup<_, _>| setup.disk.mood = CrashDurability::UnsyncedLost;
-        let (mut world, mut sink) = lab(TraceLevel::Everything, unsynced);
+        let (mut world, mut sink) = new_world(TraceLevel::Everything, unsynced);
         let setting = Setting::Flush { after: Span::millis(after) };
         inject(&mut world, &mut sink, 1, vec![FaultPrimitive::Setting { node: only(1), setting }]);
         inject(
@@ -299,39 +316,43 @@ fn write_cache_loses_acknowledged_writes_on_power_failure() {
         heal(&mut world, &mut sink, 20);
         run(&mut world, &mut sink, 40);
         assert_eq!(returned_at(&sink.records), Some(Instant(8_000)));
-        assert_eq!(world.state(node(1)).found == [42], kept, "{after} ms");
+        assert_eq!(world.state(node(1)).disk_at_boot == [42], kept, "{after} ms");
     }
 }
 
 #[test]
 fn paused_node_is_silent_and_then_processes_its_inbox_in_order() {
-    let (mut world, mut sink) = lab(TraceLevel::Everything, |_| {});
-    let levers = vec![FaultPrimitive::Power { node: only(3), to: ProcessState::Paused }];
-    inject(&mut world, &mut sink, 35, levers);
+    let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
+    let primitives = vec![FaultPrimitive::Power { node: only(3), to: ProcessState::Paused }];
+    inject(&mut world, &mut sink, 35, primitives);
     run(&mut world, &mut sink, 85);
-    assert_eq!((heard(&world, 3, 1), heard(&world, 1, 3)), (3, 3), "frozen since 34.5 ms");
+    assert_eq!(
+        (heartbeats_received(&world, 3, 1), heartbeats_received(&world, 1, 3)),
+        (3, 3),
+        "frozen since 34.5 ms"
+    );
     assert_eq!(world.scene().nodes[2].inbox, 5 * 2 + 1, "five beats of two peers, one timer");
     heal(&mut world, &mut sink, 96);
     run(&mut world, &mut sink, 99);
     assert_eq!(numbers(&world, 3, 1), [1, 2, 3, 4, 5, 6, 7, 8, 9], "nothing lost or reordered");
-    assert_eq!(world.state(node(3)).beats, 4, "its timer ran out once, when it woke");
-    assert_eq!(heard(&world, 1, 3), 4);
+    assert_eq!(world.state(node(3)).heartbeats_sent, 4, "its timer ran out once, when it woke");
+    assert_eq!(heartbeats_received(&world, 1, 3), 4);
 }
 
 #[test]
 fn one_way_link_failure_drops_one_direction_and_cites_its_fault() {
-    let (mut world, mut sink) = lab(TraceLevel::Everything, |_| {});
+    let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
     let cut = FaultPrimitive::Link { from: only(1), to: only(2), fate: Fate::CUT };
     inject(&mut world, &mut sink, 5, vec![cut]);
     run(&mut world, &mut sink, 105);
-    assert_eq!((heard(&world, 2, 1), heard(&world, 1, 2)), (0, 10));
-    let pulled = sink.records.iter().find(|r| matches!(r.what, EventKind::Pulled { .. }));
-    let pulled = pulled.expect("the lever was pulled").id;
+    assert_eq!((heartbeats_received(&world, 2, 1), heartbeats_received(&world, 1, 2)), (0, 10));
+    let applied = sink.records.iter().find(|r| matches!(r.what, EventKind::Pulled { .. }));
+    let applied = applied.expect("the lever was pulled").id;
     let withheld = sink.records.iter().filter(|r| matches!(r.what, EventKind::Withheld { .. }));
     let mut count = 0;
     for record in withheld {
         assert_eq!(record.who, Some(node(2)));
-        assert!(record.because.iter().any(|because| because.id() == pulled));
+        assert!(record.because.iter().any(|because| because.id() == applied));
         count += 1;
     }
     assert_eq!(count, 10);
@@ -340,7 +361,7 @@ fn one_way_link_failure_drops_one_direction_and_cites_its_fault() {
 #[test]
 fn omission_drops_at_the_sender_or_the_receiver() {
     for (way, at_us) in [(Direction::Send, 10_000), (Direction::Receive, 11_000)] {
-        let (mut world, mut sink) = lab(TraceLevel::Everything, |_| {});
+        let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
         let omit = FaultPrimitive::Omit { node: only(2), way, rate: Rate::ALWAYS };
         inject(&mut world, &mut sink, 5, vec![omit]);
         run(&mut world, &mut sink, 15);
@@ -351,7 +372,8 @@ fn omission_drops_at_the_sender_or_the_receiver() {
         });
         let at: Vec<u64> = withheld.map(|record| record.at.0).collect();
         assert_eq!(at, [at_us, at_us], "{way:?}");
-        let (sent, received) = (heard(&world, 1, 2), heard(&world, 2, 1));
+        let (sent, received) =
+            (heartbeats_received(&world, 1, 2), heartbeats_received(&world, 2, 1));
         assert_eq!((sent, received), if way == Direction::Send { (0, 1) } else { (1, 0) });
     }
 }
@@ -362,24 +384,24 @@ fn fault_does_not_change_unrelated_random_draws() {
         setup.network = Network::plain(Latency::Uniform(Span::millis(1), Span::millis(9)));
         setup.network.loss = Rate::ppm(300_000);
     };
-    let (mut plain, mut sink) = lab(TraceLevel::Nothing, uneven);
+    let (mut plain, mut sink) = new_world(TraceLevel::Nothing, uneven);
     run(&mut plain, &mut sink, 500);
-    let (mut targets, mut sink) = lab(TraceLevel::Nothing, uneven);
+    let (mut faulty, mut sink) = new_world(TraceLevel::Nothing, uneven);
     let lossy = Fate { loss: Rate::ppm(500_000), ..Fate::default() };
     let primitive = FaultPrimitive::Link { from: only(1), to: only(2), fate: lossy };
-    inject(&mut targets, &mut sink, 5, vec![primitive]);
-    run(&mut targets, &mut sink, 500);
-    assert_eq!(plain.state(node(3)), targets.state(node(3)));
-    assert_eq!(plain.state(node(1)), targets.state(node(1)));
-    let (before, after) = (&plain.state(node(2)).heard, &targets.state(node(2)).heard);
+    inject(&mut faulty, &mut sink, 5, vec![primitive]);
+    run(&mut faulty, &mut sink, 500);
+    assert_eq!(plain.state(node(3)), faulty.state(node(3)));
+    assert_eq!(plain.state(node(1)), faulty.state(node(1)));
+    let (before, after) = (&plain.state(node(2)).received, &faulty.state(node(2)).received);
     assert!(after.len() < before.len(), "the fault took something");
     assert!(after.iter().all(|heard| before.contains(heard)), "and changed nothing else");
 }
 
 #[test]
 fn healing_reverts_every_effect() {
-    let (mut world, mut sink) = lab(TraceLevel::Everything, |_| {});
-    let levers = vec![
+    let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
+    let primitives = vec![
         FaultPrimitive::Link { from: only(1), to: only(2), fate: Fate::CUT },
         FaultPrimitive::Omit { node: only(1), way: Direction::Send, rate: Rate::ALWAYS },
         FaultPrimitive::Power { node: only(3), to: ProcessState::Down },
@@ -387,8 +409,8 @@ fn healing_reverts_every_effect() {
         FaultPrimitive::Clock { node: only(2), step_us: 0, drift_ppm: 1_000 },
         FaultPrimitive::Service { node: only(1), time: Span::millis(3) },
     ];
-    let (calm, _) = lab(TraceLevel::Nothing, |_| {});
-    inject(&mut world, &mut sink, 5, levers);
+    let (calm, _) = new_world(TraceLevel::Nothing, |_| {});
+    inject(&mut world, &mut sink, 5, primitives);
     let held = world.scene();
     assert!(held.nodes.iter().all(|node| node.faults == [FaultId(1)]));
     assert_eq!(held.links.len(), 1);
@@ -400,12 +422,12 @@ fn healing_reverts_every_effect() {
         assert_eq!((node.service, node.clock_drift_ppm), (Span::ZERO, 0));
     }
     run(&mut world, &mut sink, 100);
-    assert!(heard(&world, 1, 3) > 6, "the node that was down beats again");
+    assert!(heartbeats_received(&world, 1, 3) > 6, "the node that was down beats again");
 }
 
 #[test]
 fn healing_reverts_only_its_own_fault() {
-    let (mut world, mut sink) = lab(TraceLevel::Nothing, |_| {});
+    let (mut world, mut sink) = new_world(TraceLevel::Nothing, |_| {});
     run(&mut world, &mut sink, 4);
     let durability = |durability| {
         vec![(StartCondition::NOW, FaultPrimitive::Disk { node: only(1), mood: durability })]
@@ -423,41 +445,41 @@ fn healing_reverts_only_its_own_fault() {
 
 #[test]
 fn slow_node_processes_events_sequentially() {
-    let (mut world, mut sink) = lab(TraceLevel::Everything, |_| {});
+    let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
     let slow = FaultPrimitive::Service { node: only(2), time: Span::millis(4) };
     inject(&mut world, &mut sink, 5, vec![slow]);
     run(&mut world, &mut sink, 23);
     // n2 takes 4 ms per event. Its timer (due at 10 ms) and two heartbeats (arriving at 11 ms) are
     // therefore handled at 14, 18 and 22 ms.
-    let at: Vec<u64> = world.state(node(2)).heard.iter().map(|heard| heard.1.0).collect();
+    let at: Vec<u64> = world.state(node(2)).received.iter().map(|heard| heard.1.0).collect();
     assert_eq!(at, [18_000, 22_000]);
-    let first = world.state(node(1)).heard.iter().find(|heard| heard.0 == node(2));
+    let first = world.state(node(1)).received.iter().find(|heard| heard.0 == node(2));
     assert_eq!(first.map(|heard| heard.1.0), Some(15_000));
 }
 
 #[test]
 fn clock_drift_affects_timers_but_a_clock_step_does_not() {
-    let (mut world, mut sink) = lab(TraceLevel::Nothing, |_| {});
+    let (mut world, mut sink) = new_world(TraceLevel::Nothing, |_| {});
     let fast = FaultPrimitive::Clock { node: only(1), step_us: 0, drift_ppm: 1_000_000 };
     let step = FaultPrimitive::Clock { node: only(2), step_us: 3_600_000_000, drift_ppm: 0 };
     inject(&mut world, &mut sink, 12, vec![fast, step]);
     run(&mut world, &mut sink, 110);
     // n1's clock runs twice as fast, so after the timer that was already armed at 10 ms, each
     // heartbeat interval takes 5 ms.
-    assert_eq!(world.state(node(1)).beats, 2 + 18);
-    assert_eq!(world.state(node(2)).beats, 11);
-    let last = world.state(node(2)).heard.last().expect("it heard").1;
+    assert_eq!(world.state(node(1)).heartbeats_sent, 2 + 18);
+    assert_eq!(world.state(node(2)).heartbeats_sent, 11);
+    let last = world.state(node(2)).received.last().expect("it heard").1;
     assert!(last > Instant(3_600_000_000), "the stepped clock is read");
 }
 
 #[test]
 fn duplicates_arrive_twice_and_held_back_messages_are_overtaken() {
-    let (mut world, mut sink) = lab(TraceLevel::Nothing, |setup| {
+    let (mut world, mut sink) = new_world(TraceLevel::Nothing, |setup| {
         setup.network.duplicate = Rate::ALWAYS;
     });
     run(&mut world, &mut sink, 105);
-    assert_eq!(heard(&world, 1, 2), 20);
-    let (mut world, mut sink) = lab(TraceLevel::Nothing, |setup| {
+    assert_eq!(heartbeats_received(&world, 1, 2), 20);
+    let (mut world, mut sink) = new_world(TraceLevel::Nothing, |setup| {
         setup.network = Network::plain(Latency::Fixed(Span::millis(8)));
         setup.network.reorder = Rate::ppm(500_000);
     });
@@ -468,7 +490,7 @@ fn duplicates_arrive_twice_and_held_back_messages_are_overtaken() {
 
 #[test]
 fn fork_is_identical_until_it_gets_an_input() {
-    let (mut world, mut sink) = lab(TraceLevel::Everything, |setup| {
+    let (mut world, mut sink) = new_world(TraceLevel::Everything, |setup| {
         setup.network.loss = Rate::ppm(200_000);
     });
     run(&mut world, &mut sink, 50);
@@ -488,7 +510,7 @@ fn fork_is_identical_until_it_gets_an_input() {
 #[test]
 fn digest_and_counters_do_not_depend_on_the_trace_level() {
     let ends = [TraceLevel::Nothing, TraceLevel::Milestones, TraceLevel::Everything].map(|keep| {
-        let (mut world, mut sink) = lab(keep, |_| {});
+        let (mut world, mut sink) = new_world(keep, |_| {});
         let crash = FaultPrimitive::Power { node: only(1), to: ProcessState::Down };
         inject(&mut world, &mut sink, 30, vec![crash]);
         heal(&mut world, &mut sink, 60);
@@ -501,7 +523,7 @@ fn digest_and_counters_do_not_depend_on_the_trace_level() {
 
 #[test]
 fn plan_applies_steps_on_schedule_until_it_heals() {
-    let (mut world, mut sink) = lab(TraceLevel::Everything, |_| {});
+    let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
     let steps = vec![
         (
             StartCondition::After(Span::millis(10)),
@@ -519,13 +541,13 @@ fn plan_applies_steps_on_schedule_until_it_heals() {
     let plan = Plan { steps, heal_after: Some(Span::millis(50)), ..Plan::default() };
     world.apply(Instant(500), &Input::Inject(FaultId(1), plan), &mut sink);
     run(&mut world, &mut sink, 200);
-    let lives = sink.records.iter().filter_map(|record| match record.what {
+    let state_changes = sink.records.iter().filter_map(|record| match record.what {
         EventKind::Life(process_state) => Some((record.at.0, process_state)),
         _ => None,
     });
-    let lives: Vec<_> = lives.collect();
+    let state_changes: Vec<_> = state_changes.collect();
     assert_eq!(
-        lives,
+        state_changes,
         [(10_500, ProcessState::Down), (20_500, ProcessState::Up)],
         "a healed fault pulls no more"
     );

@@ -16,9 +16,9 @@ use faultlab::sim::{
 #[derive(Clone, Debug)]
 struct Responder;
 
-static BEAT: MessageKind =
+static HEARTBEAT: MessageKind =
     MessageKind { name: "Beat", glyph: '♥', nature: MessageClass::Probe, fields: &[] };
-const BEAT_WAIT: RangeInclusive<Span> = Span::millis(10)..=Span::millis(10);
+const HEARTBEAT_INTERVAL: RangeInclusive<Span> = Span::millis(10)..=Span::millis(10);
 
 impl Protocol for Responder {
     type Msg = ();
@@ -29,7 +29,7 @@ impl Protocol for Responder {
     type Delta = ();
 
     fn boot(&self, me: Address, _: Option<&()>, out: &mut Outbox<Self>) -> (u16, Instant) {
-        out.arm((), BEAT_WAIT);
+        out.arm((), HEARTBEAT_INTERVAL);
         (me.node().expect("a node"), Instant::ZERO)
     }
 
@@ -37,7 +37,7 @@ impl Protocol for Responder {
         match event {
             Event::Timeout(()) => {
                 out.send(node(3 - state.0), ());
-                out.arm((), BEAT_WAIT);
+                out.arm((), HEARTBEAT_INTERVAL);
             }
             Event::Deliver { .. } => state.1 = out.now(),
             Event::Request { call, .. } => out.answer(call, Outcome::Written),
@@ -56,7 +56,7 @@ impl Protocol for Responder {
     }
 
     fn describe((): &()) -> MessageSummary {
-        MessageSummary::new(&BEAT, [0; 4])
+        MessageSummary::new(&HEARTBEAT, [0; 4])
     }
 
     fn timer((): &()) -> TimerKind {
@@ -133,7 +133,7 @@ fn answers(records: &[Record]) -> Vec<(u64, bool)> {
     answers.collect()
 }
 
-fn withheld(records: &[Record], reason: DropReason) -> usize {
+fn dropped(records: &[Record], reason: DropReason) -> usize {
     let withheld =
         |record: &&Record| matches!(record.what, EventKind::Withheld { why, .. } if why == reason);
     records.iter().filter(withheld).count()
@@ -164,7 +164,7 @@ fn full_queue_drops_requests_and_reports_overload_and_recovery() {
     // One request is served and four are queued. The other three are dropped, as are heartbeats
     // while the queue is full.
     assert_eq!(answers(&sink.records).len(), 5);
-    assert!(withheld(&sink.records, DropReason::Overflow) >= 3);
+    assert!(dropped(&sink.records, DropReason::Overflow) >= 3);
     // Timers and heartbeats are queued too, so the queue is half empty only after the last
     // response.
     let [(2, ProtocolEvent::Overloaded { waiting: 4 }), (52, ProtocolEvent::Relieved)] =
@@ -181,7 +181,7 @@ fn load_shedding_rejects_excess_requests_immediately() {
     let answers = answers(&sink.records);
     assert_eq!(answers[..3], [(3, false); 3], "there at 2 ms, back at 3 ms");
     assert_eq!(answers.len(), 8, "everybody is told something");
-    assert_eq!(withheld(&sink.records, DropReason::Shed), 3);
+    assert_eq!(dropped(&sink.records, DropReason::Shed), 3);
     let by = |note: &&(u64, &ProtocolEvent)| {
         matches!(note.1, ProtocolEvent::Contained { by: "load shedding", .. })
     };
@@ -215,7 +215,7 @@ fn expired_request_is_dropped_unserved() {
     // The deadline is 25 ms after the send at 1 ms. The third request starts in time, at 22 ms, but
     // the fourth would start at 32 ms.
     assert_eq!(answers(&sink.records).len(), 3);
-    assert_eq!(withheld(&sink.records, DropReason::Expired), 2);
+    assert_eq!(dropped(&sink.records, DropReason::Expired), 2);
 }
 
 #[test]
@@ -245,7 +245,7 @@ fn load_shedding_switch_works_at_runtime_and_needs_a_service_time() {
     world.apply(Instant(500), &on, &mut sink);
     assert!(world.scene().switches.contains(&("load_shedding", true)));
     run(&mut world, &mut sink, 100);
-    assert_eq!(withheld(&sink.records, DropReason::Shed), 3);
+    assert_eq!(dropped(&sink.records, DropReason::Shed), 3);
     let (world, _) = new_world(8, |service| service.call = Span::ZERO);
     let switches = world.scene().switches;
     assert!(switches.iter().all(|(switch, _)| *switch != "load_shedding"), "{switches:?}");
@@ -255,7 +255,7 @@ fn load_shedding_switch_works_at_runtime_and_needs_a_service_time() {
 fn congested_network_drops_excess_messages() {
     let (mut world, mut sink) = new_world(1 << 19, |_| {});
     run(&mut world, &mut sink, 1);
-    let lost = withheld(&sink.records, DropReason::Congested);
+    let lost = dropped(&sink.records, DropReason::Congested);
     assert_eq!(world.scene().flights.len() + lost, 1 << 19);
     assert!(lost > 1 << 17, "{lost}");
 }

@@ -20,9 +20,9 @@ type Position = Vec<(&'static str, u64)>;
 pub(super) struct Tampering {
     /// For each Byzantine sender, message type and consensus instance, the first value sent and its
     /// recipient.
-    said: BTreeMap<(Address, &'static str, Position), (u64, Address)>,
+    first_sent: BTreeMap<(Address, &'static str, Position), (u64, Address)>,
     /// The first equivocation of each node. Later ones are logged as repeats of it.
-    first: BTreeMap<Address, Fact>,
+    first_equivocation: BTreeMap<Address, Fact>,
 }
 
 impl Tampering {
@@ -36,12 +36,12 @@ impl Tampering {
         let position = POSITION.iter().filter_map(|name| Some((*name, field(message, name)?)));
         let position = Some(position.collect::<Position>()).filter(|it| !it.is_empty())?;
         let key = (node, message.kind.name, position.clone());
-        let (before, other) = *self.said.entry(key).or_insert((content, to));
+        let (before, other) = *self.first_sent.entry(key).or_insert((content, to));
         let role = seen.cluster.role(node).map(|(role, _)| role).filter(|role| role.leads());
         (before != content && other != to).then(|| {
             let kind = Kind::Equivocation { role, position, to: [other, to] };
             let fact = Fact::at(node, kind).labelled(message.kind.name);
-            self.first.entry(node).or_insert(fact).clone()
+            self.first_equivocation.entry(node).or_insert(fact).clone()
         })
     }
 }
@@ -69,8 +69,8 @@ impl Rule for Tampering {
                     };
                     log.note(Fact::between(node, *to, kind).labelled(detail.kind.name), record);
                 }
-                if cluster.trouble(node) == Some(Impairment::Byzantine)
-                    && cluster.trouble(*to) != Some(Impairment::Byzantine)
+                if cluster.impairment(node) == Some(Impairment::Byzantine)
+                    && cluster.impairment(*to) != Some(Impairment::Byzantine)
                     && let Some(fact) = self.equivocation(seen, (node, *to), detail)
                 {
                     log.note(fact, record);

@@ -38,14 +38,14 @@ impl Leadership {
         let leader = cluster.leader.filter(|(node, role, _)| {
             *role == Role::Coordinator
                 || self.leaders.contains_key(node)
-                    && cluster.trouble(*node) != Some(Impairment::Partitioned)
+                    && cluster.impairment(*node) != Some(Impairment::Partitioned)
         });
         let leader = leader.map(|(node, role, _)| (node, role));
         let holders = leader
             .into_iter()
             .chain(cluster.protocol.lock_service.map(|node| (node, Role::Member)));
         let impaired = |(node, role)| {
-            let kind = Kind::RoleImpaired { role, trouble: cluster.trouble(node)? };
+            let kind = Kind::RoleImpaired { role, impairment: cluster.impairment(node)? };
             Some(Fact::at(node, kind).by(cluster.fault_at(node)))
         };
         holders.filter_map(impaired).collect()
@@ -59,7 +59,7 @@ impl Leadership {
         } else if !facts.iter().all(|fact| self.open.contains_key(fact)) {
             self.unchallenged_since = Some(record.at);
         }
-        log.hold(&mut self.open, facts, record);
+        log.set_open_states(&mut self.open, facts, record);
     }
 
     fn take_role(&mut self, seen: &Observation<'_>, node: Address, log: &mut ConditionLog) {
@@ -127,7 +127,9 @@ impl Rule for Leadership {
                 }
                 votes.1.extend((votes.0 == *epoch).then_some(voter));
             }
-            (EventKind::Life(_), Some(node)) if cluster.trouble(node) == Some(Impairment::Down) => {
+            (EventKind::Life(_), Some(node))
+                if cluster.impairment(node) == Some(Impairment::Down) =>
+            {
                 let has_led = self.leaders.remove(&node).is_some();
                 if cluster.protocol.detection.is_some() && (has_led || cluster.leader.is_none()) {
                     log.note(Fact::at(node, Kind::AwaitingDetection), record);
@@ -139,7 +141,7 @@ impl Rule for Leadership {
             (EventKind::Delivered { from, detail }, Some(Address::Node(_)))
                 if detail.kind.name == "Heartbeat"
                     && cluster.leader.is_none()
-                    && cluster.trouble(*from) == Some(Impairment::Gray)
+                    && cluster.impairment(*from) == Some(Impairment::Gray)
                     && !self.suspected.contains(from) =>
             {
                 let fact = Fact::at(*from, Kind::HeartbeatsArrive);

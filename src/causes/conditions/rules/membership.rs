@@ -33,11 +33,11 @@ type Members = BTreeSet<Address>;
 /// Tracks the membership configurations in each node's replicated log.
 #[derive(Debug, Default)]
 pub(crate) struct Configurations {
-    first: Members,
+    initial: Members,
     /// Whether some node is not a member of the initial configuration.
     has_outsider: bool,
     /// The members of each configuration, by the content hash of its log entry.
-    known: BTreeMap<u64, Members>,
+    members_by_hash: BTreeMap<u64, Members>,
     /// The log index and content hash of each configuration entry in each node's log.
     logs: BTreeMap<Address, Vec<(u64, u64)>>,
     /// The configuration that each leader is about to append.
@@ -51,18 +51,19 @@ impl Configurations {
         match note {
             ProtocolEvent::Role { role, .. } if record.at == Instant::ZERO => {
                 self.has_outsider |= *role == Role::Listener;
-                self.first.extend((*role != Role::Listener).then_some(who));
+                self.initial.extend((*role != Role::Listener).then_some(who));
             }
             _ if !changes(note) => {}
             ProtocolEvent::Other(did, [node, _]) => {
-                let current = self.of(who).unwrap_or(&self.first).clone();
+                let current = self.used_by(who).unwrap_or(&self.initial).clone();
                 let (members, node) = (self.next.entry(who).or_insert(current), *node as u16);
                 members.retain(|member| *member != Address::Node(node));
                 members.extend((*did == JOINS).then_some(Address::Node(node)));
             }
             ProtocolEvent::Appended { slot, entry } => {
-                self.known.extend(self.next.remove(&who).map(|next| (entry.content, next)));
-                if self.known.contains_key(&entry.content) {
+                self.members_by_hash
+                    .extend(self.next.remove(&who).map(|next| (entry.content, next)));
+                if self.members_by_hash.contains_key(&entry.content) {
                     self.logs.entry(who).or_default().push((*slot, entry.content));
                 }
             }
@@ -71,19 +72,21 @@ impl Configurations {
             }
             ProtocolEvent::Restored(log) => {
                 let entries = (1..).zip(log.iter()).map(|(slot, entry)| (slot, entry.content));
-                let entries = entries.filter(|(_, hash)| self.known.contains_key(hash)).collect();
+                let entries =
+                    entries.filter(|(_, hash)| self.members_by_hash.contains_key(hash)).collect();
                 self.logs.insert(who, entries);
             }
             _ => {}
         }
-        !self.known.is_empty() && changes(note)
+        !self.members_by_hash.is_empty() && changes(note)
     }
 
     /// Returns the configuration that a node uses, or `None` if all nodes are permanent members.
-    pub fn of(&self, who: Address) -> Option<&Members> {
+    pub fn used_by(&self, who: Address) -> Option<&Members> {
         let newest = self.logs.get(&who).and_then(|log| log.last());
-        let newest = newest.and_then(|(_, hash)| self.known.get(hash)).unwrap_or(&self.first);
-        (self.has_outsider || !self.known.is_empty()).then_some(newest)
+        let newest =
+            newest.and_then(|(_, hash)| self.members_by_hash.get(hash)).unwrap_or(&self.initial);
+        (self.has_outsider || !self.members_by_hash.is_empty()).then_some(newest)
     }
 }
 
@@ -109,7 +112,7 @@ impl Rule for Membership {
             _ => return,
         };
         self.leaders.extend((role == Some(Role::Leader)).then_some(node));
-        let of = |node: Address| cluster.configurations.of(node);
+        let of = |node: Address| cluster.configurations.used_by(node);
         let Some((leader, own)) = cluster.leader.and_then(|it| Some((it.0, of(it.0)?))) else {
             return;
         };

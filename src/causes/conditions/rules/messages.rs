@@ -77,12 +77,12 @@ impl Rule for Messages {
             }
             EventKind::Delivered { from, detail } => {
                 let Some(sent) = send.and_then(|send| self.in_flight.remove(&send)) else { return };
-                let took = record.at.since(sent);
-                if took.0 > self.normal.0 * LATE_FACTOR && !is_monitoring([*from, who]) {
+                let latency = record.at.since(sent);
+                if latency.0 > self.normal.0 * LATE_FACTOR && !is_monitoring([*from, who]) {
                     let fault = record.because.iter().find_map(|cause| cluster.fault(cause.id()));
                     let fact =
                         Fact::between(*from, who, Kind::Delayed { normal: self.normal }).by(fault);
-                    log.measure(fact.labelled(detail.kind.name), record, sent, took.0);
+                    log.measure(fact.labelled(detail.kind.name), record, sent, latency.0);
                 }
             }
             EventKind::Withheld { from, detail, why } => {

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::Rule;
 use crate::causes::conditions::Observation;
 use crate::causes::conditions::cluster::Impairment;
-use crate::causes::conditions::kind::{Explains, Importance, Kind, Profile};
+use crate::causes::conditions::kind::{Explains, Importance, Kind, Relevance};
 use crate::causes::conditions::log::{ConditionLog, Fact};
 use crate::oracles::{Finding, Severity, Signal, Subject};
 use crate::sim::{Address, EventKind, ProtocolEvent};
@@ -18,7 +18,7 @@ pub(super) struct OracleErrors {
 
 /// Returns which failures an oracle finding can help to explain, and its importance. Returns `None`
 /// if the finding is itself a failure or only a symptom.
-fn profile(finding: &Finding) -> Option<Profile> {
+fn relevance(finding: &Finding) -> Option<Relevance> {
     Some(match (finding.grade, finding.property) {
         (Severity::Breach, _) => (Explains::Safety, Importance::Supporting),
         (Severity::Failure | Severity::Stall, _) | (_, "proven culprit") => return None,
@@ -45,7 +45,7 @@ impl Rule for OracleErrors {
                 log.close(index, seen.record.at);
             }
             let Signal::Raised(finding) = signal else { continue };
-            let Some(mut profile) = profile(finding) else { continue };
+            let Some(mut profile) = relevance(finding) else { continue };
             // For a pair such as (suspecting node, suspected node), the error concerns the second.
             let (node, peer) = match finding.subject {
                 Subject::Node(node) => (Some(node), None),
@@ -53,7 +53,7 @@ impl Rule for OracleErrors {
                 _ => (None, None),
             };
             // Ignore a false suspicion of a Byzantine node: it is running, but it really is faulty.
-            let impairment = node.and_then(|node| seen.cluster.trouble(node));
+            let impairment = node.and_then(|node| seen.cluster.impairment(node));
             if finding.property == "false suspicion" && impairment == Some(Impairment::Byzantine) {
                 continue;
             }

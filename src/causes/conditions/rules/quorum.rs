@@ -23,8 +23,9 @@ fn too_many_faulty(cluster: &Cluster) -> Option<Fact> {
     // In the Byzantine generals protocol a missing order counts as "retreat", so count crashed,
     // paused and partitioned nodes as faulty too.
     if matches!(cluster.protocol.on_silence, Some(OnSilence::Retreat(_))) {
-        let is_silent =
-            |node: &&Address| cluster.trouble(**node).is_some_and(|it| it < Impairment::Byzantine);
+        let is_silent = |node: &&Address| {
+            cluster.impairment(**node).is_some_and(|it| it < Impairment::Byzantine)
+        };
         faulty.extend(cluster.nodes.iter().filter(is_silent));
     }
     let faulty = Vec::from_iter(faulty);
@@ -37,17 +38,19 @@ impl Quorum {
         let leader = cluster.leader.map_or(Address::Node(1), |(node, ..)| node);
         let Some((voters, needed)) = cluster.quorum(leader) else { return Vec::new() };
         let troubled = |nodes: &mut dyn Iterator<Item = &Address>| {
-            let troubled = nodes.filter_map(|node| Some((cluster.trouble(*node)?, *node)));
+            let troubled = nodes.filter_map(|node| Some((cluster.impairment(*node)?, *node)));
             Vec::from_iter(troubled.collect::<BTreeSet<_>>())
         };
         let groups = voters.iter().rev().map(|node| cluster.reachable(*node, &voters));
-        let (able, of) = (groups.max_by_key(Vec::len).unwrap_or_default(), voters.len());
-        if able.len() < needed {
-            let mut out = troubled(&mut voters.iter().filter(|node| !able.contains(node)));
-            out.retain(|(impairment, _)| *impairment <= Impairment::CannotReceive);
+        let (reachable, of) = (groups.max_by_key(Vec::len).unwrap_or_default(), voters.len());
+        if reachable.len() < needed {
+            let mut unavailable =
+                troubled(&mut voters.iter().filter(|node| !reachable.contains(node)));
+            unavailable.retain(|(impairment, _)| *impairment <= Impairment::CannotReceive);
             // If only the coordinator is missing, log nothing; the leadership rule reports it.
             let coordinator = cluster.leader.filter(|it| it.1 == Role::Coordinator);
-            if coordinator.is_some_and(|it| matches!(out[..], [(_, node)] if node == it.0)) {
+            if coordinator.is_some_and(|it| matches!(unavailable[..], [(_, node)] if node == it.0))
+            {
                 return Vec::new();
             }
             // Keep ongoing minority-partition conditions open, so that the quorum loss does not
@@ -55,10 +58,10 @@ impl Quorum {
             let is_minority = |it: &&Fact| {
                 matches!(it.kind, Kind::Minority { .. })
                     && it.node.is_some_and(|node| {
-                        cluster.trouble(node).is_some_and(|it| !it.is_stopped())
+                        cluster.impairment(node).is_some_and(|it| !it.is_stopped())
                     })
             };
-            let lost = Fact::of_cluster(Kind::QuorumLost { able, of, needed, out });
+            let lost = Fact::of_cluster(Kind::QuorumLost { reachable, of, needed, unavailable });
             return self.open.keys().filter(is_minority).cloned().chain([lost]).collect();
         }
         let mut facts = Vec::new();
@@ -70,14 +73,14 @@ impl Quorum {
             Impairment::SlowLinks
         };
         let impairs = |it: &(Impairment, Address)| {
-            (Impairment::Byzantine..=mildest).contains(&it.0) && able.contains(&it.1)
+            (Impairment::Byzantine..=mildest).contains(&it.0) && reachable.contains(&it.1)
         };
         let all: Vec<_> = cluster.all_impairments.iter().copied().filter(impairs).collect();
-        let worst: Vec<_> = troubled(&mut able.iter()).into_iter().filter(impairs).collect();
+        let worst: Vec<_> = troubled(&mut reachable.iter()).into_iter().filter(impairs).collect();
         // If nodes with one kind of impairment suffice to impair every quorum, report only those,
         // so that unrelated faults are left out.
         let mut groups = all.chunk_by(|a, b| a.0 == b.0).chain([&worst[..]]);
-        if let Some(group) = groups.find(|group| able.len() - group.len() < needed) {
+        if let Some(group) = groups.find(|group| reachable.len() - group.len() < needed) {
             facts.push(Fact::of_cluster(Kind::ImpairedQuorum {
                 impaired: group.to_vec(),
                 of,
@@ -112,7 +115,7 @@ impl Rule for Quorum {
         if has_changed {
             let mut facts = self.quorum_facts(seen.cluster);
             facts.extend(too_many_faulty(seen.cluster));
-            log.hold(&mut self.open, facts, seen.record);
+            log.set_open_states(&mut self.open, facts, seen.record);
         }
     }
 }

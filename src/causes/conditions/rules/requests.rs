@@ -27,7 +27,7 @@ pub(super) struct Meter {
     interval: (u64, u64),
     /// The baseline request rate, as (number of intervals, number of requests) before the first
     /// fault.
-    usual: (u64, u64),
+    baseline: (u64, u64),
     /// The number of responses before the first fault, and their total latency.
     latency: (u64, u64),
     /// The end of the last completed interval if its request rate was far above the baseline, or
@@ -53,8 +53,8 @@ impl Meter {
         }
         self.high_until = None;
         if seen.cluster.last_fault.is_none() {
-            self.usual = (self.usual.0 + 1, self.usual.1 + count);
-        } else if let Some(normal) = self.usual.1.checked_div(self.usual.0)
+            self.baseline = (self.baseline.0 + 1, self.baseline.1 + count);
+        } else if let Some(normal) = self.baseline.1.checked_div(self.baseline.0)
             // The `+ 15` keeps random variation at low rates from counting as a rise.
             && count >= normal * 9 / 5 + 15
         {
@@ -73,13 +73,13 @@ impl Meter {
 
     /// Records a response's latency. If it is far above the mean from before the first fault,
     /// returns that mean.
-    pub fn respond(&mut self, seen: &Observation<'_>, took: Span) -> Option<Span> {
+    pub fn respond(&mut self, seen: &Observation<'_>, latency: Span) -> Option<Span> {
         if seen.cluster.last_fault.is_none() {
-            self.latency = (self.latency.0 + 1, self.latency.1 + took.0);
+            self.latency = (self.latency.0 + 1, self.latency.1 + latency.0);
             return None;
         }
         let normal = self.latency.1.checked_div(self.latency.0)?;
-        (took.0 > normal * SLOW_FACTOR).then_some(Span(normal))
+        (latency.0 > normal * SLOW_FACTOR).then_some(Span(normal))
     }
 }
 
@@ -89,7 +89,7 @@ struct Attempt {
     node: Address,
     sent: Instant,
     /// The target node's impairment, if any, when the attempt was sent.
-    trouble: Option<Impairment>,
+    impairment: Option<Impairment>,
 }
 
 #[derive(Debug)]
@@ -127,7 +127,8 @@ impl Rule for Requests {
         let Some(cause) = record.because.first().map(|cause| cause.id()) else { return };
         match &record.what {
             EventKind::Sent { to, detail } if detail.kind == &CALL => {
-                let attempt = Attempt { node: *to, sent: record.at, trouble: cluster.trouble(*to) };
+                let attempt =
+                    Attempt { node: *to, sent: record.at, impairment: cluster.impairment(*to) };
                 // Do not track a broadcast attempt, since its timeout cannot be blamed on one node.
                 let is_broadcast = self.last_cause.replace(cause) == Some(cause);
                 if is_broadcast {
@@ -141,17 +142,15 @@ impl Rule for Requests {
                 }
             }
             EventKind::Fired { timer: ATTEMPT_TIMER } => {
-                let Some(Attempt { node, sent, trouble: impairment }) =
-                    self.attempts.remove(&cause)
-                else {
+                let Some(Attempt { node, sent, impairment }) = self.attempts.remove(&cause) else {
                     return;
                 };
-                let impairment = impairment.or(cluster.trouble(node));
+                let impairment = impairment.or(cluster.impairment(node));
                 let is_cut = !cluster.are_linked(client, node);
                 // Skip timeouts at a healthy node; another rule logs what is blocking it.
                 if impairment.is_some() || is_cut || cluster.overloaded.contains(&node) {
                     let kind = Kind::Timeouts {
-                        trouble: impairment,
+                        impairment,
                         is_cut,
                         timeout: record.at.since(sent),
                         by_client: true,
@@ -165,17 +164,14 @@ impl Rule for Requests {
                 let latest =
                     latest.filter(|id| self.attempts.get(id).is_some_and(|it| it.node == *from));
                 let Some(attempt) = latest.and_then(|id| self.attempts.remove(id)) else { return };
-                let (took, impairment) = (record.at.since(attempt.sent), attempt.trouble);
-                if let Some(normal) = self.meter.respond(seen, took)
+                let (latency, impairment) = (record.at.since(attempt.sent), attempt.impairment);
+                if let Some(normal) = self.meter.respond(seen, latency)
                     && impairment
                         .is_some_and(|it| [Impairment::Slow, Impairment::Gray].contains(&it))
                 {
-                    let fact = Fact::between(
-                        *from,
-                        client,
-                        Kind::SlowResponses { trouble: impairment, normal },
-                    );
-                    log.measure(fact.by(cluster.fault_at(*from)), record, attempt.sent, took.0);
+                    let fact =
+                        Fact::between(*from, client, Kind::SlowResponses { impairment, normal });
+                    log.measure(fact.by(cluster.fault_at(*from)), record, attempt.sent, latency.0);
                 }
             }
             EventKind::Client(ClientReport::Retried { .. }) if self.meter.is_high(record.at) => {

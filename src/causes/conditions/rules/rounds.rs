@@ -56,14 +56,15 @@ impl Rounds {
         // Count only timeouts at responsive nodes that can reach a quorum. A partitioned node times
         // out whatever the leader does.
         let is_witness = |node| {
-            let is_sound = seen.cluster.trouble(node).is_none_or(|it| it > Impairment::Slow);
-            is_sound && seen.cluster.has_quorum(node)
+            let is_responsive =
+                seen.cluster.impairment(node).is_none_or(|it| it > Impairment::Slow);
+            is_responsive && seen.cluster.has_quorum(node)
         };
         if seen.record.who.is_some_and(is_witness) && self.last_failed < Some(round) {
             self.last_failed = Some(round);
             let leader = Address::Node(leader(round, seen.cluster.nodes.len() as u16));
-            let impairment = seen.cluster.trouble(leader);
-            let kind = Kind::RoundFailed { is_view, role, trouble: impairment, timeout };
+            let impairment = seen.cluster.impairment(leader);
+            let kind = Kind::RoundFailed { is_view, role, impairment, timeout };
             log.note(Fact::at(leader, kind), seen.record);
         }
     }

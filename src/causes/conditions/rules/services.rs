@@ -40,64 +40,64 @@ impl Services {
 
     /// Returns the address that identifies a node's service, which is that of its first instance. A
     /// client's address is returned unchanged.
-    fn first(&self, who: Address) -> Address {
+    fn service_address(&self, who: Address) -> Address {
         self.layout.of(who).map_or(who, |service| Address::Node(service.first))
     }
 
     /// Handles the end of a slow call. Logs worker exhaustion if all of the caller's workers were
     /// blocked, mostly on the same service.
-    fn free_worker(&self, seen: &Observation<'_>, call: Call, log: &mut ConditionLog) {
+    fn note_blocked_workers(&self, seen: &Observation<'_>, call: Call, log: &mut ConditionLog) {
         if let Some((workers, since)) = self.calls.blocked_by(call, seen.record.at) {
-            let fact = Fact::between(call.caller, call.callee, Kind::WorkersWait { workers });
+            let fact = Fact::between(call.caller, call.callee, Kind::WorkersBlocked { workers });
             log.measure(fact, seen.record, since, 0);
         }
     }
 
     fn respond(&mut self, seen: &Observation<'_>, response: Response, log: &mut ConditionLog) {
         let (record, call @ Call { caller, callee, .. }) = (seen.record, response.call);
-        let (impairment, took) = (seen.cluster.trouble(callee), record.at.since(call.sent));
+        let (impairment, latency) = (seen.cluster.impairment(callee), record.at.since(call.sent));
         if response.is_late {
             let is_busy = seen.cluster.overloaded.contains(&callee)
                 || self.calls.blocked_workers(callee).is_some();
-            if impairment.is_none() && is_busy && took.0 > call.timeout.0 * 3 / 2 {
-                log.measure(Fact::at(callee, Kind::WastedWork), record, record.at, took.0);
+            if impairment.is_none() && is_busy && latency.0 > call.timeout.0 * 3 / 2 {
+                log.measure(Fact::at(callee, Kind::WastedWork), record, record.at, latency.0);
             }
             return;
         }
-        let path = (self.first(caller), self.first(callee));
-        let Some(normal) = self.meters.entry(path).or_default().respond(seen, took) else { return };
+        let path = (self.service_address(caller), self.service_address(callee));
+        let Some(normal) = self.meters.entry(path).or_default().respond(seen, latency) else {
+            return;
+        };
         // Log slow responses only from impaired callees, or extremely slow ones between services.
         // Healthy services have tail latency too, and slowness seen by users is the failure itself.
-        if caller.is_node() && took.0 > normal.0 * 12 || impairment.is_some() {
-            let fact =
-                Fact::between(callee, caller, Kind::SlowResponses { trouble: impairment, normal });
-            log.measure(fact, record, call.sent, took.0);
-            self.free_worker(seen, call, log);
+        if caller.is_node() && latency.0 > normal.0 * 12 || impairment.is_some() {
+            let fact = Fact::between(callee, caller, Kind::SlowResponses { impairment, normal });
+            log.measure(fact, record, call.sent, latency.0);
+            self.note_blocked_workers(seen, call, log);
         }
         self.note_queue(seen, callee, log);
     }
 
     fn note_queue(&self, seen: &Observation<'_>, node: Address, log: &mut ConditionLog) {
-        let is_working = matches!(seen.cluster.trouble(node), None | Some(Impairment::Slow));
+        let is_working = matches!(seen.cluster.impairment(node), None | Some(Impairment::Slow));
         if is_working && self.calls.queues_for_own_work(node) {
             log.note(Fact::at(node, Kind::Queueing), seen.record);
         }
     }
 
     fn time_out(&mut self, seen: &Observation<'_>, call: Call, log: &mut ConditionLog) {
-        let (Call { caller, callee, timeout, .. }, is_final) = (call, !call.is_retried);
+        let (Call { caller, callee, timeout, .. }, is_final) = (call, !call.is_retryable);
         let is_cut = !seen.cluster.are_linked(caller, callee);
-        let impairment = seen.cluster.trouble(callee).filter(|_| !is_cut);
-        let is_sound = impairment.is_none() && !is_cut;
+        let impairment = seen.cluster.impairment(callee).filter(|_| !is_cut);
+        let is_healthy = impairment.is_none() && !is_cut;
         let is_too_slow = self.layout.of(callee).is_some_and(|it| it.often_exceeds(timeout));
-        if caller.is_node() || !is_sound || is_too_slow {
-            let kind =
-                Kind::Timeouts { trouble: impairment, is_cut, timeout, by_client: false, is_final };
+        if caller.is_node() || !is_healthy || is_too_slow {
+            let kind = Kind::Timeouts { impairment, is_cut, timeout, by_client: false, is_final };
             log.note(Fact::between(callee, caller, kind), seen.record);
-            self.free_worker(seen, call, log);
+            self.note_blocked_workers(seen, call, log);
         }
         if let Some(inner) =
-            self.calls.blocking(callee, timeout, seen.record.at).filter(|_| is_sound)
+            self.calls.blocking(callee, timeout, seen.record.at).filter(|_| is_healthy)
         {
             let kind = Kind::StillWaiting { outer: timeout, inner: inner.timeout };
             log.note(Fact::between(callee, inner.callee, kind), seen.record);
@@ -118,7 +118,7 @@ impl Services {
         {
             return self.time_out(seen, call, log);
         }
-        let (record, impairment) = (seen.record, seen.cluster.trouble(callee));
+        let (record, impairment) = (seen.record, seen.cluster.impairment(callee));
         let has_errors = self.layout.of(callee).is_some_and(|it| it.spec.error_rate > Rate::NEVER);
         let is_origin = match why {
             CallFailure::Error => impairment.is_some() || has_errors,
@@ -136,10 +136,11 @@ impl Services {
     /// instances that are out of it.
     fn rotation(&self, seen: &Observation<'_>) -> Vec<Fact> {
         let misrouted = |node: Address| {
-            let part = self.layout.of(node)?;
-            let has_spare = || part.copies().any(|it| seen.cluster.trouble(it).is_none());
-            let kind = match (seen.cluster.trouble(node), self.out_of_rotation.contains(&node)) {
-                (Some(impairment), false) if has_spare() => Kind::InRotation(impairment),
+            let service = self.layout.of(node)?;
+            let has_healthy_instance =
+                || service.copies().any(|it| seen.cluster.impairment(it).is_none());
+            let kind = match (seen.cluster.impairment(node), self.out_of_rotation.contains(&node)) {
+                (Some(impairment), false) if has_healthy_instance() => Kind::InRotation(impairment),
                 (None, true) => Kind::OutOfRotation(*self.failed_checks.get(&node)?),
                 _ => return None,
             };
@@ -156,7 +157,7 @@ impl Rule for Services {
         match record.what {
             EventKind::Sent { to, detail } if detail.kind.nature == MessageClass::Request => {
                 self.calls.send((who, detail.values[0]), to, record.at);
-                let path = (self.first(who), self.first(to));
+                let path = (self.service_address(who), self.service_address(to));
                 self.meters.entry(path).or_default().send(seen, Some(path), log);
             }
             EventKind::Delivered { from, detail } if detail.kind.nature == MessageClass::Reply => {
@@ -170,7 +171,7 @@ impl Rule for Services {
             EventKind::Call(
                 CallEvent::Skipped { service } | CallEvent::FellBack { from: service, .. },
             ) => {
-                log.note(Fact::between(who, service, Kind::Skipped), record);
+                log.note(Fact::between(who, service, Kind::DependencySkipped), record);
             }
             EventKind::Call(CallEvent::ProbeFailed { probe: ProbeKind::Readiness, why }) => {
                 self.failed_checks.insert(who, why);
@@ -188,7 +189,8 @@ impl Rule for Services {
                 _ => {}
             },
             EventKind::Fired { timer: "retry" } => {
-                let mut own = self.meters.iter().filter(|(path, _)| path.0 == self.first(who));
+                let mut own =
+                    self.meters.iter().filter(|(path, _)| path.0 == self.service_address(who));
                 if own.any(|(_, meter)| meter.is_high(record.at)) {
                     log.note(Fact::at(who, Kind::Retries), record);
                 }
@@ -206,7 +208,7 @@ impl Rule for Services {
         }
         if has_changed {
             let facts = self.rotation(seen);
-            log.hold(&mut self.open, facts, record);
+            log.set_open_states(&mut self.open, facts, record);
         }
     }
 }

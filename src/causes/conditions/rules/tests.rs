@@ -6,7 +6,7 @@ use super::*;
 use crate::causes::conditions::cluster::Impairment;
 use crate::causes::conditions::kind::Kind;
 use crate::causes::conditions::log::Condition;
-use crate::causes::conditions::{Focus, Watcher};
+use crate::causes::conditions::{ConditionDetector, Focus};
 use crate::lab::{Trial, read_scenario};
 use crate::sim::{Address, Instant, TraceLevel};
 
@@ -22,7 +22,7 @@ fn logged<R: Rule + 'static>(
             faults: [(id: "f", at: "2s", until: "4s", fault: {fault})])"#
     );
     let scenario = read_scenario("t", &text).unwrap_or_else(|report| panic!("{report}"));
-    let mut watcher = Watcher::new(&scenario, false, Focus::default());
+    let mut watcher = ConditionDetector::new(&scenario, false, Focus::default());
     watcher.rules = vec![Box::new(rule(&scenario))];
     let mut trial = Trial::new(&scenario, 1, TraceLevel::Everything);
     trial.run(Instant(scenario.until.0), |record, signals| {
@@ -41,7 +41,9 @@ fn a_quorum_is_lost_exactly_while_a_majority_is_down() {
     let conditions = logged(|_| quorum::Quorum::default(), RAFT, &crash(r#"["n1", "n2", "n3"]"#));
     let lasting: Vec<_> = conditions.iter().filter(|it| it.until != Some(it.since)).collect();
     let [lost] = lasting[..] else { panic!("{conditions:?}") };
-    assert!(matches!(&lost.fact.kind, Kind::QuorumLost { able, needed: 3, .. } if able.len() == 2));
+    assert!(
+        matches!(&lost.fact.kind, Kind::QuorumLost { reachable: able, needed: 3, .. } if able.len() == 2)
+    );
     assert_eq!((lost.since, lost.until), (Instant(2_000_000), Some(Instant(4_000_000))));
 }
 
@@ -66,7 +68,7 @@ fn a_failed_view_or_round_is_charged_to_its_own_leader() {
         assert_eq!(most.fact.node, Some(Address::Node(3)), "{protocol}");
         assert!(matches!(
             most.fact.kind,
-            Kind::RoundFailed { trouble: Some(Impairment::Down), .. }
+            Kind::RoundFailed { impairment: Some(Impairment::Down), .. }
         ));
     }
 }

@@ -88,7 +88,7 @@ impl Rule for Transactions {
                 }
             }
             EventKind::Noted(ProtocolEvent::Other(what, numbers)) if !ROUTINE.contains(what) => {
-                log.note(Fact::at(node, Kind::Remark(*numbers)).labelled(what), seen.record);
+                log.note(Fact::at(node, Kind::OtherEvent(*numbers)).labelled(what), seen.record);
             }
             _ => {}
         }

@@ -11,7 +11,7 @@ use crate::sim::{Address, Role};
 pub(super) const SENTENCES: &[Sentence] = &[quorum, leader, detection, election];
 
 /// Says what is wrong with each node: `n1 and n2 are down, and n7 is paused`.
-fn troubles(narrator: &Narrator, troubled: &[(Impairment, Address)]) -> String {
+fn describe_impairments(narrator: &Narrator, troubled: &[(Impairment, Address)]) -> String {
     let groups = troubled.chunk_by(|a, b| a.0 == b.0).map(|group| {
         let nodes = narrator.nodes(group.iter().map(|it| it.1));
         format!("{nodes} {}", state(group[0].0, group.len()))
@@ -35,25 +35,31 @@ fn quorum(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
         None => "current members",
     };
     Some(match &it.fact.kind {
-        Kind::QuorumLost { able, of, needed, out } => {
+        Kind::QuorumLost { reachable, of, needed, unavailable } => {
             let members = members(of);
-            let is_blocked = out.iter().any(|it| it.0 == Impairment::DiskBlocked);
+            let is_blocked = unavailable.iter().any(|it| it.0 == Impairment::DiskBlocked);
             let verb = if is_blocked { "take part" } else { "communicate" };
-            let able = match able.len() {
+            let reachable = match reachable.len() {
                 0 => format!("none of the {of} {members} can take part"),
-                able => format!("only {able} of {of} {members} can {verb}"),
+                reachable => format!("only {reachable} of {of} {members} can {verb}"),
             };
-            let stop = if out.is_empty() { "" } else { ". " };
-            format!("{able}; {}{stop}{}", rule(needed), troubles(narrator, out))
+            let stop = if unavailable.is_empty() { "" } else { ". " };
+            format!(
+                "{reachable}; {}{stop}{}",
+                rule(needed),
+                describe_impairments(narrator, unavailable)
+            )
         }
         Kind::ImpairedQuorum { impaired, of, needed } => {
-            let (who, them) =
-                (troubles(narrator, impaired), agree(impaired.len(), "it", "one of them"));
+            let (who, them) = (
+                describe_impairments(narrator, impaired),
+                agree(impaired.len(), "it", "one of them"),
+            );
             format!("{who}, and every quorum ({needed} of {of}) must include {them}")
         }
         Kind::Minority { role, reached, of, needed } => {
             let role =
-                role.map(|it| format!("the {} ", narrator.words.role(it))).unwrap_or_default();
+                role.map(|it| format!("the {} ", narrator.terms.role(it))).unwrap_or_default();
             let others = match *reached as u64 - 1 {
                 0 => "no other node".to_owned(),
                 others => format!("only {}", number(others, "other node")),
@@ -89,13 +95,13 @@ fn quorum(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
 }
 
 fn leader(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
-    let (Subjects { node, peer, all, count, .. }, terms) = (it, narrator.words);
+    let (Subjects { node, peer, all, count, .. }, terms) = (it, narrator.terms);
     let times = if *count > 1 { format!(", {count} times") } else { String::new() };
     Some(match &it.fact.kind {
-        Kind::RoleImpaired { role, trouble } => {
+        Kind::RoleImpaired { role, impairment } => {
             let stake = match (role, narrator.protocol.quorum_rule) {
                 (Role::Member, _) => "; only it can grant or renew the primary's lease",
-                (_, QuorumRule::Unanimous) if *trouble < Impairment::Byzantine => {
+                (_, QuorumRule::Unanimous) if *impairment < Impairment::Byzantine => {
                     "; no other node can begin a transaction"
                 }
                 _ => "",
@@ -104,7 +110,7 @@ fn leader(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
             let wait = rotation
                 .map(|it| format!("; only a view timeout ({}) replaces it", exact(it.timeout)));
             let stake = wait.as_deref().unwrap_or(stake);
-            format!("the {} {node} {}{stake}", terms.role(*role), state(*trouble, 1))
+            format!("the {} {node} {}{stake}", terms.role(*role), state(*impairment, 1))
         }
         Kind::HeartbeatsArrive if narrator.protocol.lock_service.is_some() => {
             format!("{node} keeps asking to renew its lease, and no backup takes over")
@@ -120,7 +126,7 @@ fn leader(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
                 Trigger::Timer(timer) => format!("when the {} expires", timer_title(timer)),
                 Trigger::Message { from, name } => format!("on {name} from {from}"),
             };
-            let steps = agree(it.several, "steps", "step");
+            let steps = agree(it.node_count, "steps", "step");
             format!("{all} {steps} down as {} {why}{times}", terms.role(*role))
         }
         Kind::LeaseExpired => {
@@ -141,7 +147,7 @@ fn leader(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
 }
 
 fn detection(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
-    let (all, crashes) = (&it.all, agree(it.several, "crashes", "crash"));
+    let (all, crashes) = (&it.all, agree(it.node_count, "crashes", "crash"));
     let rule = match (&it.fact.kind, narrator.protocol.detection) {
         (Kind::LateCrash, _) => return Some(format!("{} makes {all} crash", it.fact.fault?)),
         (Kind::AwaitingDetection, Some(detection)) => detection,
@@ -164,7 +170,7 @@ fn detection(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
 }
 
 fn election(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
-    let (Subjects { node, all, .. }, terms) = (it, narrator.words);
+    let (Subjects { node, all, .. }, terms) = (it, narrator.terms);
     Some(match &it.fact.kind {
         Kind::Elected { role, epoch, voters } => {
             let with = if voters.is_empty() { "" } else { ", after votes by " };
@@ -180,8 +186,9 @@ fn election(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
                 (narrator.nodes(it.step.peers()), number(it.count, "campaign"));
             format!("{campaigns} of {all} {} preempted by {others}", it.verb("is", "are"))
         }
-        Kind::RoundFailed { is_view, role, trouble, timeout } => {
-            let (who, is) = (it.all_with(*trouble), agree(it.several, "is the", "take turns as"));
+        Kind::RoundFailed { is_view, role, impairment, timeout } => {
+            let (who, is) =
+                (it.all_with(*impairment), agree(it.node_count, "is the", "take turns as"));
             let turns = number(it.count, if *is_view { "view" } else { "round" });
             let (role, end, timeout) = (terms.role(*role), it.verb("ends", "end"), exact(*timeout));
             format!(

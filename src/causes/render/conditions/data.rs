@@ -86,7 +86,7 @@ fn transaction(_: &Narrator, it: &Subjects<'_>) -> Option<String> {
                 id(*transaction)
             )
         }
-        Kind::Remark(numbers) => remark(node, fact.label, *numbers)
+        Kind::OtherEvent(numbers) => remark(node, fact.label, *numbers)
             .unwrap_or_else(|| format!("{node}: {}", note_text(fact.label))),
         _ => return None,
     })

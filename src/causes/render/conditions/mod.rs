@@ -100,7 +100,7 @@ const fn state(impairment: Impairment, nodes: usize) -> &'static str {
 /// service names.
 pub(crate) struct Narrator {
     protocol: Characteristics,
-    words: &'static Terminology,
+    terms: &'static Terminology,
     layout: Option<Layout>,
     /// The number of nodes.
     size: usize,
@@ -116,7 +116,7 @@ struct Subjects<'a> {
     peer: String,
     /// The formatted names of all nodes involved, such as `n1 and n2`.
     all: String,
-    several: usize,
+    node_count: usize,
 }
 
 impl Subjects<'_> {
@@ -128,7 +128,7 @@ impl Subjects<'_> {
     /// Returns the names of all nodes involved, followed by a clause such as `, which is down,` if
     /// `impairment` is set.
     fn all_with(&self, impairment: Option<Impairment>) -> String {
-        let clause = impairment.map(|it| format!(", which {},", state(it, self.several)));
+        let clause = impairment.map(|it| format!(", which {},", state(it, self.node_count)));
         format!("{}{}", self.all, clause.unwrap_or_default())
     }
 }
@@ -139,7 +139,7 @@ impl Narrator {
             (scenario.characteristics(is_custom), &scenario.protocol.entry().words);
         Narrator {
             protocol,
-            words: terms,
+            terms: terms,
             layout: scenario.service_graph(),
             size: scenario.nodes.into(),
         }
@@ -186,9 +186,9 @@ impl Narrator {
 
     fn sentence(&self, step: &Step<'_>) -> String {
         let (fact, nodes) = (&step.main().fact, Vec::from_iter(step.nodes()));
-        let several = if self.whole_service(&nodes).is_some() { 1 } else { nodes.len() };
+        let node_count = if self.whole_service(&nodes).is_some() { 1 } else { nodes.len() };
         let (node, peer, all) = (self.nodes(fact.node), self.nodes(fact.peer), self.nodes(nodes));
-        let subjects = Subjects { step, fact, count: step.count(), node, peer, all, several };
+        let subjects = Subjects { step, fact, count: step.count(), node, peer, all, node_count };
         let mut families =
             coordination::SENTENCES.iter().chain(traffic::SENTENCES).chain(data::SENTENCES);
         families.find_map(|describe| describe(self, &subjects)).unwrap_or_default()
@@ -204,7 +204,7 @@ impl Narrator {
             Kind::StillWaiting { outer, inner } => {
                 self.edge(*node, *peer).and_then(|edge| edge.about_waiting(outer, inner))
             }
-            Kind::WorkersWait { .. } => {
+            Kind::WorkersBlocked { .. } => {
                 self.edge(*node, *peer).and_then(Edge::about_blocked_workers)
             }
             _ => None,
@@ -276,7 +276,7 @@ impl Narrator {
     }
 
     /// Returns the name of the node's service, or the node's own name if it belongs to no service.
-    fn unit(&self, node: Option<Address>) -> String {
+    fn service_name(&self, node: Option<Address>) -> String {
         let service = self.layout.as_ref().zip(node).and_then(|(layout, node)| layout.of(node));
         service.map_or_else(|| self.nodes(node), |service| service.name.clone())
     }

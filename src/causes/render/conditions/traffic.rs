@@ -14,7 +14,7 @@ use crate::sim::{Address, CorruptionSite, DropReason, LieKind, Span};
 
 pub(super) const SENTENCES: &[Sentence] = &[network, calls, routing];
 
-const fn fate(why: DropReason) -> &'static str {
+const fn describe_drop(why: DropReason) -> &'static str {
     match why {
         DropReason::Network => "lost by the network",
         DropReason::Congested => "dropped by the congested network",
@@ -88,7 +88,7 @@ fn route(narrator: &Narrator, step: &Step<'_>) -> String {
 fn network(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
     let (messages, are) = (messages(narrator, it.step), it.verb("is", "are"));
     Some(match &it.fact.kind {
-        Kind::Dropped(why) => format!("{messages} {are} {}", fate(*why)),
+        Kind::Dropped(why) => format!("{messages} {are} {}", describe_drop(*why)),
         Kind::Delayed { normal, .. } => {
             let (peak, normal) = (in_millis(Span(it.step.peak())), in_millis(*normal));
             let take = it.verb("takes", "take");
@@ -98,7 +98,10 @@ fn network(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
             let first = &it.step.first().fact;
             let (from, to) = (narrator.nodes(first.node), narrator.nodes(first.peer));
             let name = if first.label == ANSWER.name { "response" } else { first.label };
-            format!("the {name} for {client}#{serial} from {from} to {to} is {}", fate(*why))
+            format!(
+                "the {name} for {client}#{serial} from {from} to {to} is {}",
+                describe_drop(*why)
+            )
         }
         Kind::ProbeTimeouts { timeout } => {
             let (pings, route) = (number(it.count, "ping"), route(narrator, it.step));
@@ -116,7 +119,7 @@ fn network(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
         }
         Kind::Equivocation { role, position, to: [one, other] } => {
             let role =
-                role.map(|it| format!("the {} ", narrator.words.role(it))).unwrap_or_default();
+                role.map(|it| format!("the {} ", narrator.terms.role(it))).unwrap_or_default();
             let place = position.iter().map(|(field, value)| format!("{field} {value}"));
             let (place, name, node) =
                 (place.collect::<Vec<_>>().join(", "), it.fact.label, &it.node);
@@ -135,24 +138,24 @@ fn network(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
 }
 
 fn calls(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
-    let (node, peer) = (narrator.unit(it.fact.node), narrator.unit(it.fact.peer));
+    let (node, peer) = (narrator.service_name(it.fact.node), narrator.service_name(it.fact.peer));
     let (is_graph, peak) = (narrator.layout.is_some(), in_millis(Span(it.step.peak())));
     let calls = |impairment| match (it.all_with(impairment), is_graph) {
         (callee, true) => format!("{} from {peer} to {callee}", number(it.count, "call")),
         (callee, false) => format!("{} at {callee}", number(it.count, "client attempt")),
     };
     Some(match &it.fact.kind {
-        Kind::Timeouts { trouble: impairment, is_cut, timeout, is_final, .. } => {
+        Kind::Timeouts { impairment, is_cut, timeout, is_final, .. } => {
             let (calls, time) = (calls(impairment.filter(|_| !is_cut)), it.verb("times", "time"));
             let cut = if *is_cut { ", because a fault drops the messages" } else { "" };
             let retry = if *is_final { "; there is no retry" } else { "" };
             format!("{calls} {time} out after {}{cut}{retry}", in_millis(*timeout))
         }
-        Kind::SlowResponses { trouble: impairment, normal } => {
+        Kind::SlowResponses { impairment, normal } => {
             let (calls, normal) = (calls(*impairment), in_millis(*normal));
             format!("{calls} take up to {peak}, instead of about {normal}")
         }
-        Kind::WorkersWait { workers } => format!(
+        Kind::WorkersBlocked { workers } => format!(
             "all workers of {node} ({workers} per instance) are busy, most of them waiting for \
              {peer}, so new requests queue"
         ),
@@ -165,7 +168,7 @@ fn calls(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
         }
         Kind::WastedWork => {
             let (answer, requests) =
-                (agree(it.several, "answers", "answer"), number(it.count, "request"));
+                (agree(it.node_count, "answers", "answer"), number(it.count, "request"));
             format!(
                 "{} {answer} at least {requests} whose callers have given up, after up to {peak}",
                 it.all
@@ -178,7 +181,9 @@ fn calls(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
             let (calls, fail) = (number(it.count, "call"), it.verb("fails", "fail"));
             format!("{calls} from {peer} to {callee} {fail}, because {}", edge.why_calls_fail(*why))
         }
-        Kind::Skipped => narrator.edge(it.fact.node, it.fact.peer)?.done_without(it.count),
+        Kind::DependencySkipped => {
+            narrator.edge(it.fact.node, it.fact.peer)?.describe_fallback(it.count)
+        }
         Kind::Queueing => format!("all workers of {} are busy, so requests queue", it.all),
         Kind::LoadRise { normal } => {
             let what = if is_graph {

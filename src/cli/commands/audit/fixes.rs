@@ -63,9 +63,12 @@ fn name(audit: &Audit, number: usize, fault: Fault) -> String {
 }
 
 /// Returns the names of a dependency's caller and callee.
-pub(super) fn ends(audit: &Audit, Edge { caller, place }: Edge) -> (&str, &str) {
+pub(super) fn caller_and_callee(
+    audit: &Audit,
+    Edge { caller, dependency_index }: Edge,
+) -> (&str, &str) {
     let caller = &audit.layout.parts[caller];
-    (&caller.name, &audit.layout.parts[caller.needs[place]].name)
+    (&caller.name, &audit.layout.parts[caller.needs[dependency_index]].name)
 }
 
 /// Formats the settings of a fix in the syntax of `--set`.
@@ -75,7 +78,7 @@ pub(super) fn settings(audit: &Audit, fix: &Fix) -> Vec<String> {
 
 fn failed_optional(audit: &Audit, rows: &[Numbered]) -> String {
     let finding = |&(number, row): &Numbered| {
-        let marks = row.failed_optional.iter().map(|edge| ends(audit, *edge));
+        let marks = row.failed_optional.iter().map(|edge| caller_and_callee(audit, *edge));
         let marks: Vec<String> = marks.map(|(from, to)| format!("{from} → {to}")).collect();
         let during = &row.overall.during;
         let groups =

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::fixes::{ends, settings};
+use super::fixes::{caller_and_callee, settings};
 use super::{id, service};
 use crate::cli::output::service_graph::levels_json::{judgement, stats};
 use crate::experiments::audit::{Audit, FaultKind, Fix, Row, Search};
@@ -32,7 +32,7 @@ pub(super) fn report(name: &str, audit: &Audit, rows: &[Row], is_met: bool) -> V
 }
 
 fn row(audit: &Audit, row: &Row, rank: usize) -> Value {
-    let optional = row.failed_optional.iter().map(|edge| ends(audit, *edge));
+    let optional = row.failed_optional.iter().map(|edge| caller_and_callee(audit, *edge));
     let optional = optional.map(|(from, to)| json!({"caller": from, "dependency": to}));
     let search = row.search.as_ref().map(|search| match search {
         Search::Found(_) => "found",

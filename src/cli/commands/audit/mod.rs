@@ -10,7 +10,7 @@ use crate::cli::output::progress::progress;
 use crate::cli::output::text_layout::{count, list, thousands};
 use crate::cli::run_argument::RunSource;
 use crate::cli::{
-    CliError, NOT_AS_EXPECTED, Result, launch_tui, print_json_line, run_argument, say,
+    CliError, NOT_AS_EXPECTED, Result, launch_tui, print, print_json_line, run_argument,
 };
 use crate::experiments::audit::{Audit, AuditError, DURATION_MAX, Fault, Row, Severity};
 use crate::lab::parse::name_lookup;
@@ -87,7 +87,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     if args.json {
         print_json_line(&json::report(&name, &audit, &rows, is_met))?;
     } else {
-        say(text::report(&audit, &rows))?;
+        print(text::report(&audit, &rows))?;
     }
     Ok(if is_met { ExitCode::SUCCESS } else { ExitCode::from(NOT_AS_EXPECTED) })
 }
@@ -123,7 +123,7 @@ fn prepare(args: &Args) -> Result<(String, Audit, Vec<Fault>)> {
     };
     progress("Running without a fault");
     let audit = Audit::new(&file.scenario, args.seed, args.duration)
-        .map_err(|error| refusal(args, error))?;
+        .map_err(|error| to_cli_error(args, error))?;
     let severity = Severity { slowdown: args.slowdown, error_rate: args.error_rate };
     let mut faults = Fault::all(&audit.layout, severity);
     let mut known: Vec<&str> = faults.iter().map(|fault| service(&audit, *fault)).collect();
@@ -146,14 +146,14 @@ fn prepare(args: &Args) -> Result<(String, Audit, Vec<Fault>)> {
 
 fn rank(args: &Args, audit: &Audit, faults: &[Fault]) -> Result<Vec<Row>> {
     progress(&format!("Trying {}", count(faults.len() as u64, "fault")));
-    audit.rank(faults, threads()).map_err(|error| refusal(args, error))
+    audit.rank(faults, threads()).map_err(|error| to_cli_error(args, error))
 }
 
 fn threads() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
 
-fn refusal(args: &Args, error: AuditError) -> CliError {
+fn to_cli_error(args: &Args, error: AuditError) -> CliError {
     let too_many = |subject: &str, events: u64, limit: u64, advice: &str| {
         let (events, limit) = (thousands(events), thousands(limit));
         format!(

@@ -11,7 +11,7 @@ use crate::experiments::audit::{Audit, FaultKind, Row};
 use crate::lab::scenario::slo::Objectives;
 use crate::lab::service_levels::{Indicator, Judgement, Level, Recovery, Stats};
 use crate::lab::text::service_levels::{judgement, percent, recovery};
-use crate::oracles::finding::{exact, in_millis, over};
+use crate::oracles::finding::{exact, format_over_bound, in_millis};
 use crate::sim::{Rate, Span};
 
 /// Maximum number of request types and traffic sources to name in one row of the audit table.
@@ -144,7 +144,7 @@ fn cells(audit: &Audit, row: &Row, rank: usize) -> [String; 7] {
     // Format the p99 with enough digits to distinguish it from an SLO limit that it just exceeds.
     let latency = |p99: Span| {
         let limits = audit.scenario.slo.iter().filter_map(|(_, objectives)| objectives.p99);
-        over(p99, limits.filter(|limit| *limit < p99).max().unwrap_or_default())
+        format_over_bound(p99, limits.filter(|limit| *limit < p99).max().unwrap_or_default())
     };
     [
         rank.to_string(),

@@ -15,7 +15,7 @@ use crate::tui::talk::presenter_commands;
 
 /// How long to wait for the talk to read a command. After that, queued commands are dropped, so
 /// that they do not advance a talk that is restarted later.
-const PATIENCE: Duration = Duration::from_secs(5);
+const SEND_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum length of the audience vote counts that the presenter types, in characters.
 const COUNTS_MAX: usize = 60;
 
@@ -25,7 +25,7 @@ pub(super) struct Controls {
     /// The vote counts typed so far, while they are being entered.
     counts: Option<String>,
     /// The validation error for the typed vote counts, if any.
-    refusal: Option<String>,
+    counts_error: Option<String>,
     /// Commands that have not been sent yet.
     pending: VecDeque<String>,
     /// The last time that a command was sent to the talk or the queue was empty.
@@ -40,7 +40,7 @@ impl Controls {
         Controls {
             keymap,
             counts: None,
-            refusal: None,
+            counts_error: None,
             pending,
             last_sent,
             quit: false,
@@ -56,7 +56,7 @@ impl Controls {
     pub(super) fn input(&mut self, notes: Option<&Notes>, arrival: Arrival) {
         let answers = notes.and_then(Notes::question).map_or(0, |asks| asks.answers.len());
         if answers == 0 {
-            (self.counts, self.refusal) = (None, None);
+            (self.counts, self.counts_error) = (None, None);
         }
         let key = match arrival {
             Arrival::Event(Event::Key(key)) => key,
@@ -86,9 +86,9 @@ impl Controls {
             (Code::Char(c @ '0'..='9'), None) if answers > 0 => self.write(c),
             (Code::Backspace, Some(counts)) => {
                 counts.pop();
-                self.refusal = None;
+                self.counts_error = None;
             }
-            (Code::Esc, Some(_)) => (self.counts, self.refusal) = (None, None),
+            (Code::Esc, Some(_)) => (self.counts, self.counts_error) = (None, None),
             (Code::Enter, Some(counts)) if counts.trim().is_empty() => {
                 self.perform(TalkAction::Next, answers);
             }
@@ -106,7 +106,7 @@ impl Controls {
     fn write(&mut self, typed: char) {
         let counts = self.counts.get_or_insert_default();
         counts.extend((counts.len() < COUNTS_MAX).then_some(typed));
-        self.refusal = None;
+        self.counts_error = None;
     }
 
     /// Handles a key other than those that edit vote counts: talk navigation, quit or suspend.
@@ -136,14 +136,14 @@ impl Controls {
         };
         if !matches!(action, TalkAction::Blank | TalkAction::Resume) {
             let has_counts = self.counts.as_ref().is_some_and(|counts| !counts.trim().is_empty());
-            if has_counts && self.refusal.is_none() {
+            if has_counts && self.counts_error.is_none() {
                 self.submit(answers);
-                if let Some(refusal) = &mut self.refusal {
+                if let Some(refusal) = &mut self.counts_error {
                     return refusal
                         .push_str(". Press the key again to continue without this vote.");
                 }
             }
-            (self.counts, self.refusal) = (None, None);
+            (self.counts, self.counts_error) = (None, None);
         }
         self.queue(command.to_owned());
     }
@@ -152,8 +152,8 @@ impl Controls {
     /// appear on the projector.
     fn submit(&mut self, answers: usize) {
         let Some(counts) = self.counts.take() else { return };
-        self.refusal = Votes::default().count(&counts, answers).err();
-        match self.refusal {
+        self.counts_error = Votes::default().count(&counts, answers).err();
+        match self.counts_error {
             Some(_) => self.counts = Some(counts),
             None => self.queue(counts),
         }
@@ -168,7 +168,7 @@ impl Controls {
         if self.pending.front().map_or(Ok(true), |command| present::ask(command))? {
             self.pending.pop_front();
             self.last_sent = Instant::now();
-        } else if self.last_sent.elapsed() > PATIENCE {
+        } else if self.last_sent.elapsed() > SEND_TIMEOUT {
             self.pending.clear();
         }
         Ok(())
@@ -179,7 +179,7 @@ impl Controls {
         let question = notes.and_then(Notes::question);
         if let Some((counts, question)) = self.counts.as_ref().zip(question) {
             let prompt = audience_votes::prompt(question.answers.len());
-            return vec![self.refusal.clone().unwrap_or(prompt), format!("> {counts}")];
+            return vec![self.counts_error.clone().unwrap_or(prompt), format!("> {counts}")];
         }
         let is_asking = notes.is_some_and(|notes| notes.stop().phase == Phase::Begins);
         let hints = [

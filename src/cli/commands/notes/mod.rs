@@ -20,12 +20,12 @@ use ratatui::backend::CrosstermBackend;
 use ratatui::style::Style;
 use ratatui::{Frame, Terminal};
 
-use crate::cli::{CliError, Result, launch_tui, say};
+use crate::cli::{CliError, Result, launch_tui, print};
 use crate::tui::input::keymap::Keymap;
 use crate::tui::input::raw_mode::{HUNG_UP, leave};
 use crate::tui::input::{Input, bursts};
 use crate::tui::terminal::signals::{Caught, Signals, can_be_continued};
-use crate::tui::terminal::{Guard, take};
+use crate::tui::terminal::{Guard, set_up_terminal};
 use crate::tui::widgets::paragraphs::wrapped;
 
 /// How often to reread the file in which the running talk stores its position.
@@ -48,7 +48,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     if args.once || !io::stdout().is_terminal() {
         let notes = Notes::read(None)?.ok_or_else(|| CliError::from(NO_TALK.to_owned()))?;
         let columns = crossterm::terminal::size().map_or(WIDTH, |(columns, _)| columns);
-        say(notes.rows(columns.clamp(20, WIDTH).into()).join("\n") + "\n")?;
+        print(notes.rows(columns.clamp(20, WIDTH).into()).join("\n") + "\n")?;
         return Ok(ExitCode::SUCCESS);
     }
     let mut keymap = Keymap::default();
@@ -69,7 +69,7 @@ fn terminal(error: io::Error) -> CliError {
 /// user quits.
 async fn follow(mut controls: Controls) -> Result<u8> {
     let mut signals = Signals::listen().map_err(terminal)?;
-    take(false).map_err(terminal)?;
+    set_up_terminal(false).map_err(terminal)?;
     // Never drop ratatui's terminal, because that panics if the window has been closed.
     let screen = Terminal::new(CrosstermBackend::new(io::stdout()));
     let mut screen = ManuallyDrop::new(screen.map_err(terminal)?);
@@ -116,7 +116,7 @@ async fn follow(mut controls: Controls) -> Result<u8> {
             }
             Caught::Stop | Caught::Continue => {}
         }
-        take(false).map_err(terminal)?;
+        set_up_terminal(false).map_err(terminal)?;
         screen.swap_buffers();
     }
 }

@@ -14,37 +14,37 @@ const MARGIN: usize = 6;
 /// A running talk and its saved state.
 pub(super) struct Notes {
     talk: Talk,
-    kept: Kept,
+    state: Kept,
 }
 
 impl Notes {
     /// Reads the state of the running talk, if there is one. Reuses the talk of `previous` if it is
     /// still running.
     pub(super) fn read(previous: Option<Notes>) -> Result<Option<Notes>> {
-        let Some(kept) = present::kept().filter(|kept| !kept.is_over) else { return Ok(None) };
-        let talk = match previous.filter(|previous| previous.kept.talk == kept.talk) {
+        let Some(state) = present::kept().filter(|state| !state.is_over) else { return Ok(None) };
+        let talk = match previous.filter(|previous| previous.state.talk == state.talk) {
             Some(previous) => previous.talk,
-            None => present::talk(&kept.talk)?.1,
+            None => present::talk(&state.talk)?.1,
         };
-        Ok(Some(Notes { talk, kept }))
+        Ok(Some(Notes { talk, state }))
     }
 
     pub(super) fn stop(&self) -> Stop {
-        self.kept.stop(&self.talk).unwrap_or(Stop::begins(0))
+        self.state.stop(&self.talk).unwrap_or(Stop::begins(0))
     }
 
-    fn beat(&self) -> &Beat {
+    fn current_step(&self) -> &Beat {
         &self.talk.beats[self.stop().beat]
     }
 
     /// Returns the audience question at the talk's current position, if any.
     pub(super) fn question(&self) -> Option<&Question> {
-        self.beat().asks.as_ref().filter(|_| self.stop().phase != Phase::Opens)
+        self.current_step().asks.as_ref().filter(|_| self.stop().phase != Phase::Opens)
     }
 
     /// Returns the audience's votes on the current question, if any were entered.
     pub(super) fn votes(&self) -> Option<&Votes> {
-        self.kept.votes.get(&self.beat().name)
+        self.state.votes.get(&self.current_step().name)
     }
 
     /// Lays out the notes in rows of `width` columns.
@@ -54,7 +54,7 @@ impl Notes {
             let rows = wrapped(text, width.saturating_sub(MARGIN)).into_iter();
             rows.map(|row| format!("{:<MARGIN$}{row}", std::mem::take(&mut label))).collect()
         };
-        let beat = self.beat();
+        let beat = self.current_step();
         let mut parts = vec![self.progress().map(|text| plain(&text)).concat()];
         if self.stop().phase == Phase::Opens {
             parts.push(plain(&format!("The title screen is shown. {}", self.talk.goal)));
@@ -81,8 +81,8 @@ impl Notes {
     /// Returns two status lines that compare the elapsed time with the schedule: one for the whole
     /// talk, one for its current step.
     fn progress(&self) -> [String; 2] {
-        let (talk, beat, index) = (&self.talk, self.beat(), self.stop().beat);
-        let elapsed = Span::secs(present::now().saturating_sub(self.kept.began));
+        let (talk, beat, index) = (&self.talk, self.current_step(), self.stop().beat);
+        let elapsed = Span::secs(present::now().saturating_sub(self.state.began));
         let begins = Span(talk.beats[..index].iter().map(|beat| beat.takes.0).sum());
         let ends = begins + beat.takes;
         let late = Span(elapsed.0.saturating_sub(ends.0));

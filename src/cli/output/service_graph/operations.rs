@@ -16,7 +16,7 @@ use crate::sim::{
 /// Maximum number of scaling events per service that the text report lists.
 const SCALINGS_MAX: usize = 8;
 /// Scaling events within this interval are merged and reported as one.
-const DECISION: Span = Span::secs(1);
+const SCALING_MERGE_WINDOW: Span = Span::secs(1);
 
 #[derive(Debug, Default, Serialize)]
 struct Queue {
@@ -99,7 +99,7 @@ impl Counter<'_> {
                 };
                 let replicas = service.copies().filter(|it| !self.standby.contains(it)).count();
                 let history = all.autoscaling.entry(name()).or_default();
-                let same = history.pop_if(|last| at_us - last.at_us < DECISION.0);
+                let same = history.pop_if(|last| at_us - last.at_us < SCALING_MERGE_WINDOW.0);
                 if history.last().is_none_or(|last| last.replicas != replicas) {
                     history.push(Scaling { at_us: same.map_or(at_us, |it| it.at_us), replicas });
                 }

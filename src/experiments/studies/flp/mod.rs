@@ -15,7 +15,7 @@
 mod adversary;
 mod stepped_cluster;
 
-use adversary::{Adversary, RandomScheduler, Schedule};
+use adversary::{Adversary, RandomScheduler, Scheduler};
 use stepped_cluster::{SteppedCluster, SteppedProtocol};
 
 use crate::experiments::support::parameter::{Kind, Parameter, Settings};
@@ -93,17 +93,17 @@ fn play<P: SteppedProtocol>(
     protocol: &P,
     nodes: u16,
     steps: u64,
-    schedule: &mut impl Schedule<P>,
+    schedule: &mut impl Scheduler<P>,
 ) -> Run {
-    let mut board = SteppedCluster::new(protocol.clone(), nodes);
-    while board.steps() < steps && board.decided().is_none() {
-        let Some(next) = schedule.next(&board) else { break };
-        board.make(next);
+    let mut cluster = SteppedCluster::new(protocol.clone(), nodes);
+    while cluster.steps() < steps && cluster.decided().is_none() {
+        let Some(next) = schedule.next(&cluster) else { break };
+        cluster.execute(next);
     }
     Run {
-        decided: board.decided(),
-        longest_wait: board.longest_wait(),
-        disagreements: board.disagreements(),
+        decided: cluster.decided(),
+        longest_wait: cluster.longest_wait(),
+        disagreements: cluster.disagreements(),
     }
 }
 

@@ -19,13 +19,13 @@ pub(super) trait SteppedProtocol: Protocol<State: Debug> {
     const NAME: &'static str;
 
     /// Returns the nodes that receive a client request at the start of the run.
-    fn asked(nodes: u16) -> Vec<u16>;
+    fn initial_request_nodes(nodes: u16) -> Vec<u16>;
 
     /// Returns whether a message must be delayed to prevent a decision.
-    fn is_dangerous(board: &SteppedCluster<Self>, flight: &InFlight<Self::Msg>) -> bool;
+    fn is_dangerous(cluster: &SteppedCluster<Self>, flight: &InFlight<Self::Msg>) -> bool;
 
     /// Returns a timer that must fire before the next delivery to prevent a decision, if any.
-    fn urgent(board: &SteppedCluster<Self>) -> Option<(u16, Self::Timer)>;
+    fn urgent(cluster: &SteppedCluster<Self>) -> Option<(u16, Self::Timer)>;
 }
 
 /// A message in flight.
@@ -53,7 +53,7 @@ pub(super) struct SteppedCluster<P: Protocol> {
     states: Vec<P::State>,
     written: Vec<WriteId>,
     /// Messages in flight, oldest first.
-    pub flights: Vec<InFlight<P::Msg>>,
+    pub in_flight: Vec<InFlight<P::Msg>>,
     /// Armed timers, in the order in which they were armed.
     pub armed: Vec<(u16, P::Timer)>,
     steps: u64,
@@ -66,11 +66,11 @@ pub(super) struct SteppedCluster<P: Protocol> {
 impl<P: SteppedProtocol> SteppedCluster<P> {
     /// Boots a cluster and delivers the initial client requests.
     pub fn new(protocol: P, nodes: u16) -> SteppedCluster<P> {
-        let mut board = SteppedCluster {
+        let mut cluster = SteppedCluster {
             protocol,
             states: Vec::new(),
             written: vec![WriteId(0); usize::from(nodes)],
-            flights: Vec::new(),
+            in_flight: Vec::new(),
             armed: Vec::new(),
             steps: 0,
             longest_wait: 0,
@@ -79,15 +79,16 @@ impl<P: SteppedProtocol> SteppedCluster<P> {
             disagreements: 0,
         };
         for node in 1..=nodes {
-            let mut out = board.outbox(node);
-            board.states.push(board.protocol.boot(Address::Node(node), None, &mut out));
-            board.carry_out(node, out.drain().collect());
+            let mut out = cluster.outbox(node);
+            cluster.states.push(cluster.protocol.boot(Address::Node(node), None, &mut out));
+            cluster.apply_effects(node, out.drain().collect());
         }
-        for node in P::asked(nodes) {
+        for node in P::initial_request_nodes(nodes) {
             let call = CallId { client: Address::Client(node), serial: 1, attempt: 1 };
-            board.step(node, Event::Request { call, op: Op::Write { key: 1, value: node.into() } });
+            cluster
+                .step(node, Event::Request { call, op: Op::Write { key: 1, value: node.into() } });
         }
-        board
+        cluster
     }
 
     pub fn state(&self, node: u16) -> &P::State {
@@ -111,7 +112,7 @@ impl<P: SteppedProtocol> SteppedCluster<P> {
 
     /// Returns the longest delay of any message in steps, including messages still in flight.
     pub fn longest_wait(&self) -> u64 {
-        let waits = self.flights.iter().map(|flight| self.steps - flight.sent);
+        let waits = self.in_flight.iter().map(|flight| self.steps - flight.sent);
         waits.max().unwrap_or(0).max(self.longest_wait)
     }
 
@@ -121,11 +122,11 @@ impl<P: SteppedProtocol> SteppedCluster<P> {
     }
 
     /// Executes the delivery or timer expiry that the scheduler chose.
-    pub fn make(&mut self, next: Move<P::Timer>) {
+    pub fn execute(&mut self, next: Move<P::Timer>) {
         self.steps += 1;
         match next {
-            Move::Deliver(place) => {
-                let InFlight { from, to, msg, sent } = self.flights.remove(place);
+            Move::Deliver(index) => {
+                let InFlight { from, to, msg, sent } = self.in_flight.remove(index);
                 self.longest_wait = self.longest_wait.max(self.steps - sent);
                 self.step(to, Event::Deliver { from: Address::Node(from), msg });
             }
@@ -145,16 +146,16 @@ impl<P: SteppedProtocol> SteppedCluster<P> {
     fn step(&mut self, node: u16, event: Event<P>) {
         let mut out = self.outbox(node);
         self.protocol.step(&mut self.states[usize::from(node) - 1], event, &mut out);
-        self.carry_out(node, out.drain().collect());
+        self.apply_effects(node, out.drain().collect());
     }
 
-    fn carry_out(&mut self, node: u16, effects: Vec<Effect<P>>) {
+    fn apply_effects(&mut self, node: u16, effects: Vec<Effect<P>>) {
         let before = self.written[usize::from(node) - 1];
         for effect in effects {
             match effect {
                 Effect::Send { to, msg } => {
                     let Some(to) = to.node() else { continue };
-                    self.flights.push(InFlight { from: node, to, msg, sent: self.steps });
+                    self.in_flight.push(InFlight { from: node, to, msg, sent: self.steps });
                 }
                 Effect::Save(_) => self.written[usize::from(node) - 1].0 += 1,
                 Effect::Arm(timer, _) => {
@@ -183,18 +184,18 @@ impl SteppedProtocol for Paxos {
     const NAME: &'static str = "paxos";
 
     /// Sends requests to nodes 1 and 2, so that they propose competing values.
-    fn asked(_: u16) -> Vec<u16> {
+    fn initial_request_nodes(_: u16) -> Vec<u16> {
         vec![1, 2]
     }
 
     /// Delays an `Accept` that would succeed until the acceptor has promised a higher ballot. No
     /// other message brings a decision closer.
     fn is_dangerous(
-        board: &SteppedCluster<Paxos>,
+        cluster: &SteppedCluster<Paxos>,
         flight: &InFlight<crate::protocols::paxos::single::Message>,
     ) -> bool {
         use crate::protocols::paxos::single::Message::Accept;
-        matches!(&flight.msg, Accept(of) if of.ballot >= board.state(flight.to).promised)
+        matches!(&flight.msg, Accept(of) if of.ballot >= cluster.state(flight.to).promised)
     }
 
     fn urgent(_: &SteppedCluster<Paxos>) -> Option<(u16, crate::protocols::paxos::single::Timer)> {
@@ -207,7 +208,7 @@ impl SteppedProtocol for Raft {
 
     /// Sends no client requests: a new Raft leader commits an entry of its own, which counts as a
     /// decision.
-    fn asked(_: u16) -> Vec<u16> {
+    fn initial_request_nodes(_: u16) -> Vec<u16> {
         Vec::new()
     }
 
@@ -220,10 +221,10 @@ impl SteppedProtocol for Raft {
 
     /// Times out every node that has not reached the newest term before it receives a
     /// `RequestVote`. Each node then votes for itself, so none wins.
-    fn urgent(board: &SteppedCluster<Raft>) -> Option<(u16, Timer)> {
-        let newest = board.states().map(|(_, state)| state.term).max()?;
-        let mut behind = board.states().filter(|(_, state)| state.term < newest);
+    fn urgent(cluster: &SteppedCluster<Raft>) -> Option<(u16, Timer)> {
+        let newest = cluster.states().map(|(_, state)| state.term).max()?;
+        let mut behind = cluster.states().filter(|(_, state)| state.term < newest);
         let (node, _) = behind.next()?;
-        board.armed.contains(&(node, Timer::Election)).then_some((node, Timer::Election))
+        cluster.armed.contains(&(node, Timer::Election)).then_some((node, Timer::Election))
     }
 }

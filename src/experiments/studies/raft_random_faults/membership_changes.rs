@@ -36,13 +36,13 @@ pub struct Way {
 pub fn changing(storm: Scenario, seed: u64, way: Way) -> Scenario {
     let ProtocolSpec::Raft(spec) = storm.protocol.clone() else { return storm };
     let drawn = mix(seed ^ 0x3E3B);
-    let (lists, faults) = if storm.nodes >= TARGETED_NODES_MIN && drawn & 1 == 1 {
+    let (configurations, faults) = if storm.nodes >= TARGETED_NODES_MIN && drawn & 1 == 1 {
         replacing(&storm, drawn)
     } else {
         (at_random(&storm, seed, way.joint), storm.faults.clone())
     };
     let spec = RaftSpec {
-        members: Lists::new(lists),
+        members: Lists::new(configurations),
         joint_consensus: way.joint,
         commit_before_change: way.commit_first,
         ..spec
@@ -60,10 +60,10 @@ fn addresses(nodes: impl IntoIterator<Item = u16>) -> Vec<Address> {
 /// Periodically adds or removes one random member, or several at once with joint consensus.
 fn at_random(storm: &Scenario, seed: u64, joint: bool) -> Configurations {
     let mut members: BTreeSet<u16> = (1..=storm.nodes).collect();
-    let mut lists = Vec::new();
+    let mut configurations = Vec::new();
     let mut at = Span::ZERO;
     while at + RECOVERY_TIME < storm.until {
-        lists.push((at, addresses(members.iter().copied())));
+        configurations.push((at, addresses(members.iter().copied())));
         at = at + CHANGE_INTERVAL;
         let drawn = mix(seed ^ mix(at.0));
         for k in 0..if joint { 3 } else { 1 } {
@@ -73,7 +73,7 @@ fn at_random(storm: &Scenario, seed: u64, joint: bool) -> Configurations {
             }
         }
     }
-    lists
+    configurations
 }
 
 /// Minimum cluster size for the schedule that repeatedly replaces an unreachable member: four
@@ -89,7 +89,7 @@ fn replacing(storm: &Scenario, drawn: u64) -> (Configurations, Vec<PlannedFault>
     // another with one member removed have disjoint majorities.
     let members: Vec<u16> = (1..=(storm.nodes - 1) / 2 * 2).collect();
     let joins = storm.nodes;
-    let mut lists = vec![(Span::ZERO, addresses(members.iter().copied()))];
+    let mut configurations = vec![(Span::ZERO, addresses(members.iter().copied()))];
     let mut faults = Vec::new();
     let mut at = CHANGE_INTERVAL;
     let ends = Span(storm.until.0 - RECOVERY_TIME.0);
@@ -120,10 +120,10 @@ fn replacing(storm: &Scenario, drawn: u64) -> (Configurations, Vec<PlannedFault>
             fault,
         }));
         let all = || members.iter().copied();
-        lists.push((at + CHANGE_DELAY, addresses(all().chain([joins]))));
-        lists.push((removed, addresses(all().filter(|node| *node != leaves))));
+        configurations.push((at + CHANGE_DELAY, addresses(all().chain([joins]))));
+        configurations.push((removed, addresses(all().filter(|node| *node != leaves))));
         at = back + CHANGE_INTERVAL;
-        lists.push((at, addresses(all())));
+        configurations.push((at, addresses(all())));
     }
-    (lists, faults)
+    (configurations, faults)
 }

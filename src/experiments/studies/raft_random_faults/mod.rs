@@ -88,7 +88,7 @@ struct Outcome {
 
 #[expect(clippy::unnecessary_wraps, reason = "the catalogue lets a measurement refuse")]
 fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
-    let outcomes = trials.run(|seed| weather(seed, settings));
+    let outcomes = trials.run(|seed| run_trial(seed, settings));
     let count = |bad: fn(&Outcome) -> bool| outcomes.iter().filter(|o| bad(o)).count() as u64;
     let first_bad = outcomes.iter().find(|o| broken(o) || !o.recovered);
     let row = Row(vec![
@@ -112,7 +112,7 @@ fn broken(outcome: &Outcome) -> bool {
     outcome.breaches + outcome.not_linearizable + outcome.not_durable > 0
 }
 
-fn weather(seed: u64, settings: &Settings) -> Outcome {
+fn run_trial(seed: u64, settings: &Settings) -> Outcome {
     let scenario = set_up(seed, settings);
     let mut outcome = Outcome { seed, ..Outcome::default() };
     let mut trial = Trial::new(&scenario, seed, TraceLevel::Milestones);
@@ -169,8 +169,8 @@ fn set_up(seed: u64, settings: &Settings) -> Scenario {
 /// Builds the scenario of one trial. The seed determines the cluster size, network, switches and
 /// faults.
 pub fn scenario(seed: u64, strikes: u32, lasts: Span, amnesia: bool) -> Scenario {
-    let dealt = mix(seed ^ 0x5EED);
-    let nodes = 3 + (dealt % 5) as u16;
+    let random_bits = mix(seed ^ 0x5EED);
+    let nodes = 3 + (random_bits % 5) as u16;
     let until = Span::millis(500) + lasts;
     let from = Span::millis(500);
     let byzantine_nodes = Vec::new();
@@ -191,10 +191,10 @@ pub fn scenario(seed: u64, strikes: u32, lasts: Span, amnesia: bool) -> Scenario
         until: Some(strike.until),
         fault: strike.fault,
     });
-    let share = |shift: u32| Rate::ppm((dealt >> shift & 3) as u32 * 50_000);
+    let share = |shift: u32| Rate::ppm((random_bits >> shift & 3) as u32 * 50_000);
     let spec = RaftSpec {
-        pre_vote: dealt >> 10 & 1 == 1,
-        check_quorum: dealt >> 11 & 1 == 1,
+        pre_vote: random_bits >> 10 & 1 == 1,
+        check_quorum: random_bits >> 11 & 1 == 1,
         ..RaftSpec::default()
     };
     let clients = RegisterSpec { keys: 3, clients: 3, rate_per_second: 60, ..Default::default() };

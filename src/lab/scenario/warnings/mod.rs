@@ -2,7 +2,7 @@
 
 mod service_graph;
 
-use super::{Mechanism, Scenario, every_mechanism};
+use super::{Mechanism, Scenario, default_mechanisms};
 use crate::lab::parse::Problem;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::parse::source_map::locate;
@@ -51,7 +51,7 @@ pub(crate) fn warnings(scenario: &Scenario, text: &str) -> Vec<Problem> {
     // Do not warn if `mechanisms` has its default value. The default is shared by all scenarios, so
     // it includes mechanisms that some of them cannot use.
     let listed =
-        if scenario.mechanisms == every_mechanism() { &[][..] } else { &scenario.mechanisms };
+        if scenario.mechanisms == default_mechanisms() { &[][..] } else { &scenario.mechanisms };
     let unused = listed.iter().enumerate().filter_map(|(index, mechanism)| {
         let (reason, expected) = why_unused(scenario, *mechanism)?;
         let message = format!("`{mechanism:?}` has no effect, because {reason}");

@@ -14,7 +14,7 @@ pub(super) fn warnings(scenario: &Scenario) -> Vec<Problem> {
     let Some(layout) = scenario.service_graph() else { return Vec::new() };
     let mut problems = Vec::new();
     for (index, planned) in scenario.faults.iter().enumerate() {
-        let fault = services::aimed(scenario, &planned.fault);
+        let fault = services::resolve_targets(scenario, &planned.fault);
         if let Some((reason, expected)) = of_fault(&layout, fault.inner()) {
             let message = format!("the fault `{}` has no effect, because {reason}", planned.id);
             let path = [Field("faults"), Item(index), Field("fault")];

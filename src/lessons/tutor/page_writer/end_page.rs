@@ -1,6 +1,6 @@
 //! The last page of a lesson: the score, what to revisit, and the terms that it taught.
 
-use super::Writer;
+use super::PageWriter;
 use crate::lab::incidents;
 use crate::lessons::format::{End, LessonStep};
 use crate::lessons::page::Block;
@@ -17,7 +17,7 @@ impl Tutor {
     }
 }
 
-impl Writer<'_> {
+impl PageWriter<'_> {
     /// Writes the lesson's last page: the score, a summary and the sources.
     pub fn end(&mut self) {
         let tutor = self.tutor;
@@ -30,23 +30,23 @@ impl Writer<'_> {
         if tutor.lesson.exam {
             self.blocks.push(Block::Text(revisit(&answers)));
         }
-        match tutor.beat() {
+        match tutor.current_step() {
             LessonStep::End(end) => self.summary(end),
-            _ => self.words(&tutor.lesson.goal),
+            _ => self.paragraph(&tutor.lesson.goal),
         }
         self.blocks.extend(tutor.lesson.sources.iter().cloned().map(Block::Source));
     }
 
     fn summary(&mut self, end: &End) {
-        self.words(&format!("**You can now** {}.", end.can.trim_end_matches('.')));
+        self.paragraph(&format!("**You can now** {}.", end.can.trim_end_matches('.')));
         if !end.terms.is_empty() {
             self.blocks.push(Block::Text(format!("**Terms:** {}.", end.terms.join(", "))));
         }
         if let Some(takeaway) = &end.takeaway {
-            self.words(&format!("**In a design review:** \"{takeaway}\""));
+            self.paragraph(&format!("**In a design review:** \"{takeaway}\""));
         }
         if let Some(incident) = end.incident.as_deref().and_then(incidents::find) {
-            self.words(&format!("**A real outage:** press `i` to replay {}.", incident.title));
+            self.paragraph(&format!("**A real outage:** press `i` to replay {}.", incident.title));
         }
     }
 }

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Writer;
+use super::PageWriter;
 use crate::lab::Session;
 use crate::lab::text::message_label;
 use crate::lessons::conditions::predicate::Who;
@@ -16,14 +16,14 @@ use crate::sim::{
 /// Maximum number of writes that a lesson page lists for one key of the store. The newest are kept.
 const VALUES_MAX: usize = 5;
 
-impl Writer<'_> {
+impl PageWriter<'_> {
     /// Appends the requested live data to the page: a key's recent writes, or a node's queue
     /// length.
-    pub fn shown(&mut self, all: &[Shown]) {
+    pub fn live_data(&mut self, all: &[Shown]) {
         for shown in all {
             match shown {
                 Shown::Values { key, since } => {
-                    let Some(since) = self.tutor.here.get(since) else {
+                    let Some(since) = self.tutor.current_run_marks.get(since) else {
                         self.missing.push(since.clone());
                         continue;
                     };
@@ -35,7 +35,7 @@ impl Writer<'_> {
     }
 
     fn queue(&mut self, who: &Who) {
-        let look = self.tutor.look(self.session);
+        let look = self.tutor.predicate_context(self.session);
         let nodes = self.session.scene().nodes;
         let Some(node) = nodes.iter().find(|node| look.is(who, Some(node.address))) else { return };
         let calls = if node.inbox == 1 { "request is waiting" } else { "requests are waiting" };

@@ -3,8 +3,8 @@
 mod end_page;
 mod live_data;
 
-use super::probe::{behind, letter};
-use super::{CONFIDENCE_MAX, Stage, Tutor};
+use super::probe::{letter, missing_event_label};
+use super::{CONFIDENCE_MAX, StepState, Tutor};
 use crate::lab::{Names, Session};
 use crate::lessons::conditions::Match;
 use crate::lessons::format::accessors::Asked;
@@ -26,7 +26,7 @@ const MISSED: &str = "That will not meet the goal. Press r to try something else
 const HOW_IT_ENDS: &str = "Watch how it ends.";
 
 /// A page under construction, with the placeholders that could not be filled.
-pub(crate) struct Writer<'a> {
+pub(crate) struct PageWriter<'a> {
     pub tutor: &'a Tutor,
     pub session: &'a Session,
     /// Display names of the scenario's nodes and services.
@@ -45,22 +45,22 @@ impl Tutor {
     pub(crate) fn write(&self, session: &Session) -> (Page, Vec<String>) {
         let names = Names::of(session.scenario());
         let (blocks, missing) = (Vec::new(), Vec::new());
-        let mut writer = Writer { tutor: self, session, names, blocks, missing };
-        if self.away.is_some() {
-            writer.words(
+        let mut writer = PageWriter { tutor: self, session, names, blocks, missing };
+        if self.saved_run.is_some() {
+            writer.paragraph(
                 "Free play: change this run as you like. The lesson will resume where you left it.",
             );
         } else if self.over {
             writer.end();
         } else {
-            writer.beat();
+            writer.current_step();
         }
         let locked = self.may_act(session).err();
         let page = Page {
             title: self.lesson.title.clone(),
             beat: self.at + 1,
             of: self.lesson.beats.len(),
-            kind: if self.away.is_some() { FREE_PLAY } else { self.beat().word() },
+            kind: if self.saved_run.is_some() { FREE_PLAY } else { self.current_step().word() },
             blocks: writer.blocks,
             offers: self.offers(),
             locked,
@@ -73,28 +73,28 @@ impl Tutor {
         let mut offer = |input: Input, key: &str, does: &'static str| {
             offers.push(Offer { input, key: key.to_owned(), does });
         };
-        if self.away.is_some() {
+        if self.saved_run.is_some() {
             offer(Input::FreePlay, "F", "back to the lesson");
             return offers;
         }
-        let exam = self.exam_offers();
-        match (self.beat(), self.stage) {
+        let exam = self.incident_actions();
+        match (self.current_step(), self.stage) {
             _ if !exam.is_empty() => {
                 exam.into_iter().for_each(|(input, key, does)| offer(input, &key, does));
             }
-            (_, Stage::Chosen(_)) => {
+            (_, StepState::Chosen(_)) => {
                 offer(Input::Digit(CONFIDENCE_MAX), "1-3", "how sure");
                 offer(Input::Back, "backspace", "another answer");
             }
-            (_, Stage::Reason) => offer(Input::Reason(String::new()), "enter", "done"),
-            (_, Stage::Ending) => offer(Input::Skip, "x", "skip ahead"),
+            (_, StepState::Reason) => offer(Input::Reason(String::new()), "enter", "done"),
+            (_, StepState::Ending) => offer(Input::Skip, "x", "skip ahead"),
             _ if self.over => {}
-            (_, Stage::Closed) => offer(Input::Next, "enter", "continue"),
-            (_, Stage::Missed) => {
+            (_, StepState::Closed) => offer(Input::Next, "enter", "continue"),
+            (_, StepState::Missed) => {
                 offer(Input::Next, "enter", "continue");
                 offer(Input::Restart, "r", "restart this step");
             }
-            (step, _) if step.asked().is_some() && !self.plays() => {
+            (step, _) if step.asked().is_some() && !self.is_comparison_running() => {
                 let last = step.asked().map_or(0, |asked| asked.options.len() as u8);
                 offer(Input::Digit(last), &format!("1-{last}"), "answer");
                 if let Some(last) = step.probes().len().checked_sub(1) {
@@ -119,19 +119,19 @@ impl Tutor {
             _ => {}
         }
         if self.at > 0
-            && self.last.is_none()
-            && !matches!(self.stage, Stage::Chosen(_) | Stage::Reason)
+            && self.review_end.is_none()
+            && !matches!(self.stage, StepState::Chosen(_) | StepState::Reason)
         {
             offer(Input::Back, "backspace", "back");
         }
-        if self.stage != Stage::Reason {
+        if self.stage != StepState::Reason {
             offer(Input::FreePlay, "F", "free play");
         }
         offers
     }
 }
 
-impl Writer<'_> {
+impl PageWriter<'_> {
     pub fn fill(&mut self, text: &str, seen: Option<&Match>) -> String {
         let lesson = &self.tutor.lesson;
         let filling = Filling {
@@ -145,7 +145,7 @@ impl Writer<'_> {
         self.names.tell(&text)
     }
 
-    pub fn words(&mut self, text: &str) {
+    pub fn paragraph(&mut self, text: &str) {
         let text = self.fill(text, None);
         self.blocks.push(Block::Text(text));
     }
@@ -155,7 +155,7 @@ impl Writer<'_> {
         self.blocks.push(Block::Event { record: found.record, at: found.at, text });
     }
 
-    fn mark(&mut self, name: &str) {
+    fn named_event(&mut self, name: &str) {
         if let Some(found) = self.tutor.marks.get(name) {
             // List the match only if it is a real event. One with a duration but no node only says
             // that time has passed.
@@ -167,16 +167,16 @@ impl Writer<'_> {
         }
     }
 
-    fn beat(&mut self) {
-        let is_review = self.tutor.last.is_some() && self.tutor.asks();
-        if let Some(context) = self.tutor.beat().context().filter(|_| is_review) {
-            self.words(context);
+    fn current_step(&mut self) {
+        let is_review = self.tutor.review_end.is_some() && self.tutor.asks();
+        if let Some(context) = self.tutor.current_step().context().filter(|_| is_review) {
+            self.paragraph(context);
         }
-        match self.tutor.beat() {
-            LessonStep::Say(say) => self.words(&say.text),
+        match self.tutor.current_step() {
+            LessonStep::Say(say) => self.paragraph(&say.text),
             LessonStep::Predict(question) => self.question(question.asked(), false),
             LessonStep::Quiz(question) => {
-                self.question(question.asked(), self.tutor.stage == Stage::Closed);
+                self.question(question.asked(), self.tutor.stage == StepState::Closed);
             }
             LessonStep::Do(task) => self.task(task),
             LessonStep::Watch(watch) => self.watch(watch),
@@ -191,10 +191,10 @@ impl Writer<'_> {
 
     /// Writes the page of a `Compare` step: its text, and its question once the runs have stopped.
     fn compare(&mut self, compare: &Compare) {
-        let asked = compare.asked().filter(|_| !self.tutor.plays());
-        let is_answered = asked.is_some() && self.tutor.stage == Stage::Closed;
+        let asked = compare.asked().filter(|_| !self.tutor.is_comparison_running());
+        let is_answered = asked.is_some() && self.tutor.stage == StepState::Closed;
         if !is_answered {
-            self.words(&compare.text);
+            self.paragraph(&compare.text);
         }
         if let Some(asked) = asked {
             self.question(asked, is_answered);
@@ -210,8 +210,8 @@ impl Writer<'_> {
         }
         self.probes();
         let chosen = match self.tutor.stage {
-            Stage::Chosen(choice) => Some(choice),
-            Stage::Open => None,
+            StepState::Chosen(choice) => Some(choice),
+            StepState::Open => None,
             _ => given.and_then(|answer| answer.choice),
         };
         for (index, choice) in question.options.iter().enumerate() {
@@ -224,9 +224,9 @@ impl Writer<'_> {
             }
         }
         match self.tutor.stage {
-            Stage::Chosen(_) => self.blocks.push(Block::Confidence),
-            Stage::Reason => self.blocks.push(Block::Reason),
-            Stage::Ending => self.blocks.push(Block::Text(HOW_IT_ENDS.to_owned())),
+            StepState::Chosen(_) => self.blocks.push(Block::Confidence),
+            StepState::Reason => self.blocks.push(Block::Reason),
+            StepState::Ending => self.blocks.push(Block::Text(HOW_IT_ENDS.to_owned())),
             _ => {}
         }
     }
@@ -259,7 +259,8 @@ impl Writer<'_> {
     /// Writes the feedback for an answer option, and returns the event that confirms or refutes
     /// that option.
     fn reply(&mut self, choice: &Choice, text: &str, to: Reply) -> Option<Match> {
-        let seen = choice.evidence().map(|event| event.holds(&self.tutor.look(self.session)));
+        let seen =
+            choice.evidence().map(|event| event.holds(&self.tutor.predicate_context(self.session)));
         let is_absent = seen == Some(None);
         let seen = seen.flatten();
         let known = self.missing.len();
@@ -268,7 +269,7 @@ impl Writer<'_> {
             // The event that the feedback refers to is missing from the run. Report that once,
             // instead of each placeholder that it left unfilled.
             self.missing.truncate(known);
-            self.missing.push(behind(choice.text()));
+            self.missing.push(missing_event_label(choice.text()));
         }
         let misconception = choice.misconception().map(str::to_owned);
         self.blocks.push(Block::Reply { to, misconception, text });
@@ -277,18 +278,18 @@ impl Writer<'_> {
 
     fn task(&mut self, task: &Task) {
         let mut text = self.fill(&task.task, None);
-        let done = self.tutor.stage == Stage::Closed;
+        let done = self.tutor.stage == StepState::Closed;
         if let Some(left) = self.tutor.faults_left(self.session).filter(|_| !done) {
             let most = task.faults.unwrap_or(left);
             text = format!("{text} **Faults left: {left} of {most}.**");
         }
         self.blocks.push(Block::Task { text, done });
         if done {
-            self.mark(&task.name);
+            self.named_event(&task.name);
             return;
         }
         if self.tutor.acted {
-            let text = match (self.tutor.due, self.tutor.faults_left(self.session)) {
+            let text = match (self.tutor.completes_at, self.tutor.faults_left(self.session)) {
                 (Some(_), _) => GOAL_WILL_BE_MET,
                 (None, Some(0)) => MISSED,
                 (None, _) => NOT_YET,
@@ -302,11 +303,11 @@ impl Writer<'_> {
     }
 
     fn watch(&mut self, watch: &Watch) {
-        self.words(&watch.text);
-        self.shown(&watch.shows);
+        self.paragraph(&watch.text);
+        self.live_data(&watch.shows);
         match self.tutor.stage {
-            Stage::Closed => self.mark(&watch.name),
-            Stage::Missed => {
+            StepState::Closed => self.named_event(&watch.name),
+            StepState::Missed => {
                 let text = format!(
                     "It didn't happen within {}: this run went differently. Restart the step, or \
                      continue.",
@@ -319,17 +320,17 @@ impl Writer<'_> {
     }
 
     fn label(&mut self, label: &Label) {
-        if self.tutor.stage == Stage::Missed {
+        if self.tutor.stage == StepState::Missed {
             self.missing.push(label.name.clone());
             self.blocks.push(Block::Text(format!("There is no such event {NOTHING}.")));
             return;
         }
-        self.mark(&label.name);
+        self.named_event(&label.name);
         let text = format!("For {}, is this a fault, an error or a failure?", label.boundary);
         self.blocks.push(Block::Question(text));
-        let told = self.tutor.stage == Stage::Closed;
+        let is_answered = self.tutor.stage == StepState::Closed;
         let given = self.tutor.given.get(&label.name);
-        if !told {
+        if !is_answered {
             return self.blocks.push(Block::Options(Tag::ALL.map(|tag| tag.word().into()).into()));
         }
         let chosen = given.and_then(|answer| Tag::ALL.get(answer.choice?));
@@ -352,11 +353,11 @@ impl Writer<'_> {
             self.feedback(question, given);
             // When a single question is reviewed, stop after the feedback. The remaining text may
             // refer to lesson steps that the review skipped.
-            if self.tutor.last.is_some() {
+            if self.tutor.review_end.is_some() {
                 return;
             }
         }
-        self.words(&explain.text);
+        self.paragraph(&explain.text);
         let replies = question.map_or(&[][..], |question| question.options.as_slice()).iter();
         let replies = replies.flat_map(|choice| [choice.reply(), choice.why()]);
         let text: Vec<&str> = replies.chain([explain.text.as_str()]).collect();
@@ -365,21 +366,21 @@ impl Writer<'_> {
             // List each event below the text, unless the text uses it only for a count or a
             // duration.
             if !is_used_only_for_numbers(&text, &event.name) {
-                self.mark(&event.name);
+                self.named_event(&event.name);
             }
         }
-        self.shown(&explain.shows);
+        self.live_data(&explain.shows);
         self.lanes(&explain.lanes);
     }
 
     /// Appends one timeline for each entry of `lanes`. It spans from when the entry's run branched
     /// off to the event that the entry's predicate matches.
     fn lanes(&mut self, lanes: &[Named]) {
-        let look = self.tutor.look(self.session);
+        let look = self.tutor.predicate_context(self.session);
         let found = lanes.iter().map(|lane| (lane, lane.is.holds(&look)));
         let lanes = found.map(|(lane, found)| Lane {
             name: lane.name.clone(),
-            began: self.tutor.parted(&lane.is),
+            began: self.tutor.branch_time(&lane.is),
             ends: found.map(|found| (found.at, found.text)),
         });
         let lanes: Vec<Lane> = lanes.collect();

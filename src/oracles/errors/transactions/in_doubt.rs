@@ -24,7 +24,7 @@ pub static IN_DOUBT: Kind = Kind {
     grade: Severity::Deviation,
     says: "A running participant that voted YES learns the outcome in time.",
     hears: SUBSCRIPTIONS,
-    make: |bounds, _| Box::new(Doubts::new(&IN_DOUBT, bounds.on_time)),
+    make: |bounds, _| Box::new(InDoubtOracle::new(&IN_DOUBT, bounds.on_time)),
 };
 
 pub(crate) static IN_DOUBT_PROPERTY: Property = Property {
@@ -43,7 +43,7 @@ pub static AC5: Kind = Kind {
     says: "Once failures are repaired, every participant that voted YES decides within the bound \
            (AC5, Bernstein, Hadzilacos and Goodman 1987).",
     hears: SUBSCRIPTIONS,
-    make: |bounds, _| Box::new(Doubts::within_progress(&AC5, bounds)),
+    make: |bounds, _| Box::new(InDoubtOracle::within_progress(&AC5, bounds)),
 };
 
 pub(crate) static AC5_PROPERTY: Property = Property {
@@ -62,7 +62,7 @@ pub static NON_BLOCKING: Kind = Kind {
     says: "A running participant decides within the bound, even if other nodes have failed \
            (Skeen 1981; two-phase commit does not guarantee this).",
     hears: SUBSCRIPTIONS,
-    make: |bounds, _| Box::new(Doubts::within_progress(&NON_BLOCKING, bounds)),
+    make: |bounds, _| Box::new(InDoubtOracle::within_progress(&NON_BLOCKING, bounds)),
 };
 
 pub(crate) static NON_BLOCKING_PROPERTY: Property = Property {
@@ -81,7 +81,7 @@ const SUBSCRIPTIONS: Subscriptions = Subscriptions::TRANSACTIONS
 
 /// A participant's YES vote on a transaction whose outcome it does not know yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Doubt {
+struct InDoubtVote {
     /// Time since which the participant has been running without knowing the transaction's outcome.
     since: Instant,
     voted: EventId,
@@ -89,53 +89,53 @@ struct Doubt {
 
 /// Tracks the in-doubt transactions of each node.
 #[derive(Clone, Debug)]
-struct Doubts {
+struct InDoubtOracle {
     kind: &'static Kind,
     within: Span,
-    open: BTreeMap<(Address, CallId), Doubt>,
+    open: BTreeMap<(Address, CallId), InDoubtVote>,
     /// The paused or crashed nodes.
-    away: BTreeSet<Address>,
+    stopped: BTreeSet<Address>,
     /// Time since which no fault has been active and all nodes have been up, as of the last record.
     stable: Option<Instant>,
     /// The participants currently reported as having waited too long for a transaction's outcome.
-    standing: BTreeSet<Address>,
+    reported: BTreeSet<Address>,
     /// Whether any node has ever waited too long for a transaction's outcome. This stays set after
     /// the outcome arrives.
-    ever: bool,
+    was_ever_overdue: bool,
     /// The earliest time at which the set of nodes that have waited too long can change. Checks are
     /// skipped until then.
     quiet_until: Instant,
 }
 
-impl Doubts {
-    fn new(kind: &'static Kind, within: Span) -> Doubts {
-        Doubts {
+impl InDoubtOracle {
+    fn new(kind: &'static Kind, within: Span) -> InDoubtOracle {
+        InDoubtOracle {
             kind,
             within,
             open: BTreeMap::new(),
-            away: BTreeSet::new(),
+            stopped: BTreeSet::new(),
             stable: Some(Instant::ZERO),
-            standing: BTreeSet::new(),
-            ever: false,
+            reported: BTreeSet::new(),
+            was_ever_overdue: false,
             quiet_until: Instant::ZERO,
         }
     }
 
-    fn within_progress(kind: &'static Kind, bounds: &Bounds) -> Doubts {
-        Doubts::new(kind, bounds.progress_within)
+    fn within_progress(kind: &'static Kind, bounds: &Bounds) -> InDoubtOracle {
+        InDoubtOracle::new(kind, bounds.progress_within)
     }
 
     /// Returns the time from which a participant's wait is measured, or `None` if the wait does not
     /// count now. For AC5 it counts only while there are no failures, and otherwise only while the
     /// participant is running.
-    fn counts_since(&self, who: Address, doubt: &Doubt) -> Option<Instant> {
+    fn counts_since(&self, who: Address, doubt: &InDoubtVote) -> Option<Instant> {
         if std::ptr::eq(self.kind, &raw const AC5) {
             return self.stable.map(|stable| stable.max(doubt.since));
         }
-        (!self.away.contains(&who)).then_some(doubt.since)
+        (!self.stopped.contains(&who)).then_some(doubt.since)
     }
 
-    fn is_overdue(&self, who: Address, doubt: &Doubt, now: Instant) -> bool {
+    fn is_overdue(&self, who: Address, doubt: &InDoubtVote, now: Instant) -> bool {
         self.counts_since(who, doubt).is_some_and(|since| now.since(since) >= self.within)
     }
 
@@ -156,7 +156,7 @@ impl Doubts {
         }
         match record.what {
             EventKind::Noted(ProtocolEvent::TransactionVoted { transaction, yes: true }) => {
-                let doubt = Doubt { since: record.at, voted: record.id };
+                let doubt = InDoubtVote { since: record.at, voted: record.id };
                 self.open.entry((who, transaction)).or_insert(doubt);
                 self.quiet_until = self.quiet_until.min(record.at + self.within);
             }
@@ -167,16 +167,16 @@ impl Doubts {
                 }
             }
             EventKind::Life(ProcessState::Paused) => {
-                self.away.insert(who);
+                self.stopped.insert(who);
             }
             EventKind::Life(ProcessState::Down) => {
-                self.away.insert(who);
+                self.stopped.insert(who);
                 for key in self.doubts_of(who) {
                     self.open.remove(&key);
                 }
             }
             EventKind::Life(ProcessState::Up) => {
-                self.away.remove(&who);
+                self.stopped.remove(&who);
                 for key in self.doubts_of(who) {
                     if let Some(doubt) = self.open.get_mut(&key) {
                         doubt.since = record.at;
@@ -188,7 +188,7 @@ impl Doubts {
     }
 
     /// Returns the oldest overdue transaction of each node.
-    fn overdue(&self, now: Instant) -> BTreeMap<Address, (CallId, Doubt)> {
+    fn overdue(&self, now: Instant) -> BTreeMap<Address, (CallId, InDoubtVote)> {
         let mut overdue = BTreeMap::new();
         for ((who, transaction), doubt) in &self.open {
             if self.is_overdue(*who, doubt, now) {
@@ -211,7 +211,7 @@ impl Doubts {
     }
 }
 
-impl Oracle for Doubts {
+impl Oracle for InDoubtOracle {
     fn kind(&self) -> &'static Kind {
         self.kind
     }
@@ -226,15 +226,15 @@ impl Oracle for Doubts {
             return;
         }
         let overdue = self.overdue(now);
-        for who in self.standing.clone() {
+        for who in self.reported.clone() {
             if !overdue.contains_key(&who) {
-                self.standing.remove(&who);
+                self.reported.remove(&who);
                 out.push(self.kind.cleared(record, Subject::Node(who)));
             }
         }
         for (who, (transaction, doubt)) in &overdue {
-            if self.standing.insert(*who) {
-                self.ever = true;
+            if self.reported.insert(*who) {
+                self.was_ever_overdue = true;
                 let (t, span) = (name(*transaction), in_millis(now.since(doubt.since)));
                 let text = format!("{who} voted YES on {t} and is still in doubt after {span}");
                 let evidence = [doubt.voted];
@@ -251,7 +251,7 @@ impl Oracle for Doubts {
     /// Returns whether a participant has ever been blocked. Blocking counts even after it ends,
     /// because other transactions had to wait for its locks.
     fn stalled(&self, now: Instant) -> bool {
-        self.ever || !self.overdue(now).is_empty()
+        self.was_ever_overdue || !self.overdue(now).is_empty()
     }
 }
 

@@ -29,6 +29,6 @@ fn subject(transaction: CallId) -> Subject {
     Subject::Call(transaction.client, transaction.serial)
 }
 
-const fn word(commit: bool) -> &'static str {
+const fn outcome_verb(commit: bool) -> &'static str {
     if commit { "committed" } else { "aborted" }
 }

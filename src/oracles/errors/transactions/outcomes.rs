@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::{name, subject, word};
+use super::{name, outcome_verb, subject};
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subscriptions};
-use crate::sim::collections::Memo;
+use crate::sim::collections::SnapshotMap;
 use crate::sim::{Address, CallId, EventId, EventKind, ProtocolEvent, Record};
 
 /// Describes the oracle for AC1 (agreement): all nodes that decide a transaction reach the same
@@ -53,7 +53,7 @@ type Decided = (bool, Address, EventId);
 /// a violation has already been reported.
 #[derive(Clone, Debug, Default)]
 struct Agreement {
-    first: Memo<CallId, Decided>,
+    first: SnapshotMap<CallId, Decided>,
     broken: BTreeSet<(Address, u32)>,
 }
 
@@ -74,7 +74,7 @@ impl Oracle for Agreement {
         // contradicts itself violates AC2 (no reversal) instead.
         let differs = first != *commit && by != who;
         if differs && self.broken.insert((transaction.client, transaction.serial)) {
-            let (t, old, new) = (name(*transaction), word(first), word(*commit));
+            let (t, old, new) = (name(*transaction), outcome_verb(first), outcome_verb(*commit));
             let text = format!("{by} {old} {t}, but {who} {new} it");
             out.push(AC1.raised(record, subject(*transaction), &[event, record.id], text));
         }
@@ -88,7 +88,7 @@ impl Oracle for Agreement {
 /// Tracks each node's first decision on each transaction.
 #[derive(Clone, Debug, Default)]
 struct NoReversal {
-    decided: Memo<(Address, CallId), (bool, EventId)>,
+    decided: SnapshotMap<(Address, CallId), (bool, EventId)>,
     broken: BTreeSet<(Address, u32)>,
 }
 
@@ -105,7 +105,7 @@ impl Oracle for NoReversal {
         };
         let (first, event) = *self.decided.get_or((who, *transaction), || (*commit, record.id));
         if first != *commit && self.broken.insert((transaction.client, transaction.serial)) {
-            let (t, old, new) = (name(*transaction), word(first), word(*commit));
+            let (t, old, new) = (name(*transaction), outcome_verb(first), outcome_verb(*commit));
             let text = format!("{who} {old} {t} and then {new} it");
             out.push(AC2.raised(record, subject(*transaction), &[event, record.id], text));
         }

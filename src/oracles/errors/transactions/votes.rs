@@ -10,7 +10,7 @@ use super::{name, subject};
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::oracle_set::newly_byzantine;
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subscriptions};
-use crate::sim::collections::Memo;
+use crate::sim::collections::SnapshotMap;
 use crate::sim::{Address, CallId, EventId, EventKind, Instant, ProtocolEvent, Record, Role};
 
 /// Describes the oracle for AC3 (unanimity): a transaction commits only if every participant voted
@@ -68,9 +68,9 @@ struct TransactionState {
 struct Votes {
     kind: &'static Kind,
     nodes: u16,
-    transactions: Memo<CallId, TransactionState>,
+    transactions: SnapshotMap<CallId, TransactionState>,
     /// The nodes that have ever been Byzantine. Their votes are neither observed nor required.
-    liars: BTreeSet<Address>,
+    byzantine: BTreeSet<Address>,
     /// The last time at which each node suspected another.
     suspected: OrdMap<Address, Instant>,
     /// The current suspicions, as (observer, suspect) pairs.
@@ -83,8 +83,8 @@ impl Votes {
         Votes {
             kind,
             nodes,
-            transactions: Memo::default(),
-            liars: BTreeSet::new(),
+            transactions: SnapshotMap::default(),
+            byzantine: BTreeSet::new(),
             suspected: OrdMap::new(),
             suspects: OrdSet::new(),
             broken: BTreeSet::new(),
@@ -97,7 +97,7 @@ impl Votes {
             truth.member(*who).is_some_and(|member| member.role == Role::Participant)
         };
         let byzantine_nodes =
-            self.liars.iter().filter(|who| votes(who) && !state.yes.contains(who));
+            self.byzantine.iter().filter(|who| votes(who) && !state.yes.contains(who));
         usize::from(participants).saturating_sub(state.yes.len() + byzantine_nodes.count())
     }
 
@@ -133,11 +133,11 @@ impl Votes {
     fn needless(&self, who: Address, transaction: CallId, truth: &GroundTruth) -> Option<String> {
         let state = self.transactions.get(transaction)?;
         let (coordinator, began) = state.began?;
-        let calm = truth.stable_since().is_some_and(|since| since <= began);
+        let is_stable = truth.stable_since().is_some_and(|since| since <= began);
         let lately = self.suspected.get(&who).is_some_and(|at| *at >= began);
         let suspected = lately || self.suspects.iter().any(|(by, _)| *by == who);
         let all = state.no.is_none() && self.missing(state, truth) == 0;
-        (coordinator == who && calm && !suspected && all).then(|| {
+        (coordinator == who && is_stable && !suspected && all).then(|| {
             let t = name(transaction);
             format!("{who} aborted {t}, although all participants voted YES and nothing had failed")
         })
@@ -151,8 +151,8 @@ impl Votes {
         out: &mut Vec<Signal>,
     ) {
         let Some(who) = record.who else { return };
-        let third = self.kind.property == AC3.property;
-        let wrong = match (third, commit) {
+        let is_ac3 = self.kind.property == AC3.property;
+        let wrong = match (is_ac3, commit) {
             (true, true) => self.without_votes(who, transaction, truth),
             (false, false) => self.needless(who, transaction, truth).map(|text| (text, vec![])),
             _ => None,
@@ -171,7 +171,7 @@ impl Oracle for Votes {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        self.liars.extend(newly_byzantine(record));
+        self.byzantine.extend(newly_byzantine(record));
         let (EventKind::Noted(note), Some(who)) = (&record.what, record.who) else { return };
         match *note {
             ProtocolEvent::TransactionBegan { transaction, participants } => {

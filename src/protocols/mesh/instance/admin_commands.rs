@@ -8,15 +8,15 @@ use std::mem;
 use super::Step;
 use super::state::WorkOrigin;
 use crate::protocols::mesh::{Answer, CommandSpec, Kind, Mesh, Message, Timer};
-use crate::sim::display_names::{DISCONNECTED, GIVES_UP, REFUSES, STOPPED};
+use crate::sim::display_names::{COMMAND_ABORTED, COMMAND_REJECTED, DISCONNECTED, STOPPED};
 use crate::sim::{Address, Event, ProtocolEvent, Span};
 
 impl Step<'_> {
     /// Sends this service's admin command to the target instances, if its dependencies approved it.
-    pub fn ordered(&mut self, agreed: bool) {
-        let Some(order) = &self.part.spec.command else { return };
-        if !agreed {
-            return self.out.note(ProtocolEvent::Other(GIVES_UP, [0; 2]));
+    pub fn on_approval_result(&mut self, is_approved: bool) {
+        let Some(order) = &self.service.spec.command else { return };
+        if !is_approved {
+            return self.out.note(ProtocolEvent::Other(COMMAND_ABORTED, [0; 2]));
         }
         let copies = self.targets(order);
         for copy in copies {
@@ -39,11 +39,12 @@ impl Step<'_> {
     }
 
     /// Handles a request for approval to stop `copies` instances of a service.
-    pub fn may(&mut self, from: Address, call: u32, part: u16, copies: u16) {
+    pub fn on_approval_request(&mut self, from: Address, call: u32, part: u16, copies: u16) {
         let part = &self.mesh.layout.parts[usize::from(part)];
-        let is_harmful = self.part.spec.guards.contains(&part.name) && copies >= part.spec.copies;
+        let is_harmful =
+            self.service.spec.guards.contains(&part.name) && copies >= part.spec.copies;
         if is_harmful && !self.out.hits_bug() {
-            self.out.note(ProtocolEvent::Other(REFUSES, [0; 2]));
+            self.out.note(ProtocolEvent::Other(COMMAND_REJECTED, [0; 2]));
             return self.out.send(from, Message::Answer { call, with: Answer::Failed });
         }
         if is_harmful {
@@ -51,7 +52,7 @@ impl Step<'_> {
             // of queuing it, so that the trace shows the bug as the cause of the approval.
             return self.out.send(from, Message::Answer { call, with: Answer::Whole });
         }
-        self.arrive(WorkOrigin::Copy(from, call, Kind::default()).into());
+        self.on_request(WorkOrigin::Instance(from, call, Kind::default()).into());
     }
 
     /// Carries out the admin command sent by the service `tool`: takes this instance's links down,
@@ -90,7 +91,7 @@ impl Step<'_> {
 
     /// Returns whether this instance ignores `event` because it is stopped.
     pub fn ignores(&self, event: &Event<Mesh>) -> bool {
-        let hears = matches!(
+        let is_handled_while_stopped = matches!(
             event,
             Event::Deliver { msg: Message::Stop { .. } | Message::Start | Message::Well, .. }
                 | Event::Timeout(
@@ -106,6 +107,6 @@ impl Step<'_> {
                         | Timer::Recovery(_)
                 )
         );
-        self.s.stopped && !hears
+        self.s.stopped && !is_handled_while_stopped
     }
 }

@@ -14,9 +14,9 @@ use crate::sim::{Address, InstanceEvent, Instant, Span};
 
 /// How long an instance waits for the other instances' load metrics before it makes a scaling
 /// decision. Capped at half the scaling interval.
-const COLLECTION: Span = Span::millis(500);
+const METRICS_WAIT: Span = Span::millis(500);
 /// The autoscaler does not scale while utilisation is within this percentage of its target.
-const TOLERANCE: u64 = 10;
+const TOLERANCE_PERCENT: u64 = 10;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Autoscaler {
@@ -36,7 +36,7 @@ pub(crate) struct Autoscaler {
 fn recommend(spec: &AutoscaleSpec, workers: u32, busy: u64, active: u64) -> u64 {
     // Convert the total load and the target load per instance to millionths of a worker.
     let (busy, each) = (busy * 1_000, u64::from(workers) * u64::from(spec.target.as_ppm()));
-    let is_tolerated = busy.abs_diff(active * each) * 100 <= active * each * TOLERANCE;
+    let is_tolerated = busy.abs_diff(active * each) * 100 <= active * each * TOLERANCE_PERCENT;
     if is_tolerated && active > 0 { active } else { busy.div_ceil(each) }
 }
 
@@ -49,14 +49,14 @@ impl Step<'_> {
     /// Schedules the next load measurement for a multiple of the scaling interval, so that all
     /// instances measure at the same time, even after a restart or a pause.
     fn schedule_measurement(&mut self) {
-        let Some(spec) = &self.part.spec.autoscale else { return };
+        let Some(spec) = &self.service.spec.autoscale else { return };
         let elapsed = self.out.monotonic().0 % spec.interval.0;
         self.arm(Timer::Measure, Span(spec.interval.0 - elapsed));
     }
 
     /// Adds the workers' busy time since the previous event to the autoscaler's load measurement.
     pub(super) fn meter_load(&mut self) {
-        if self.part.spec.autoscale.is_some() {
+        if self.service.spec.autoscale.is_some() {
             let (state, now) = (&mut self.s.autoscaler, self.out.monotonic());
             let elapsed = now.since(mem::replace(&mut state.metered, now));
             state.busy_time = state.busy_time + Span(elapsed.0 * u64::from(self.s.busy));
@@ -64,18 +64,18 @@ impl Step<'_> {
     }
 
     pub(super) fn publish_load(&mut self) {
-        let Some(spec) = &self.part.spec.autoscale else { return };
+        let Some(spec) = &self.service.spec.autoscale else { return };
         let busy = mem::take(&mut self.s.autoscaler.busy_time).0 * 1_000 / spec.interval.0;
         let (me, is_active) = (self.s.me, self.s.phase != Phase::Standby);
-        for other in self.part.copies().filter(|other| *other != me) {
+        for other in self.service.copies().filter(|other| *other != me) {
             self.out.send(other, Message::Load { busy, is_active });
         }
-        self.note_load(me, busy, is_active);
+        self.record_load(me, busy, is_active);
         self.schedule_measurement();
-        self.arm(Timer::Scale, COLLECTION.min(Span(spec.interval.0 / 2)));
+        self.arm(Timer::Scale, METRICS_WAIT.min(Span(spec.interval.0 / 2)));
     }
 
-    pub(super) fn note_load(&mut self, from: Address, busy: u64, is_active: bool) {
+    pub(super) fn record_load(&mut self, from: Address, busy: u64, is_active: bool) {
         self.s.autoscaler.loads.insert(from, (busy, is_active));
     }
 
@@ -83,13 +83,14 @@ impl Step<'_> {
     /// standby accordingly. Instances that reported no load are not counted, so a crashed one is
     /// replaced.
     pub(super) fn scale(&mut self) {
-        let Some(spec) = &self.part.spec.autoscale else { return };
+        let Some(spec) = &self.service.spec.autoscale else { return };
         let (state, now) = (&mut self.s.autoscaler, self.out.monotonic());
         let loads = mem::take(&mut state.loads);
         let busy = loads.values().map(|load| load.0).sum();
         let active = loads.values().filter(|load| load.1).count() as u64;
-        let needed = recommend(spec, self.part.spec.workers, busy, active);
-        let needed = needed.clamp(self.part.min_instances.into(), self.part.spec.copies.into());
+        let needed = recommend(spec, self.service.spec.workers, busy, active);
+        let needed =
+            needed.clamp(self.service.min_instances.into(), self.service.spec.copies.into());
         let recent = &mut state.recommendations;
         while recent.pop_front_if(|(at, _)| now.since(*at) >= spec.scale_down_delay).is_some() {}
         recent.push_back((now, needed as u16));

@@ -3,11 +3,11 @@
 use super::Step;
 use super::state::WorkOrigin;
 use crate::protocols::mesh::{Answer, Stale, Timer};
-use crate::sim::display_names::{COLD, OLD};
+use crate::sim::display_names::{COLD_CACHE, STALE_CACHE};
 use crate::sim::{Instant, ProtocolEvent, Span};
 
 /// Number of times that a cache is revalidated within one time to live (TTL).
-const RENEWALS: u64 = 3;
+const REVALIDATIONS_PER_TTL: u64 = 3;
 
 /// The state of an instance's cache.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -15,20 +15,20 @@ pub struct Kept {
     /// Number of cached entries.
     pub keys: u32,
     /// Time of the last successful response from the dependencies.
-    pub heard: Instant,
+    pub refreshed_at: Instant,
     /// Time of the last request to the cache.
-    pub asked: Instant,
+    pub accessed_at: Instant,
     /// Whether the cache has been reported as cold (mostly empty) and has not refilled since.
     pub cold: bool,
     /// Whether the cache is currently reported as stale.
-    pub old: bool,
+    pub is_stale: bool,
 }
 
 impl Step<'_> {
     pub(super) fn boot_cache(&mut self, is_restart: bool) {
-        let Some(cache) = &self.part.spec.keeps else { return };
-        self.out.arm(Timer::Renew, Span::ZERO..=Span(cache.fresh.0 / RENEWALS));
-        (self.s.kept.keys, self.s.kept.heard) = (cache.keys, self.out.monotonic());
+        let Some(cache) = &self.service.spec.keeps else { return };
+        self.out.arm(Timer::Renew, Span::ZERO..=Span(cache.fresh.0 / REVALIDATIONS_PER_TTL));
+        (self.s.kept.keys, self.s.kept.refreshed_at) = (cache.keys, self.out.monotonic());
         if is_restart {
             self.empty_cache();
         }
@@ -36,62 +36,64 @@ impl Step<'_> {
 
     pub(super) fn empty_cache(&mut self) {
         self.s.kept.keys = 0;
-        if self.part.spec.keeps.is_some() && !std::mem::replace(&mut self.s.kept.cold, true) {
-            self.out.note(ProtocolEvent::Impaired { by: COLD });
+        if self.service.spec.keeps.is_some() && !std::mem::replace(&mut self.s.kept.cold, true) {
+            self.out.note(ProtocolEvent::Impaired { by: COLD_CACHE });
         }
     }
 
     /// Returns the cached response to a request, if there is one that may be served.
-    pub(super) fn look_up(&mut self) -> Option<Answer> {
-        let cache = self.part.spec.keeps.as_ref()?;
+    pub(super) fn look_up_cache(&mut self) -> Option<Answer> {
+        let cache = self.service.spec.keeps.as_ref()?;
         let now = self.out.monotonic();
-        let before = std::mem::replace(&mut self.s.kept.asked, now);
+        let before = std::mem::replace(&mut self.s.kept.accessed_at, now);
         if cache.idle > Span::ZERO && now.since(before) > cache.idle {
             self.empty_cache();
         }
-        let is_stale = now.since(self.s.kept.heard) > cache.fresh;
+        let is_stale = now.since(self.s.kept.refreshed_at) > cache.fresh;
         let full = u64::from(self.s.kept.keys) * u64::from(cache.hits.as_ppm());
-        if !self.hits(full / u64::from(cache.keys)) || is_stale && cache.stale == Stale::Refuse {
+        if !self.with_probability(full / u64::from(cache.keys))
+            || is_stale && cache.stale == Stale::Refuse
+        {
             return None;
         }
-        if is_stale && !std::mem::replace(&mut self.s.kept.old, true) {
-            self.out.note(ProtocolEvent::Impaired { by: OLD });
+        if is_stale && !std::mem::replace(&mut self.s.kept.is_stale, true) {
+            self.out.note(ProtocolEvent::Impaired { by: STALE_CACHE });
         }
         Some(if is_stale { Answer::Old } else { Answer::Whole })
     }
 
     /// Updates the cache after a successful response from the dependencies.
     pub(super) fn update_cache(&mut self, origin: WorkOrigin) {
-        let Some(cache) = &self.part.spec.keeps else { return };
+        let Some(cache) = &self.service.spec.keeps else { return };
         let kept = &mut self.s.kept;
         let now = self.out.monotonic();
         // Stale entries that may not be served are discarded, so the cache must refill.
-        if now.since(kept.heard) > cache.fresh && cache.stale == Stale::Refuse {
+        if now.since(kept.refreshed_at) > cache.fresh && cache.stale == Stale::Refuse {
             kept.keys = 0;
             if cache.keys > 2 && !std::mem::replace(&mut kept.cold, true) {
-                self.out.note(ProtocolEvent::Impaired { by: COLD });
+                self.out.note(ProtocolEvent::Impaired { by: COLD_CACHE });
             }
         }
-        kept.heard = now;
+        kept.refreshed_at = now;
         if origin.is_request() {
             kept.keys = (kept.keys + 1).min(cache.keys);
         }
         if kept.keys * 2 >= cache.keys && std::mem::take(&mut kept.cold) {
-            self.out.note(ProtocolEvent::Mended { by: COLD });
+            self.out.note(ProtocolEvent::Mended { by: COLD_CACHE });
         }
-        if std::mem::take(&mut kept.old) {
-            self.out.note(ProtocolEvent::Mended { by: OLD });
+        if std::mem::take(&mut kept.is_stale) {
+            self.out.note(ProtocolEvent::Mended { by: STALE_CACHE });
         }
     }
 
     /// Revalidates the cache unless the dependencies have responded recently.
-    pub(super) fn renew(&mut self) {
-        let Some(cache) = &self.part.spec.keeps else { return };
-        let interval = Span(cache.fresh.0 / RENEWALS);
+    pub(super) fn revalidate_cache(&mut self) {
+        let Some(cache) = &self.service.spec.keeps else { return };
+        let interval = Span(cache.fresh.0 / REVALIDATIONS_PER_TTL);
         self.arm(Timer::Renew, interval);
-        let is_due = self.out.monotonic().since(self.s.kept.heard).0 * 2 >= interval.0;
+        let is_due = self.out.monotonic().since(self.s.kept.refreshed_at).0 * 2 >= interval.0;
         if is_due && self.s.is_serving() {
-            self.run(WorkOrigin::Renewal);
+            self.start_internal_job(WorkOrigin::CacheRevalidation);
         }
     }
 }

@@ -9,17 +9,17 @@ use crate::sim::{Address, CallEvent, CallFailure};
 impl Step<'_> {
     /// Makes the next dependency calls of job `id` (a request or internal task), or completes the
     /// job if none remain.
-    pub(super) fn go_on(&mut self, id: u32) {
+    pub(super) fn advance_job(&mut self, id: u32) {
         while let Some(job) = self.s.jobs.get_mut(&id).filter(|job| job.open == 0) {
             let (origin, next, answer) = (job.request.origin, job.next, job.answer);
             if job.left > 0 {
                 job.left -= 1;
-                let need = self.step(origin, next - 1).expect("the job is at this step");
+                let need = self.dependency_at(origin, next - 1).expect("the job is at this step");
                 return self.call(id, need, false);
             }
             job.reuses_connection = false;
-            if self.step(origin, next).is_none() {
-                return self.done(id, Ok(answer));
+            if self.dependency_at(origin, next).is_none() {
+                return self.complete_job(id, Ok(answer));
             }
             self.begin_step(id, origin, next);
         }
@@ -27,27 +27,27 @@ impl Step<'_> {
 
     /// Returns the index of the dependency at position `step` in a job's call order, or `None` past
     /// the end.
-    fn step(&self, origin: WorkOrigin, step: usize) -> Option<usize> {
+    fn dependency_at(&self, origin: WorkOrigin, step: usize) -> Option<usize> {
         match origin {
             WorkOrigin::Probe(..) => None,
-            _ if origin.is_request() => self.part.call_order.get(step).copied(),
-            _ => (step < self.part.needs.len()).then_some(step),
+            _ if origin.is_request() => self.service.call_order.get(step).copied(),
+            _ => (step < self.service.needs.len()).then_some(step),
         }
     }
 
     /// Advances job `id` to position `first` in its call order. Consecutive parallel dependencies
     /// are all called at once; for a sequential one, this only sets the number of calls to make.
     fn begin_step(&mut self, id: u32, origin: WorkOrigin, first: usize) {
-        let part = self.part;
+        let part = self.service;
         let is_parallel = |need: &usize| origin.is_request() && part.need(*need).parallel;
         let (mut next, mut left) = (first, 0);
-        while let Some(need) = self.step(origin, next).filter(is_parallel) {
+        while let Some(need) = self.dependency_at(origin, next).filter(is_parallel) {
             next += 1;
             for _ in 0..self.count_calls(id, need) {
                 self.call(id, need, false);
             }
         }
-        if let Some(need) = self.step(origin, next).filter(|_| next == first) {
+        if let Some(need) = self.dependency_at(origin, next).filter(|_| next == first) {
             (next, left) = (next + 1, self.count_calls(id, need));
         }
         let job = self.s.jobs.get_mut(&id).expect("no call ends in the step that starts it");
@@ -57,33 +57,35 @@ impl Step<'_> {
     /// Returns how many calls job `id` (a request or internal task) makes to the dependency at
     /// index `need`.
     fn count_calls(&mut self, id: u32, need: usize) -> u32 {
-        let (request, (name, how)) = (self.s.jobs[&id].request, &self.part.spec.needs.0[need]);
+        let (request, (name, settings)) =
+            (self.s.jobs[&id].request, &self.service.spec.needs.0[need]);
         match request.origin {
-            WorkOrigin::Check(_) if self.part.spec.repairs.is_some() => {
+            WorkOrigin::Check(_) if self.service.spec.repairs.is_some() => {
                 u32::from(self.watches(need))
             }
             WorkOrigin::Check(probe) => u32::from(self.probe_spec(probe).depends_on.contains(name)),
-            WorkOrigin::Renewal => 1,
+            WorkOrigin::CacheRevalidation => 1,
             WorkOrigin::Lease => {
-                self.part.spec.lease.as_ref().is_some_and(|it| it.from == *name).into()
+                self.service.spec.lease.as_ref().is_some_and(|it| it.from == *name).into()
             }
             WorkOrigin::OutOfBand => u32::from(self.out_of_band() == Some(name)),
-            _ if how.max_depth.is_some_and(|most| request.depth >= most) => 0,
+            _ if settings.max_depth.is_some_and(|most| request.depth >= most) => 0,
             origin => {
-                let (always, chance) = self.part.times(need, origin.kind()).split();
-                always + u32::from(self.hits(u64::from(chance)))
+                let (always, chance) = self.service.times(need, origin.kind()).split();
+                always + u32::from(self.with_probability(u64::from(chance)))
             }
         }
     }
 
     /// Handles the final result of a call, after all its attempts.
-    pub(super) fn called(&mut self, last: Attempt, result: Result<Answer, CallFailure>) {
-        let (id, how) = (last.job, self.part.need(last.need));
+    pub(super) fn on_call_finished(&mut self, last: Attempt, result: Result<Answer, CallFailure>) {
+        let (id, settings) = (last.job, self.service.need(last.need));
         let service = Address::Node(self.callee(last.need).first);
         let Some(job) = self.s.jobs.get_mut(&id) else { return };
         job.open -= 1;
         let is_request = job.request.origin.is_request();
-        let fallback = how.fallback.as_ref().and_then(|name| self.part.spec.needs.place(name));
+        let fallback =
+            settings.fallback.as_ref().and_then(|name| self.service.spec.needs.place(name));
         let answer = match (result, fallback) {
             (Ok(answer), _) => answer,
             (Err(_), Some(fallback)) if is_request => {
@@ -95,10 +97,10 @@ impl Step<'_> {
                 self.out.trace(CallEvent::Skipped { service });
                 Answer::Less
             }
-            (Err(why), _) => return self.done(id, Err((last.need, why))),
+            (Err(why), _) => return self.complete_job(id, Err((last.need, why))),
         };
         job.answer = job.answer.max(answer);
-        self.go_on(id);
+        self.advance_job(id);
     }
 
     /// Removes a request or internal task, cancels its outstanding calls, and releases its

@@ -41,7 +41,7 @@ impl<'a> Step<'a> {
     /// Assigns a connection to an incoming request, reusing an idle one from the same caller if
     /// possible. Returns `false` if a new one would exceed `max_connections`.
     pub(super) fn accept_connection(&mut self, origin: WorkOrigin) -> bool {
-        let Some(limit) = self.part.spec.max_connections else { return true };
+        let Some(limit) = self.service.spec.max_connections else { return true };
         let (open, now) = (&mut self.s.connections, self.out.monotonic());
         for idle in open.idle.values_mut() {
             while idle.pop_front_if(|closes| *closes <= now).is_some() {}
@@ -64,7 +64,7 @@ impl<'a> Step<'a> {
     /// Returns a finished request's connection to its caller's pool. External clients have no pool,
     /// so their connections are closed.
     pub(super) fn free_connection(&mut self, origin: WorkOrigin) {
-        if self.part.spec.max_connections.is_none() {
+        if self.service.spec.max_connections.is_none() {
             return;
         }
         self.s.connections.in_use -= 1;
@@ -77,7 +77,7 @@ impl<'a> Step<'a> {
     }
 
     fn pool_of(&self, caller: Address) -> Option<&'a NeedSpec> {
-        self.mesh.layout.of(caller)?.spec.needs.get(&self.part.name)
+        self.mesh.layout.of(caller)?.spec.needs.get(&self.service.name)
     }
 
     pub(super) fn close_idle_connections(&mut self, caller: Address) {
@@ -87,7 +87,7 @@ impl<'a> Step<'a> {
     /// Notifies each dependency that has a connection limit that this instance's connections are
     /// closed.
     pub(super) fn disconnect_from_dependencies(&mut self) {
-        for need in 0..self.part.needs.len() {
+        for need in 0..self.service.needs.len() {
             let callee = self.callee(need);
             if callee.spec.max_connections.is_some() {
                 callee.copies().for_each(|copy| self.out.send(copy, Message::Leaving));

@@ -5,15 +5,15 @@ use super::state::{Line, Phase, State};
 use crate::protocols::mesh::{Mesh, Part};
 use crate::sim::{NodeStatus, Pool, Report, Role, Utilisation};
 
-pub(crate) fn in_brief(s: &State) -> NodeStatus {
+pub(crate) fn status_summary(s: &State) -> NodeStatus {
     NodeStatus { role: Role::Member, length: u64::from(s.busy), ..NodeStatus::default() }
 }
 
-pub(crate) fn pressure(part: &Part, s: &State) -> Utilisation {
-    let pool = |(line, place): (&Line, usize)| Pool {
-        taken: (u64::from(line.open), u64::from(part.need(place).pool)),
+pub(crate) fn utilisation(part: &Part, s: &State) -> Utilisation {
+    let pool = |(line, index): (&Line, usize)| Pool {
+        taken: (u64::from(line.open), u64::from(part.need(index).pool)),
         waiting: line.waiting.len() as u64,
-        out: line.copies.out().collect(),
+        out: line.balancer.out().collect(),
     };
     Utilisation {
         workers: (u64::from(s.busy), u64::from(s.workers(part))),
@@ -22,12 +22,13 @@ pub(crate) fn pressure(part: &Part, s: &State) -> Utilisation {
     }
 }
 
-pub(crate) fn in_full(mesh: &Mesh, part: &Part, s: &State) -> Report {
+pub(crate) fn full_report(mesh: &Mesh, part: &Part, s: &State) -> Report {
     let spec = &part.spec;
-    let needed = || part.needs.iter().map(|place| &mesh.layout.parts[*place]);
+    let needed = || part.needs.iter().map(|index| &mesh.layout.parts[*index]);
     let each = |of: &dyn Fn(usize, &Part) -> Option<String>| {
-        let told: Vec<String> = needed().zip(0..).filter_map(|(part, at)| of(at, part)).collect();
-        if told.is_empty() { "0".to_owned() } else { told.join(", ") }
+        let descriptions: Vec<String> =
+            needed().zip(0..).filter_map(|(part, at)| of(at, part)).collect();
+        if descriptions.is_empty() { "0".to_owned() } else { descriptions.join(", ") }
     };
     let connections = each(&|at, part| {
         let (line, pool) = (&s.lines[at], spec.needs.0[at].1.pool);
@@ -37,8 +38,8 @@ pub(crate) fn in_full(mesh: &Mesh, part: &Part, s: &State) -> Report {
         };
         (line.open > 0).then(|| format!("{} of {pool} to {}{waiting}", line.open, part.name))
     });
-    let well = each(&|at, part| {
-        Some(format!("{} of {} {}", s.lines[at].copies.ready(), part.spec.copies, part.name))
+    let in_rotation = each(&|at, part| {
+        Some(format!("{} of {} {}", s.lines[at].balancer.ready(), part.spec.copies, part.name))
     });
     let mut rows = vec![
         ("service", part.name.clone()),
@@ -46,7 +47,7 @@ pub(crate) fn in_full(mesh: &Mesh, part: &Part, s: &State) -> Report {
         ("queue", format!("{} of {}", s.queue.len(), spec.queue)),
     ];
     if !part.needs.is_empty() {
-        rows.extend([("connections", connections), ("in rotation", well)]);
+        rows.extend([("connections", connections), ("in rotation", in_rotation)]);
     }
     if let Some(keeps) = &spec.keeps {
         rows.push(("cache", format!("{} of {} keys", s.kept.keys, keeps.keys)));
@@ -66,5 +67,5 @@ pub(crate) fn in_full(mesh: &Mesh, part: &Part, s: &State) -> Report {
         Phase::Starting => rows.push(("process", "starting".to_owned())),
         Phase::Standby => rows.push(("process", "on standby".to_owned())),
     }
-    Report { glance: in_brief(s), rows, ..Report::default() }
+    Report { glance: status_summary(s), rows, ..Report::default() }
 }

@@ -26,10 +26,10 @@ pub(crate) struct Liveness {
 
 impl Step<'_> {
     pub(super) fn boot_process(&mut self, is_restart: bool) {
-        if self.s.me.index() + 1 >= usize::from(self.part.first + self.part.min_instances) {
+        if self.s.me.index() + 1 >= usize::from(self.service.first + self.service.min_instances) {
             self.s.phase = Phase::Standby;
             self.report(InstanceEvent::Standby);
-        } else if is_restart && self.part.spec.startup > Span::ZERO {
+        } else if is_restart && self.service.spec.startup > Span::ZERO {
             self.begin_starting(Span::ZERO);
         } else {
             self.schedule_liveness_probe();
@@ -50,12 +50,12 @@ impl Step<'_> {
     }
 
     pub(super) fn launch(&mut self) {
-        self.arm(Timer::Ready, self.part.spec.startup);
+        self.arm(Timer::Ready, self.service.spec.startup);
         self.schedule_liveness_probe();
     }
 
     fn schedule_liveness_probe(&mut self) {
-        let Some(probe) = &self.part.spec.liveness else { return };
+        let Some(probe) = &self.service.spec.liveness else { return };
         (self.s.liveness.failures, self.s.liveness.launched) = (0, self.out.monotonic());
         self.out.arm(Timer::Liveness, probe.initial_delay..=probe.initial_delay + probe.interval);
     }
@@ -68,8 +68,8 @@ impl Step<'_> {
     }
 
     /// Counts a liveness probe's result, and restarts the process after too many failures.
-    pub(super) fn judge_liveness(&mut self, failure: Option<ProbeFailure>) {
-        let Some(probe) = &self.part.spec.liveness else { return };
+    pub(super) fn on_liveness_result(&mut self, failure: Option<ProbeFailure>) {
+        let Some(probe) = &self.service.spec.liveness else { return };
         let state = &mut self.s.liveness;
         state.failures = if failure.is_some() { state.failures + 1 } else { 0 };
         let Some(why) = failure.filter(|_| state.failures >= probe.failure_threshold) else {
@@ -110,7 +110,7 @@ impl Step<'_> {
 
     /// Removes this instance from the service's endpoints, and closes its connection pools.
     pub(super) fn announce_leaving(&mut self) {
-        for caller in &self.part.callers {
+        for caller in &self.service.callers {
             self.out.send(*caller, Message::Leaving);
         }
         self.disconnect_from_dependencies();

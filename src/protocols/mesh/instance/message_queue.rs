@@ -75,7 +75,7 @@ impl Step<'_> {
     /// Stores a producer's message, and returns the response to the producer.
     pub(super) fn enqueue(&mut self, request: Request) -> Answer {
         let backlog = &mut self.s.backlog;
-        if self.part.spec.message_queue.as_ref().is_some_and(|it| backlog.len() >= it.capacity) {
+        if self.service.spec.message_queue.as_ref().is_some_and(|it| backlog.len() >= it.capacity) {
             return Answer::Busy;
         }
         backlog.last_id += 1;
@@ -91,17 +91,17 @@ impl Step<'_> {
 
     /// Delivers waiting messages to the consumers, up to the limit on messages in flight.
     pub(super) fn deliver_messages(&mut self) {
-        let Some(spec) = &self.part.spec.message_queue else { return };
-        let workers = self.s.lines[0].copies.ready() as u32 * self.callee(0).spec.workers;
-        let workers = workers.div_ceil(self.part.spec.copies.into());
-        let room = spec.max_in_flight.unwrap_or(workers + self.s.backlog.failed);
+        let Some(spec) = &self.service.spec.message_queue else { return };
+        let workers = self.s.lines[0].balancer.ready() as u32 * self.callee(0).spec.workers;
+        let workers = workers.div_ceil(self.service.spec.copies.into());
+        let in_flight_limit = spec.max_in_flight.unwrap_or(workers + self.s.backlog.failed);
         let now = self.out.monotonic();
         if self.s.backlog.waiting.front().is_some_and(|it| now.since(it.enqueued) > spec.max_age) {
             self.impair(BACKLOG);
         }
         while self.s.is_serving()
             && !self.s.recovery.is_paused()
-            && self.s.backlog.in_flight.len() < room as usize
+            && self.s.backlog.in_flight.len() < in_flight_limit as usize
             && let Some(message) = self.s.backlog.waiting.pop_front()
         {
             if spec.ttl.is_some_and(|ttl| now.since(message.enqueued) > ttl) {
@@ -111,7 +111,7 @@ impl Step<'_> {
                 continue;
             }
             let origin = WorkOrigin::Message(message.id, message.kind);
-            let job = self.open(Request { origin, deadline: None, depth: message.depth });
+            let job = self.create_job(Request { origin, deadline: None, depth: message.depth });
             let delivery = Delivery { message, job, is_received: true, has_failed: false };
             self.s.backlog.in_flight.insert(message.id, delivery);
             // Start the delivery from a zero-delay timer, because it may finish at once and
@@ -123,14 +123,16 @@ impl Step<'_> {
 
     /// Handles the result of delivering message `id` to the consumers. `failure` is `None` on
     /// success.
-    pub(super) fn delivered(&mut self, id: u64, failure: Option<CallFailure>) {
+    pub(super) fn on_delivery_result(&mut self, id: u64, failure: Option<CallFailure>) {
         let backlog = &mut self.s.backlog;
         let Some(delivery) = backlog.in_flight.get_mut(&id) else { return };
         match failure {
             Some(CallFailure::Timeout | CallFailure::Deadline) => {}
             // Treat the message as not received: real consumers pull messages, so one that is down
             // or full gets none. This is certain only if the delivery made a single call.
-            Some(why) if why != CallFailure::Error && is_one_call(self.part, delivery.message) => {
+            Some(why)
+                if why != CallFailure::Error && is_one_call(self.service, delivery.message) =>
+            {
                 delivery.is_received = false;
                 self.arm(Timer::Visible(id), POLL_INTERVAL);
             }
@@ -154,7 +156,7 @@ impl Step<'_> {
 
     /// Returns an unacknowledged message to the queue, or dead-letters it.
     pub(super) fn make_visible(&mut self, id: u64) {
-        let Some(spec) = &self.part.spec.message_queue else { return };
+        let Some(spec) = &self.service.spec.message_queue else { return };
         let Some(Delivery { mut message, job, is_received, has_failed }) =
             self.s.backlog.in_flight.remove(&id)
         else {

@@ -28,7 +28,7 @@ use crate::sim::{Event, Outbox, ProbeKind, Span};
 /// The context for handling one event.
 pub(super) struct Step<'a> {
     pub mesh: &'a Mesh,
-    pub part: &'a Part,
+    pub service: &'a Part,
     pub s: &'a mut State,
     pub out: &'a mut Outbox<Mesh>,
 }
@@ -37,14 +37,14 @@ impl<'a> Step<'a> {
     /// Arms an instance's initial timers. At the start of the run, the instance skips start-up and
     /// has a full cache; after a restart it does not.
     pub fn boot(&mut self, disk: Option<&DiskContents>) {
-        let (check, is_restart) = (&self.part.spec.check, self.out.monotonic().0 > 0);
-        if !self.part.callers.is_empty() || self.part.spec.repairs.is_some() {
+        let (check, is_restart) = (&self.service.spec.check, self.out.monotonic().0 > 0);
+        if !self.service.callers.is_empty() || self.service.spec.repairs.is_some() {
             self.out.arm(Timer::Beat, Span::ZERO..=check.every);
         }
-        if let Some(order) = self.part.spec.command.as_ref().filter(|_| !is_restart) {
+        if let Some(order) = self.service.spec.command.as_ref().filter(|_| !is_restart) {
             self.out.arm(Timer::Order, order.at..=order.at);
         }
-        for need in 0..self.part.needs.len() {
+        for need in 0..self.service.needs.len() {
             let callee = self.callee(need);
             for copy in callee.copies() {
                 let within = callee.spec.check.within() + callee.spec.check.every;
@@ -59,7 +59,7 @@ impl<'a> Step<'a> {
     }
 
     #[expect(clippy::needless_pass_by_value, reason = "the step consumes its event")]
-    pub fn take(&mut self, event: Event<Mesh>) {
+    pub fn handle(&mut self, event: Event<Mesh>) {
         if self.ignores(&event) {
             return;
         }
@@ -67,52 +67,54 @@ impl<'a> Step<'a> {
         match event {
             Event::Deliver { from, msg } => match msg {
                 Message::Ask { call, kind } => {
-                    self.arrive(WorkOrigin::Copy(from, call, kind).into());
+                    self.on_request(WorkOrigin::Instance(from, call, kind).into());
                 }
                 Message::BoundedAsk { call, kind, deadline, depth } => {
-                    self.arrive(Request {
-                        origin: WorkOrigin::Copy(from, call, kind),
+                    self.on_request(Request {
+                        origin: WorkOrigin::Instance(from, call, kind),
                         deadline,
                         depth,
                     });
                 }
-                Message::Probe { call } => self.arrive(WorkOrigin::Probe(from, call).into()),
-                Message::Answer { call, with } => self.answered(from, call, with),
+                Message::Probe { call } => self.on_request(WorkOrigin::Probe(from, call).into()),
+                Message::Answer { call, with } => self.on_response(from, call, with),
                 Message::Well => self.on_healthy_report(from),
-                Message::Leaving => self.has_left(from),
-                Message::Load { busy, is_active } => self.note_load(from, busy, is_active),
-                Message::May { call, part, copies } => self.may(from, call, part, copies),
+                Message::Leaving => self.on_instance_shutdown(from),
+                Message::Load { busy, is_active } => self.record_load(from, busy, is_active),
+                Message::May { call, part, copies } => {
+                    self.on_approval_request(from, call, part, copies)
+                }
                 Message::Stop { confirm } => self.stop(from, confirm),
                 Message::Start => self.start(),
                 Message::Control(message) => self.on_control(from, message),
             },
             Event::Request { call, op } => {
                 let origin = WorkOrigin::User(call, Kind::of(op));
-                self.arrive(Request { origin, deadline: op.deadline(), depth: 0 });
+                self.on_request(Request { origin, deadline: op.deadline(), depth: 0 });
             }
-            Event::Timeout(timer) => self.expire(timer),
+            Event::Timeout(timer) => self.on_timer(timer),
             Event::Saved(_) => {}
         }
     }
 
-    fn expire(&mut self, timer: Timer) {
+    fn on_timer(&mut self, timer: Timer) {
         match timer {
-            Timer::Work(job) => self.worked(job),
+            Timer::Work(job) => self.on_work_finished(job),
             Timer::Reply(attempt) => self.timed_out(attempt),
             Timer::Again(attempt) => self.attempt(attempt),
             Timer::Hedge(attempt) => self.hedge(attempt),
             Timer::Beat => self.probe(ProbeKind::Readiness),
             Timer::Liveness => self.probe(ProbeKind::Liveness),
             Timer::ProbeTimeout(probe) => self.abort_probe(probe),
-            Timer::Silence { need, copy } => self.silent(need, copy),
-            Timer::Renew => self.renew(),
+            Timer::Silence { need, copy } => self.on_health_reports_missed(need, copy),
+            Timer::Renew => self.revalidate_cache(),
             Timer::Launch => self.launch(),
             Timer::Ready => self.finish_starting(),
-            Timer::Deliver(job) => self.go_on(job),
+            Timer::Deliver(job) => self.advance_job(job),
             Timer::Visible(message) => self.make_visible(message),
             Timer::Measure => self.publish_load(),
             Timer::Scale => self.scale(),
-            Timer::Order => self.run(WorkOrigin::Order),
+            Timer::Order => self.start_internal_job(WorkOrigin::AdminCommand),
             Timer::Undo => self.start(),
             Timer::Tools => self.use_tools(),
             Timer::Hands => self.repair(),
@@ -122,11 +124,11 @@ impl<'a> Step<'a> {
 
     /// Returns the service that the dependency at index `need` refers to.
     fn callee(&self, need: usize) -> &'a Part {
-        &self.mesh.layout.parts[self.part.needs[need]]
+        &self.mesh.layout.parts[self.service.needs[need]]
     }
 
     /// Allocates a unique ID for a job (a request or task in progress) or a call attempt.
-    fn number(&mut self) -> u32 {
+    fn next_id(&mut self) -> u32 {
         // A run ends long before it uses 2^32 IDs, so the counter never saturates and IDs stay
         // unique.
         self.s.serial = self.s.serial.saturating_add(1);
@@ -134,7 +136,7 @@ impl<'a> Step<'a> {
     }
 
     /// Returns `true` with a probability of `ppm` parts per million.
-    fn hits(&mut self, ppm: u64) -> bool {
+    fn with_probability(&mut self, ppm: u64) -> bool {
         match ppm {
             0 => false,
             1_000_000.. => true,

@@ -14,29 +14,29 @@ impl Step<'_> {
     /// Starts a call to the dependency at index `need` on behalf of `job` (a request or internal
     /// task). `is_optional` is set if the call is the fallback for an optional dependency.
     pub(super) fn call(&mut self, job: u32, need: usize, is_optional: bool) {
-        let how = self.part.need(need);
+        let settings = self.service.need(need);
         let Some(caller) = self.s.jobs.get_mut(&job) else { return };
         caller.open += 1;
-        let own = how.deadline.map(|allowed| self.out.now() + allowed);
+        let own = settings.deadline.map(|allowed| self.out.now() + allowed);
         let first = Attempt {
             job,
             need,
             tried: 1,
             connected: false,
-            asked: None,
+            target: None,
             expiry: CallFailure::Timeout,
             deadline: [own, caller.request.deadline].into_iter().flatten().min(),
-            is_optional: is_optional || how.optional,
-            twin: None,
+            is_optional: is_optional || settings.optional,
+            hedge_partner: None,
         };
         // Consecutive calls reuse the connection that the request holds. Return it to the pool
         // here, so that the new attempt takes it again at once.
-        if how.hold_connection && std::mem::take(&mut caller.reuses_connection) {
+        if settings.hold_connection && std::mem::take(&mut caller.reuses_connection) {
             caller.held.pop();
             self.s.lines[need].open -= 1;
         }
         self.s.lines[need].retry.called();
-        let id = self.number();
+        let id = self.next_id();
         self.s.attempts.insert(id, first);
         self.attempt(id);
     }
@@ -44,7 +44,7 @@ impl Step<'_> {
     /// Starts one attempt. It waits for a connection if the pool is exhausted.
     pub(super) fn attempt(&mut self, id: u32) {
         let Some(attempt) = self.s.attempts.get(&id).copied() else { return };
-        let pool = self.part.need(attempt.need).pool;
+        let pool = self.service.need(attempt.need).pool;
         let timeout = self.pool_timeout(attempt).unwrap_or_else(|| self.timeout(attempt));
         self.start_timer(id, timeout, CallFailure::Timeout);
         if self.s.lines[attempt.need].open < pool {
@@ -62,8 +62,8 @@ impl Step<'_> {
     }
 
     fn timeout(&self, attempt: Attempt) -> Span {
-        let timeout = self.part.need(attempt.need).timeout;
-        match (self.origin(attempt), &self.part.spec.message_queue) {
+        let timeout = self.service.need(attempt.need).timeout;
+        match (self.origin(attempt), &self.service.spec.message_queue) {
             (Some(WorkOrigin::Check(probe)), _) => timeout.min(self.probe_spec(probe).timeout),
             (Some(WorkOrigin::Message(..)), Some(queue)) => queue.visibility_timeout,
             _ => timeout,
@@ -73,7 +73,7 @@ impl Step<'_> {
     /// Returns the timeout for acquiring a connection, if the dependency has a separate one. It
     /// does not apply to health probes.
     fn pool_timeout(&self, attempt: Attempt) -> Option<Span> {
-        let timeout = self.part.need(attempt.need).pool_timeout;
+        let timeout = self.service.need(attempt.need).pool_timeout;
         timeout.filter(|_| !matches!(self.origin(attempt), Some(WorkOrigin::Check(_))))
     }
 
@@ -94,15 +94,15 @@ impl Step<'_> {
     fn connect(&mut self, id: u32) {
         let Some(mut attempt) = self.s.attempts.get(&id).copied() else { return };
         let (has_time, now) = (self.time_left(attempt) != Some(Span::ZERO), self.out.monotonic());
-        let line = &mut self.s.lines[attempt.need];
-        line.open += 1;
+        let dependency = &mut self.s.lines[attempt.need];
+        dependency.open += 1;
         let draw = |count: u64| self.out.draw(&(0..=count - 1));
         let selected = if has_time {
-            line.copies.select(attempt.asked, (&mut line.breaker, now), draw)
+            dependency.balancer.select(attempt.target, (&mut dependency.breaker, now), draw)
         } else {
             Err(CallFailure::Deadline)
         };
-        (attempt.connected, attempt.asked) = (true, selected.ok());
+        (attempt.connected, attempt.target) = (true, selected.ok());
 
         self.s.attempts.insert(id, attempt);
         let to = match selected {
@@ -113,8 +113,8 @@ impl Step<'_> {
         if self.pool_timeout(attempt).is_some() {
             self.start_timer(id, self.timeout(attempt), CallFailure::Timeout);
         }
-        if let Some(delay) = self.part.need(attempt.need).hedge
-            && attempt.twin.is_none()
+        if let Some(delay) = self.service.need(attempt.need).hedge
+            && attempt.hedge_partner.is_none()
             && self.origin(attempt).is_some_and(WorkOrigin::is_request)
         {
             self.arm(Timer::Hedge(id), delay);
@@ -126,17 +126,19 @@ impl Step<'_> {
         let Some(request) = self.s.jobs.get(&attempt.job).map(|job| job.request) else {
             return Message::Ask { call, kind: Kind::default() };
         };
-        match (request.origin, &self.part.spec.command) {
-            (WorkOrigin::Check(_), _) if self.part.spec.repairs.is_none() => {
+        match (request.origin, &self.service.spec.command) {
+            (WorkOrigin::Check(_), _) if self.service.spec.repairs.is_none() => {
                 return Message::Probe { call };
             }
-            (WorkOrigin::Order, Some(command)) => return self.approval_request(call, command),
+            (WorkOrigin::AdminCommand, Some(command)) => {
+                return self.approval_request(call, command);
+            }
             _ => {}
         }
         // Cap the deadline sent to the callee at this attempt's timeout, since a later response
         // would be ignored.
         let deadline = attempt.deadline.map(|it| it.min(self.out.now() + self.timeout(attempt)));
-        let is_counted = self.part.need(attempt.need).max_depth.is_some();
+        let is_counted = self.service.need(attempt.need).max_depth.is_some();
         let kind = request.origin.kind();
         match (deadline, request.depth.saturating_add(is_counted.into())) {
             (None, 0) => Message::Ask { call, kind },
@@ -148,13 +150,13 @@ impl Step<'_> {
     /// retry budget allow it.
     pub(super) fn hedge(&mut self, id: u32) {
         let Some(slow) = self.s.attempts.get(&id).copied() else { return };
-        let line = &mut self.s.lines[slow.need];
-        if line.open >= self.part.need(slow.need).pool || !line.retry.spend() {
+        let dependency = &mut self.s.lines[slow.need];
+        if dependency.open >= self.service.need(slow.need).pool || !dependency.retry.spend() {
             return;
         }
-        let hedge = self.number();
-        self.s.attempts.insert(id, Attempt { twin: Some(hedge), ..slow });
-        let second = Attempt { twin: Some(id), connected: false, ..slow };
+        let hedge = self.next_id();
+        self.s.attempts.insert(id, Attempt { hedge_partner: Some(hedge), ..slow });
+        let second = Attempt { hedge_partner: Some(id), connected: false, ..slow };
         self.s.attempts.insert(hedge, second);
         self.out.trace(CallEvent::Hedged { service: Address::Node(self.callee(slow.need).first) });
         self.attempt(hedge);
@@ -164,20 +166,20 @@ impl Step<'_> {
     /// attempts waiting for a connection.
     fn remove_attempt(&mut self, id: u32) -> Option<Attempt> {
         let attempt = self.s.attempts.remove(&id)?;
-        let line = &mut self.s.lines[attempt.need];
+        let dependency = &mut self.s.lines[attempt.need];
         match attempt.sent_to() {
-            Some(copy) => line.copies.finished(copy),
+            Some(instance) => dependency.balancer.finished(instance),
             None if attempt.connected => {}
-            None => line.waiting.retain(|waiting| *waiting != id),
+            None => dependency.waiting.retain(|waiting| *waiting != id),
         }
-        if self.part.need(attempt.need).hedge.is_some() {
+        if self.service.need(attempt.need).hedge.is_some() {
             self.out.disarm(Timer::Hedge(id));
         }
         Some(attempt)
     }
 
     /// Handles a response. It is ignored if the attempt has already ended.
-    pub(super) fn answered(&mut self, from: Address, id: u32, with: Answer) {
+    pub(super) fn on_response(&mut self, from: Address, id: u32, with: Answer) {
         // IDs restart with the process, so a late response may match a new attempt that has not
         // been sent yet. Ignore it.
         if self.s.attempts.get(&id).is_none_or(|attempt| !attempt.connected) {
@@ -185,7 +187,7 @@ impl Step<'_> {
         }
         let attempt = self.remove_attempt(id).expect("it was there just now");
         self.out.disarm(Timer::Reply(id));
-        let holds = self.part.need(attempt.need).hold_connection && with.serves();
+        let holds = self.service.need(attempt.need).hold_connection && with.serves();
         match self.s.jobs.get_mut(&attempt.job).filter(|_| holds) {
             Some(job) => {
                 job.held.push(attempt.need);
@@ -196,11 +198,11 @@ impl Step<'_> {
         let breaker = &mut self.s.lines[attempt.need].breaker;
         if let Some(why) = with.failure() {
             breaker.failed(from, self.out.monotonic());
-            self.failed(attempt, why);
+            self.on_attempt_failed(attempt, why);
         } else {
             breaker.succeeded(from);
-            attempt.twin.inspect(|other| self.cancel(*other));
-            self.called(attempt, Ok(with));
+            attempt.hedge_partner.inspect(|other| self.cancel(*other));
+            self.on_call_finished(attempt, Ok(with));
         }
         self.end_overload();
     }
@@ -212,10 +214,10 @@ impl Step<'_> {
         if attempt.connected {
             self.release_connection(attempt.need);
         }
-        if let Some(copy) = attempt.sent_to() {
-            self.s.lines[attempt.need].breaker.failed(copy, self.out.monotonic());
+        if let Some(instance) = attempt.sent_to() {
+            self.s.lines[attempt.need].breaker.failed(instance, self.out.monotonic());
         }
-        self.failed(attempt, attempt.timeout_reason());
+        self.on_attempt_failed(attempt, attempt.timeout_reason());
         self.end_overload();
     }
 
@@ -224,8 +226,8 @@ impl Step<'_> {
         let Some(attempt) = self.remove_attempt(id) else { return };
         self.out.disarm(Timer::Reply(id));
         self.out.disarm(Timer::Again(id));
-        if let Some(copy) = attempt.sent_to() {
-            self.s.lines[attempt.need].breaker.cancelled(copy);
+        if let Some(instance) = attempt.sent_to() {
+            self.s.lines[attempt.need].breaker.cancelled(instance);
         }
         if attempt.connected {
             self.release_connection(attempt.need);
@@ -234,63 +236,64 @@ impl Step<'_> {
 
     /// Releases a connection and passes it to the next waiting attempt.
     pub(super) fn release_connection(&mut self, need: usize) {
-        let line = &mut self.s.lines[need];
-        line.open -= 1;
-        if let Some(next) = line.waiting.pop_front() {
+        let dependency = &mut self.s.lines[need];
+        dependency.open -= 1;
+        if let Some(next) = dependency.waiting.pop_front() {
             self.connect(next);
         }
     }
 
     /// Handles a failed call attempt: schedules a retry, or else fails the call. Calls made by
     /// internal tasks, such as health checks, are not retried.
-    fn failed(&mut self, attempt: Attempt, why: CallFailure) {
+    fn on_attempt_failed(&mut self, attempt: Attempt, why: CallFailure) {
         let service = Address::Node(self.callee(attempt.need).first);
         self.out.trace(CallEvent::Failed { service, instance: attempt.sent_to(), why });
-        let twin_is_open = attempt.twin.is_some_and(|other| self.s.attempts.contains_key(&other));
+        let twin_is_open =
+            attempt.hedge_partner.is_some_and(|other| self.s.attempts.contains_key(&other));
         let Some(origin) = self.origin(attempt).filter(|_| !twin_is_open) else { return };
         let left = self.time_left(attempt);
-        match self.s.lines[attempt.need].retry.after(attempt.tried, why, left) {
+        match self.s.lines[attempt.need].retry.retry_delay(attempt.tried, why, left) {
             Some(delay) if origin.is_request() => {
-                let (id, tried) = (self.number(), attempt.tried + 1);
-                let next = Attempt { tried, connected: false, twin: None, ..attempt };
+                let (id, tried) = (self.next_id(), attempt.tried + 1);
+                let next = Attempt { tried, connected: false, hedge_partner: None, ..attempt };
                 self.s.attempts.insert(id, next);
                 self.out.arm(Timer::Again(id), delay);
             }
-            _ => self.called(attempt, Err(why)),
+            _ => self.on_call_finished(attempt, Err(why)),
         }
     }
 
     /// Returns the index of the dependency that `instance` belongs to.
-    fn need_of(&self, copy: Address) -> Option<usize> {
-        let service = self.mesh.layout.index_of(copy)?;
-        self.part.needs.iter().position(|callee| *callee == service)
+    fn dependency_index_of(&self, instance: Address) -> Option<usize> {
+        let service = self.mesh.layout.index_of(instance)?;
+        self.service.needs.iter().position(|callee| *callee == service)
     }
 
     /// Handles a health report from an instance of a dependency, which keeps the instance in the
     /// load balancer's rotation or returns it there.
-    pub(super) fn on_healthy_report(&mut self, copy: Address) {
-        let Some(need) = self.need_of(copy) else { return };
-        self.arm(Timer::Silence { need, copy }, self.callee(need).spec.check.within());
-        if self.s.lines[need].copies.join(copy) {
-            self.out.note(ProtocolEvent::Trusts(copy));
+    pub(super) fn on_healthy_report(&mut self, instance: Address) {
+        let Some(need) = self.dependency_index_of(instance) else { return };
+        self.arm(Timer::Silence { need, copy: instance }, self.callee(need).spec.check.within());
+        if self.s.lines[need].balancer.join(instance) {
+            self.out.note(ProtocolEvent::Trusts(instance));
         }
         self.deliver_messages();
     }
 
     /// Stops sending requests to an instance of a dependency that has missed too many health
     /// reports.
-    pub(super) fn silent(&mut self, need: usize, copy: Address) {
-        if self.s.lines[need].copies.leave(copy) {
-            self.out.note(ProtocolEvent::Suspects(copy));
+    pub(super) fn on_health_reports_missed(&mut self, need: usize, instance: Address) {
+        if self.s.lines[need].balancer.leave(instance) {
+            self.out.note(ProtocolEvent::Suspects(instance));
         }
     }
 
     /// Handles the shutdown of another instance: removes it from the load balancer and closes its
     /// idle connections.
-    pub(super) fn has_left(&mut self, copy: Address) {
-        if let Some(need) = self.need_of(copy) {
-            self.s.lines[need].copies.remove(copy);
+    pub(super) fn on_instance_shutdown(&mut self, instance: Address) {
+        if let Some(need) = self.dependency_index_of(instance) {
+            self.s.lines[need].balancer.remove(instance);
         }
-        self.close_idle_connections(copy);
+        self.close_idle_connections(instance);
     }
 }

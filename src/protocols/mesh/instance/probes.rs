@@ -16,8 +16,8 @@ pub(super) struct ProbeSpec<'a> {
 
 impl<'a> Step<'a> {
     pub(super) fn probe_spec(&self, probe: ProbeKind) -> ProbeSpec<'a> {
-        let check = &self.part.spec.check;
-        match (probe, &self.part.spec.liveness) {
+        let check = &self.service.spec.check;
+        match (probe, &self.service.spec.liveness) {
             (ProbeKind::Liveness, Some(it)) => ProbeSpec {
                 depends_on: &it.depends_on,
                 interval: it.interval,
@@ -52,7 +52,7 @@ impl<'a> Step<'a> {
         self.abort_probe(probe);
         if probe == ProbeKind::Liveness && self.s.phase == Phase::Starting {
             if restarts == self.s.liveness.restarts {
-                self.conclude(probe, Some(ProbeFailure::Starting));
+                self.finish_probe(probe, Some(ProbeFailure::Starting));
             }
             return;
         }
@@ -62,12 +62,12 @@ impl<'a> Step<'a> {
         if !spec.uses_worker {
             return self.call_dependencies(probe);
         }
-        let ticket = self.number();
+        let ticket = self.next_id();
         *self.running(probe) = Some(ticket);
         self.arm(Timer::ProbeTimeout(probe), spec.timeout);
         if !self.admit(WorkOrigin::QueuedProbe(probe, ticket).into()) {
             *self.running(probe) = None;
-            self.conclude(probe, Some(ProbeFailure::QueueFull));
+            self.finish_probe(probe, Some(ProbeFailure::QueueFull));
         }
     }
 
@@ -80,12 +80,12 @@ impl<'a> Step<'a> {
     }
 
     fn call_dependencies(&mut self, probe: ProbeKind) {
-        if self.probe_spec(probe).depends_on.is_empty() && self.part.spec.repairs.is_none() {
-            return self.conclude(probe, None);
+        if self.probe_spec(probe).depends_on.is_empty() && self.service.spec.repairs.is_none() {
+            return self.finish_probe(probe, None);
         }
-        let job = self.open(WorkOrigin::Check(probe).into());
+        let job = self.create_job(WorkOrigin::Check(probe).into());
         *self.running(probe) = Some(job);
-        self.go_on(job);
+        self.advance_job(job);
     }
 
     /// Fails the health probe in progress, if there is one. A dependency call that it has started
@@ -97,19 +97,19 @@ impl<'a> Step<'a> {
         }
         let call = self.s.attempts.range(id..).find(|(_, attempt)| attempt.job == id);
         let why = call.map(|(_, it)| self.failed_call(it.need, it.timeout_reason()));
-        self.conclude(probe, Some(why.unwrap_or(ProbeFailure::NoWorker)));
+        self.finish_probe(probe, Some(why.unwrap_or(ProbeFailure::NoWorker)));
     }
 
     /// Handles the end of a health probe's dependency calls. `failure` is the index of the
     /// dependency that failed, if any, and the reason.
-    pub(super) fn probed(
+    pub(super) fn on_probe_calls_finished(
         &mut self,
         probe: ProbeKind,
         job: u32,
         failure: Option<(usize, CallFailure)>,
     ) {
         if self.running(probe).take_if(|running| *running == job).is_some() {
-            self.conclude(probe, failure.map(|(need, why)| self.failed_call(need, why)));
+            self.finish_probe(probe, failure.map(|(need, why)| self.failed_call(need, why)));
         }
     }
 
@@ -119,17 +119,17 @@ impl<'a> Step<'a> {
 
     /// Passes a probe's result to the readiness check, the liveness check or the operators'
     /// monitoring.
-    fn conclude(&mut self, probe: ProbeKind, failure: Option<ProbeFailure>) {
+    fn finish_probe(&mut self, probe: ProbeKind, failure: Option<ProbeFailure>) {
         if self.probe_spec(probe).uses_worker {
             self.out.disarm(Timer::ProbeTimeout(probe));
         }
-        if self.part.spec.repairs.is_some() {
-            return self.watched(failure.is_none());
+        if self.service.spec.repairs.is_some() {
+            return self.on_monitoring_result(failure.is_none());
         }
         failure.inspect(|why| self.out.trace(CallEvent::ProbeFailed { probe, why: *why }));
         match probe {
-            ProbeKind::Readiness => self.judged(failure.is_none()),
-            ProbeKind::Liveness => self.judge_liveness(failure),
+            ProbeKind::Readiness => self.on_readiness_result(failure.is_none()),
+            ProbeKind::Liveness => self.on_liveness_result(failure),
         }
     }
 }

@@ -9,7 +9,7 @@ use crate::sim::rng::mix;
 use crate::sim::{Instant, ProtocolEvent, Span};
 
 /// Number of consecutive failed requests that counts as an outage.
-const FAILED_MIN: u32 = 5;
+const OUTAGE_FAILURES_MIN: u32 = 5;
 /// When an instance starts to admit traffic again after an outage, it accepts one in this many user
 /// requests.
 const INITIAL_ADMISSION_DIVISOR: u64 = 30;
@@ -18,50 +18,55 @@ const INITIAL_ADMISSION_DIVISOR: u64 = 30;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Standing {
     /// Whether the instance advertises itself as healthy.
-    pub well: bool,
+    pub is_healthy: bool,
     /// Number of consecutive failed health checks.
     pub missed: u16,
     /// When the advertised health will change, if the health check currently disagrees with it.
-    pub turns: Option<Instant>,
+    pub changes_at: Option<Instant>,
     /// Number of consecutive failed user requests.
     pub failed: u32,
     /// When the instance began gradually admitting more traffic after an outage. `None` if it is
     /// not doing so.
-    pub opens: Option<Instant>,
+    pub ramp_started_at: Option<Instant>,
 }
 
 impl Standing {
     /// The initial, healthy state.
-    pub const WELL: Standing =
-        Standing { well: true, missed: 0, turns: None, failed: 0, opens: None };
+    pub const WELL: Standing = Standing {
+        is_healthy: true,
+        missed: 0,
+        changes_at: None,
+        failed: 0,
+        ramp_started_at: None,
+    };
 }
 
 impl Step<'_> {
     /// Handles a health check result. The advertised health follows it immediately or after the
     /// configured delay.
-    pub fn judged(&mut self, well: bool) {
-        let check = &self.part.spec.check;
+    pub fn on_readiness_result(&mut self, well: bool) {
+        let check = &self.service.spec.check;
         let waits = if well { &check.back.0 } else { &check.holds.0 };
-        let decides = *check.holds.0.end() > Span::ZERO;
+        let has_withdraw_delay = *check.holds.0.end() > Span::ZERO;
         let missed = if well { 0 } else { self.s.standing.missed.saturating_add(1) };
         self.s.standing.missed = missed;
         // With a withdraw delay configured, the instance applies the failure threshold itself: it
         // stays healthy until `misses` checks fail in a row.
-        let well = well || (decides && missed < check.misses);
-        if well == self.s.standing.well {
-            self.s.standing.turns = None;
+        let well = well || (has_withdraw_delay && missed < check.misses);
+        if well == self.s.standing.is_healthy {
+            self.s.standing.changes_at = None;
         } else {
             let now = self.out.monotonic();
-            let due = self.s.standing.turns.unwrap_or_else(|| match *waits.end() {
+            let due = self.s.standing.changes_at.unwrap_or_else(|| match *waits.end() {
                 Span::ZERO => now,
                 most => now + Span(self.out.draw(&(waits.start().0..=most.0))),
             });
-            self.s.standing.turns = Some(due);
+            self.s.standing.changes_at = Some(due);
             if now >= due {
-                (self.s.standing.well, self.s.standing.turns) = (well, None);
+                (self.s.standing.is_healthy, self.s.standing.changes_at) = (well, None);
                 // Report the health change only if a withdraw delay is configured. Otherwise the
                 // callers report it when they stop routing to the instance.
-                if decides {
+                if has_withdraw_delay {
                     let by = WITHDRAWN;
                     let note = if well {
                         ProtocolEvent::Mended { by }
@@ -72,22 +77,22 @@ impl Step<'_> {
                 }
             }
         }
-        if self.s.standing.well && self.s.is_serving() {
-            self.part.callers.iter().for_each(|caller| self.out.send(*caller, Message::Well));
+        if self.s.standing.is_healthy && self.s.is_serving() {
+            self.service.callers.iter().for_each(|caller| self.out.send(*caller, Message::Well));
         }
     }
 
     /// Records whether a user request was served, and starts a ramp-up on the first success after
     /// an outage.
-    pub fn served(&mut self, origin: WorkOrigin, serves: bool) {
-        if self.part.spec.ramp == Span::ZERO || !matches!(origin, WorkOrigin::User(..)) {
+    pub fn record_user_result(&mut self, origin: WorkOrigin, serves: bool) {
+        if self.service.spec.ramp == Span::ZERO || !matches!(origin, WorkOrigin::User(..)) {
             return;
         }
         let readiness = &mut self.s.standing;
         if !serves {
             readiness.failed = readiness.failed.saturating_add(1);
-        } else if std::mem::take(&mut readiness.failed) >= FAILED_MIN
-            && readiness.opens.replace(self.out.monotonic()).is_none()
+        } else if std::mem::take(&mut readiness.failed) >= OUTAGE_FAILURES_MIN
+            && readiness.ramp_started_at.replace(self.out.monotonic()).is_none()
         {
             self.out.note(ProtocolEvent::Impaired { by: RAMPING });
         }
@@ -96,17 +101,17 @@ impl Step<'_> {
     /// Returns whether to admit a request, given that traffic is ramped up gradually after an
     /// outage. Admission is by a hash of the request ID, so retries are treated consistently.
     pub fn admits_request(&mut self, origin: WorkOrigin) -> bool {
-        let (ramp, readiness) = (self.part.spec.ramp.0, &mut self.s.standing);
+        let (ramp, readiness) = (self.service.spec.ramp.0, &mut self.s.standing);
         let WorkOrigin::User(call, _) = origin else { return true };
         // During an outage, admit a small fraction of requests until one succeeds.
-        let open = match readiness.opens {
+        let open = match readiness.ramp_started_at {
             _ if ramp == 0 => return true,
-            _ if readiness.failed >= FAILED_MIN => 0,
+            _ if readiness.failed >= OUTAGE_FAILURES_MIN => 0,
             None => return true,
             Some(since) => self.out.monotonic().since(since).0,
         };
         if open >= ramp {
-            readiness.opens = None;
+            readiness.ramp_started_at = None;
             self.out.note(ProtocolEvent::Mended { by: RAMPING });
             return true;
         }

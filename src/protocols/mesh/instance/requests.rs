@@ -10,7 +10,7 @@ use crate::sim::{CallEvent, CallFailure, ProtocolEvent, Span};
 
 impl Step<'_> {
     /// Handles an incoming request: starts it on a worker, queues it or rejects it.
-    pub(super) fn arrive(&mut self, request: Request) {
+    pub(super) fn on_request(&mut self, request: Request) {
         let origin = request.origin;
         if self.s.phase == Phase::Starting {
             return self.respond(origin, Answer::Refused);
@@ -33,9 +33,9 @@ impl Step<'_> {
     /// Starts a request on a free worker, or queues it. Returns `false` if the queue is full.
     pub(super) fn admit(&mut self, request: Request) -> bool {
         self.drop_expired();
-        if self.s.busy < self.s.workers(self.part) {
+        if self.s.busy < self.s.workers(self.service) {
             self.begin(request);
-        } else if self.s.queue.len() < self.part.spec.queue as usize {
+        } else if self.s.queue.len() < self.service.spec.queue as usize {
             self.s.queue.push_back(request);
         } else {
             if !std::mem::replace(&mut self.s.full, true) {
@@ -69,75 +69,78 @@ impl Step<'_> {
             return self.reject_expired(request.origin);
         }
         self.s.busy += 1;
-        let job = self.open(request);
+        let job = self.create_job(request);
         let work = match request.origin {
             WorkOrigin::QueuedProbe(..) => Span::ZERO,
-            origin => self.part.service_time(origin.kind()).sample(|range| self.out.draw(range)),
+            origin => self.service.service_time(origin.kind()).sample(|range| self.out.draw(range)),
         };
         self.arm(Timer::Work(job), work);
     }
 
-    pub(super) fn open(&mut self, request: Request) -> u32 {
-        let job = self.number();
+    pub(super) fn create_job(&mut self, request: Request) -> u32 {
+        let job = self.next_id();
         self.s.jobs.insert(job, Job { answer: self.freshness(), ..Job::new(request) });
         job
     }
 
     /// Starts an internal task, such as a cache revalidation or a lease renewal. It does not occupy
     /// a worker.
-    pub(in crate::protocols::mesh) fn run(&mut self, origin: WorkOrigin) {
-        let job = self.open(origin.into());
-        self.go_on(job);
+    pub(in crate::protocols::mesh) fn start_internal_job(&mut self, origin: WorkOrigin) {
+        let job = self.create_job(origin.into());
+        self.advance_job(job);
     }
 
     /// Continues a request once its service time has elapsed: responds at once (for example, from
     /// the cache) or starts calling dependencies.
-    pub(super) fn worked(&mut self, job: u32) {
+    pub(super) fn on_work_finished(&mut self, job: u32) {
         let Some(request) = self.s.jobs.get(&job).map(|job| job.request) else { return };
         let origin = request.origin;
-        let is_request = matches!(origin, WorkOrigin::Copy(..) | WorkOrigin::User(..));
+        let is_request = matches!(origin, WorkOrigin::Instance(..) | WorkOrigin::User(..));
         if is_request {
             self.count_write();
         }
         let answer = if matches!(origin, WorkOrigin::QueuedProbe(..)) {
             Some(Answer::Whole)
-        } else if is_request && self.hits(self.part.spec.error_rate.as_ppm().into()) {
+        } else if is_request && self.with_probability(self.service.spec.error_rate.as_ppm().into())
+        {
             Some(Answer::Failed)
-        } else if is_request && self.part.spec.message_queue.is_some() {
+        } else if is_request && self.service.spec.message_queue.is_some() {
             Some(self.enqueue(request))
         } else {
-            self.look_up()
+            self.look_up_cache()
         };
         match answer {
-            Some(answer) => self.done(job, Ok(answer)),
-            None => self.go_on(job),
+            Some(answer) => self.complete_job(job, Ok(answer)),
+            None => self.advance_job(job),
         }
     }
 
     /// Completes a request or internal task, and passes its result to whatever started it. An `Err`
     /// holds the index of the dependency that failed, and the reason.
-    pub(super) fn done(&mut self, id: u32, result: Result<Answer, (usize, CallFailure)>) {
+    pub(super) fn complete_job(&mut self, id: u32, result: Result<Answer, (usize, CallFailure)>) {
         let Some(job) = self.end_job(id) else { return };
         let (origin, answer) = (job.request.origin, result.unwrap_or(Answer::Failed));
         if job.next > 0 && answer.serves() {
             self.update_cache(origin);
         }
         match origin {
-            WorkOrigin::Check(probe) => self.probed(probe, id, result.err()),
-            WorkOrigin::Message(message, _) => self.delivered(message, result.err().map(|it| it.1)),
-            WorkOrigin::Renewal => {}
-            WorkOrigin::Lease => self.on_renewal(answer.serves()),
-            WorkOrigin::Order => self.ordered(answer.serves()),
-            WorkOrigin::Repair if !answer.serves() && self.out_of_band().is_some() => {
-                self.run(WorkOrigin::OutOfBand);
+            WorkOrigin::Check(probe) => self.on_probe_calls_finished(probe, id, result.err()),
+            WorkOrigin::Message(message, _) => {
+                self.on_delivery_result(message, result.err().map(|it| it.1))
             }
-            WorkOrigin::Repair | WorkOrigin::OutOfBand => self.tried(answer.serves()),
+            WorkOrigin::CacheRevalidation => {}
+            WorkOrigin::Lease => self.on_renewal(answer.serves()),
+            WorkOrigin::AdminCommand => self.on_approval_result(answer.serves()),
+            WorkOrigin::Repair if !answer.serves() && self.out_of_band().is_some() => {
+                self.start_internal_job(WorkOrigin::OutOfBand);
+            }
+            WorkOrigin::Repair | WorkOrigin::OutOfBand => self.on_tools_result(answer.serves()),
             WorkOrigin::QueuedProbe(probe, ticket) => {
                 self.free_worker();
                 self.resume_probe(probe, ticket);
             }
-            WorkOrigin::Copy(..) | WorkOrigin::Probe(..) | WorkOrigin::User(..) => {
-                self.served(origin, answer.serves());
+            WorkOrigin::Instance(..) | WorkOrigin::Probe(..) | WorkOrigin::User(..) => {
+                self.record_user_result(origin, answer.serves());
                 self.free_connection(origin);
                 self.respond(origin, answer);
                 self.free_worker();
@@ -149,7 +152,7 @@ impl Step<'_> {
     fn free_worker(&mut self) {
         self.s.busy -= 1;
         self.drop_expired();
-        if self.s.busy < self.s.workers(self.part)
+        if self.s.busy < self.s.workers(self.service)
             && let Some(next) = self.s.queue.pop_front()
         {
             self.begin(next);
@@ -159,7 +162,7 @@ impl Step<'_> {
 
     /// Starts queued requests on any free workers, after the number of workers has changed.
     pub(super) fn start_queued(&mut self) {
-        while self.s.busy < self.s.workers(self.part)
+        while self.s.busy < self.s.workers(self.service)
             && let Some(next) = self.s.queue.pop_front()
         {
             self.begin(next);
@@ -169,8 +172,8 @@ impl Step<'_> {
 
     pub(super) fn respond(&mut self, origin: WorkOrigin, with: Answer) {
         match origin {
-            WorkOrigin::Copy(who, call, _) | WorkOrigin::Probe(who, call) => {
-                self.out.send(who, Message::Answer { call, with });
+            WorkOrigin::Instance(caller, call, _) | WorkOrigin::Probe(caller, call) => {
+                self.out.send(caller, Message::Answer { call, with });
             }
             WorkOrigin::User(call, _) => self.out.answer(call, with.outcome()),
             _ => {}
@@ -183,11 +186,11 @@ impl Step<'_> {
         if !self.s.full {
             return;
         }
-        let spec = &self.part.spec;
+        let spec = &self.service.spec;
         let room = self.s.queue.len() * 2 <= spec.queue as usize
-            && self.s.busy < self.s.workers(self.part);
+            && self.s.busy < self.s.workers(self.service);
         let free = self.s.lines.iter().zip(0..).all(|(line, need)| {
-            line.waiting.is_empty() && line.open * 2 <= self.part.need(need).pool
+            line.waiting.is_empty() && line.open * 2 <= self.service.need(need).pool
         });
         if room && free {
             self.s.full = false;

@@ -20,7 +20,7 @@ use crate::sim::{Address, CallFailure, CallId, Instant, ProbeKind};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum WorkOrigin {
     /// A request from another instance, with its address, call ID and request kind.
-    Copy(Address, u32, Kind),
+    Instance(Address, u32, Kind),
     /// Another instance's health probe. It occupies a worker but calls no dependencies.
     Probe(Address, u32),
     /// A request from a client.
@@ -33,9 +33,9 @@ pub enum WorkOrigin {
     /// One of this instance's own health probes, calling the dependencies that it checks.
     Check(ProbeKind),
     /// A cache revalidation, which checks that the dependencies still respond.
-    Renewal,
+    CacheRevalidation,
     /// This instance's request for approval of its admin command.
-    Order,
+    AdminCommand,
     /// The operators' attempt to use their repair tools, which calls the services that the tools
     /// depend on.
     Repair,
@@ -51,7 +51,7 @@ impl WorkOrigin {
     pub const fn is_request(self) -> bool {
         matches!(
             self,
-            WorkOrigin::Copy(..)
+            WorkOrigin::Instance(..)
                 | WorkOrigin::Probe(..)
                 | WorkOrigin::User(..)
                 | WorkOrigin::Message(..)
@@ -62,7 +62,7 @@ impl WorkOrigin {
     /// internal tasks.
     pub const fn instance(self) -> Option<Address> {
         match self {
-            WorkOrigin::Copy(who, ..) | WorkOrigin::Probe(who, _) => Some(who),
+            WorkOrigin::Instance(caller, ..) | WorkOrigin::Probe(caller, _) => Some(caller),
             _ => None,
         }
     }
@@ -70,7 +70,7 @@ impl WorkOrigin {
     /// Returns the request type (such as `checkout`). Internal tasks have the default type.
     pub const fn kind(self) -> Kind {
         match self {
-            WorkOrigin::Copy(_, _, kind)
+            WorkOrigin::Instance(_, _, kind)
             | WorkOrigin::User(_, kind)
             | WorkOrigin::Message(_, kind) => kind,
             _ => Kind(0),
@@ -136,7 +136,7 @@ pub struct Attempt {
     pub connected: bool,
     /// The instance that this attempt was sent to or, before it is sent, the previous attempt's
     /// target.
-    pub asked: Option<Address>,
+    pub target: Option<Address>,
     /// The failure to report if the attempt's timer expires, such as a timeout or an exceeded
     /// deadline.
     pub expiry: CallFailure,
@@ -145,12 +145,12 @@ pub struct Attempt {
     /// Whether the dependency is optional, so that the request continues if the call fails.
     pub is_optional: bool,
     /// For a hedged call, the ID of the duplicate attempt that races with this one.
-    pub twin: Option<u32>,
+    pub hedge_partner: Option<u32>,
 }
 
 impl Attempt {
     pub fn sent_to(self) -> Option<Address> {
-        self.asked.filter(|_| self.connected)
+        self.target.filter(|_| self.connected)
     }
 
     /// Returns why the attempt fails if its timer expires now.
@@ -163,7 +163,7 @@ impl Attempt {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Line {
     /// The load balancer over the dependency's healthy instances.
-    pub copies: LoadBalancer,
+    pub balancer: LoadBalancer,
     /// Number of connections in use.
     pub open: u32,
     /// Attempts waiting for a connection.
@@ -178,7 +178,7 @@ impl Line {
     /// balancer, so that callers start at different instances.
     pub fn new(me: Address, part: &Part, need: &NeedSpec) -> Line {
         Line {
-            copies: part.load_balancer().from(me.index() as u64),
+            balancer: part.load_balancer().from(me.index() as u64),
             open: 0,
             waiting: VecDeque::new(),
             retry: need.retry(),
@@ -286,7 +286,7 @@ impl State {
         for line in &mut self.lines {
             line.open = 0;
             line.waiting.clear();
-            line.copies.forget_requests();
+            line.balancer.forget_requests();
         }
     }
 }

@@ -18,7 +18,11 @@ const NEGLIGIBLE: f64 = 1e-6;
 /// Lists a service's calls to dependencies that have no `max_depth`, as (index among its
 /// dependencies, index of the called service, mean calls per request). The mean assumes that every
 /// fallback is used.
-fn calls(spec: &MeshSpec, service: usize, kind: Option<&str>) -> Vec<(usize, usize, f64)> {
+fn unbounded_calls(
+    spec: &MeshSpec,
+    service: usize,
+    kind: Option<&str>,
+) -> Vec<(usize, usize, f64)> {
     let part = &spec.parts.0[service].1;
     let of_kind = kind.and_then(|kind| part.kinds.get(kind));
     let mut means = vec![0.0; part.needs.0.len()];
@@ -41,29 +45,32 @@ fn calls(spec: &MeshSpec, service: usize, kind: Option<&str>) -> Vec<(usize, usi
 pub(super) fn check(spec: &MeshSpec, start: usize, kind: Option<&str>) -> Checked {
     // Search the dependency graph. For each service reached, record its caller and which of the
     // caller's dependencies it is, so that a cycle can be printed.
-    let mut came: Vec<Option<(usize, usize)>> = vec![None; spec.parts.0.len()];
+    let mut predecessors: Vec<Option<(usize, usize)>> = vec![None; spec.parts.0.len()];
     let mut graph = BTreeMap::new();
     let mut next = vec![start];
     while let Some(service) = next.pop() {
-        for (at, to, _) in &*graph.entry(service).or_insert_with(|| calls(spec, service, kind)) {
-            if came[*to].is_none() {
-                came[*to] = Some((service, *at));
+        for (at, to, _) in
+            &*graph.entry(service).or_insert_with(|| unbounded_calls(spec, service, kind))
+        {
+            if predecessors[*to].is_none() {
+                predecessors[*to] = Some((service, *at));
                 next.push(*to);
             }
         }
     }
-    if came[start].is_none() || dies_out(&graph, start) {
+    if predecessors[start].is_none() || dies_out(&graph, start) {
         return Ok(());
     }
-    let (mut way, mut first) = (vec![start], 0);
-    while let Some((from, at)) = came[*way.last().unwrap_or(&start)] {
-        way.push(from);
+    let (mut cycle, mut first) = (vec![start], 0);
+    while let Some((from, at)) = predecessors[*cycle.last().unwrap_or(&start)] {
+        cycle.push(from);
         first = at;
         if from == start {
             break;
         }
     }
-    let names: Vec<&str> = way.iter().rev().map(|place| spec.parts.0[*place].0.as_str()).collect();
+    let names: Vec<&str> =
+        cycle.iter().rev().map(|place| spec.parts.0[*place].0.as_str()).collect();
     let of_kind = kind.map(|kind| format!(" for `{kind}` requests")).unwrap_or_default();
     let message = format!("the dependencies form a cycle{of_kind}: {}", names.join(" → "));
     let expected = "a cycle that ends: give one dependency a `max_depth`, or a lower `per_request`";

@@ -16,7 +16,7 @@ use crate::sim::{Address, Span};
 /// Maximum length of a name, in characters.
 const NAME_CHARS_MAX: usize = 40;
 /// Maximum value of any duration in a service graph file.
-const WAIT_MAX: Span = Span::secs(3_600);
+const DURATION_MAX: Span = Span::secs(3_600);
 /// Minimum health check interval and cache TTL, so that simulated time advances.
 const INTERVAL_MIN: Span = Span::millis(10);
 /// Maximum number of named request types (such as `checkout`) in a service graph.
@@ -70,14 +70,14 @@ fn require(
     if holds { Ok(()) } else { Err(Misfit { path, message, expected, unknown: None }) }
 }
 
-fn number(path: &[Place], found: u32, range: RangeInclusive<u32>) -> Checked {
+fn check_range(path: &[Place], found: u32, range: RangeInclusive<u32>) -> Checked {
     let expected = format!("a whole number from {} to {}", range.start(), range.end());
     require(range.contains(&found), path, format!("`{found}` is out of range"), expected)
 }
 
-fn span(path: &[Place], found: Span, low: Span) -> Checked {
-    let expected = format!("a duration from {low} to {WAIT_MAX}");
-    let fits = (low..=WAIT_MAX).contains(&found);
+fn check_duration(path: &[Place], found: Span, low: Span) -> Checked {
+    let expected = format!("a duration from {low} to {DURATION_MAX}");
+    let fits = (low..=DURATION_MAX).contains(&found);
     require(fits, path, format!("`{found}` is out of range"), expected)
 }
 
@@ -88,7 +88,7 @@ impl MeshSpec {
     /// Fails if the graph is invalid or its total number of instances differs from `nodes`.
     pub fn check(&self, nodes: u16) -> Result<(), Wrong> {
         let wrong = |message, expected| Wrong { field: "", message, expected };
-        self.fits().map_err(|misfit| wrong(misfit.message, misfit.expected))?;
+        self.fits().map_err(|error| wrong(error.message, error.expected))?;
         let copies = self.parts.nodes();
         if copies == nodes {
             return Ok(());
@@ -117,33 +117,38 @@ impl MeshSpec {
         let kinds = self.parts.iter().flat_map(|(_, part)| part.kinds.iter());
         let kinds: BTreeSet<&str> =
             kinds.filter(|it| !it.1.times.is_empty()).map(|it| it.0).collect();
-        once(&self.parts)?;
-        for (place, (name, part)) in self.parts.iter().enumerate() {
-            let under = |misfit: Misfit| misfit.under(&[Place::Entry(place)]);
-            called(name).and_then(|()| self.part(part)).map_err(under)?;
-            self.roles(part).map_err(under)?;
+        check_unique_names(&self.parts)?;
+        for (index, (name, part)) in self.parts.iter().enumerate() {
+            let under = |error: Misfit| error.under(&[Place::Entry(index)]);
+            check_service_name(name).and_then(|()| self.check_service(part)).map_err(under)?;
+            self.check_operational_settings(part).map_err(under)?;
             optional_rules::check(part).map_err(under)?;
             recovery_rules::check(self, part).map_err(under)?;
         }
-        for (place, (_, part)) in self.parts.iter().enumerate() {
-            let under = |misfit: Misfit| misfit.under(&[Place::Entry(place)]);
+        for (index, (_, part)) in self.parts.iter().enumerate() {
+            let under = |error: Misfit| error.under(&[Place::Entry(index)]);
             // Skip traffic sources: nothing can call them, so they cannot be part of a cycle.
             if part.calls.is_none() {
                 let mut kinds = std::iter::once(None).chain(kinds.iter().copied().map(Some));
-                kinds.try_for_each(|kind| cycles::check(self, place, kind)).map_err(under)?;
+                kinds.try_for_each(|kind| cycles::check(self, index, kind)).map_err(under)?;
             }
         }
         Ok(())
     }
 
-    fn part(&self, part: &PartSpec) -> Checked {
+    fn check_service(&self, part: &PartSpec) -> Checked {
         use Place::{Entry, Field};
-        number(&[Field("copies")], u32::from(part.copies), 1..=1_000)?;
-        number(&[Field("workers")], part.workers, 1..=100_000)?;
-        number(&[Field("queue")], part.queue, 0..=1_000_000)?;
-        span(&[Field("takes")], part.takes, Span::ZERO)?;
-        let often = part.calls.is_none_or(|calls| calls.gap() >= GAP_MIN);
-        require(often, &[Field("calls")], "the request rate is too high", "at most \"10000/s\"")?;
+        check_range(&[Field("copies")], u32::from(part.copies), 1..=1_000)?;
+        check_range(&[Field("workers")], part.workers, 1..=100_000)?;
+        check_range(&[Field("queue")], part.queue, 0..=1_000_000)?;
+        check_duration(&[Field("takes")], part.takes, Span::ZERO)?;
+        let is_rate_allowed = part.calls.is_none_or(|calls| calls.gap() >= GAP_MIN);
+        require(
+            is_rate_allowed,
+            &[Field("calls")],
+            "the request rate is too high",
+            "at most \"10000/s\"",
+        )?;
         let idle = part.calls.is_some() && part.needs.0.is_empty();
         require(
             !idle,
@@ -151,14 +156,14 @@ impl MeshSpec {
             "this service generates requests but has no dependencies",
             "a `depends_on` field",
         )?;
-        once(&part.needs).map_err(|misfit| misfit.under(&[Field("needs")]))?;
-        for (place, (name, need)) in part.needs.iter().enumerate() {
-            let path = [Field("needs"), Entry(place)];
+        check_unique_names(&part.needs).map_err(|error| error.under(&[Field("needs")]))?;
+        for (index, (name, need)) in part.needs.iter().enumerate() {
+            let path = [Field("needs"), Entry(index)];
             let known = || {
                 let inside = self.parts.iter().filter(|(_, part)| part.calls.is_none());
                 inside.map(|(name, _)| name).collect::<Vec<_>>()
             };
-            let outside = self.parts.place(name).map(|place| self.parts.0[place].1.calls.is_some());
+            let outside = self.parts.place(name).map(|index| self.parts.0[index].1.calls.is_some());
             match outside {
                 Some(false) => {}
                 Some(true) => {
@@ -168,7 +173,7 @@ impl MeshSpec {
                 }
                 None => return Err(unknown(&path, name, "service", &known())),
             }
-            check_dependency(need).map_err(|misfit| misfit.under(&path))?;
+            check_dependency(need).map_err(|error| error.under(&path))?;
         }
         self.check_kinds(part)?;
         check_cache(part)?;
@@ -190,9 +195,9 @@ impl MeshSpec {
     /// Validates a service's request mix and its overrides for each request type.
     fn check_kinds(&self, part: &PartSpec) -> Checked {
         use Place::{Entry, Field};
-        let under = |field| move |misfit: Misfit| misfit.under(&[Field(field)]);
-        once(&part.asks).map_err(under("asks"))?;
-        once(&part.kinds).map_err(under("kinds"))?;
+        let under = |field| move |error: Misfit| error.under(&[Field(field)]);
+        check_unique_names(&part.asks).map_err(under("asks"))?;
+        check_unique_names(&part.kinds).map_err(under("kinds"))?;
         let (asks, known) = ([Field("asks")], self.kinds());
         let message = "`mix` applies only to a service that generates requests";
         require(part.asks.is_empty() || part.calls.is_some(), &asks, message, "a `rate` field")?;
@@ -205,14 +210,14 @@ impl MeshSpec {
         )?;
         let message = format!("too many kinds of request: {}", known.len());
         require(known.len() <= KINDS_MAX, &asks, message, format!("at most {KINDS_MAX} kinds"))?;
-        for (place, (name, kind)) in part.kinds.iter().enumerate() {
-            let path = [Field("kinds"), Entry(place), Field("times")];
+        for (index, (name, kind)) in part.kinds.iter().enumerate() {
+            let path = [Field("kinds"), Entry(index), Field("times")];
             if !known.contains(&name) {
                 return Err(unknown(&path[..2], name, "kind of request", &known));
             }
-            for (place, (need, _)) in kind.times.iter().enumerate() {
+            for (index, (need, _)) in kind.times.iter().enumerate() {
                 if part.needs.place(need).is_none() {
-                    let path = [&path[..], &[Entry(place)]].concat();
+                    let path = [&path[..], &[Entry(index)]].concat();
                     return Err(unknown(
                         &path,
                         need,
@@ -226,32 +231,32 @@ impl MeshSpec {
     }
 
     /// Validates the `guards`, `ramp`, `command` and `repairs` settings.
-    fn roles(&self, part: &PartSpec) -> Checked {
+    fn check_operational_settings(&self, part: &PartSpec) -> Checked {
         use Place::{Field, Item};
         let inside = self.parts.iter().filter(|(_, part)| part.calls.is_none());
         let known: Vec<&str> = inside.map(|(name, _)| name).collect();
-        for (place, name) in part.guards.iter().enumerate() {
+        for (index, name) in part.guards.iter().enumerate() {
             if !known.contains(&name.as_str()) {
-                return Err(unknown(&[Field("guards"), Item(place)], name, "service", &known));
+                return Err(unknown(&[Field("guards"), Item(index)], name, "service", &known));
             }
         }
-        span(&[Field("ramp")], part.ramp, Span::ZERO)?;
+        check_duration(&[Field("ramp")], part.ramp, Span::ZERO)?;
         if let Some(order) = &part.command {
             let path = |field| [Field("command"), Field(field)];
             if !known.contains(&order.stops.as_str()) {
                 return Err(unknown(&path("stops"), &order.stops, "service", &known));
             }
-            span(&path("confirm"), order.confirm, Span::ZERO)?;
+            check_duration(&path("confirm"), order.confirm, Span::ZERO)?;
         }
         let Some(repairs) = &part.repairs else { return Ok(()) };
         let path = |field| [Field("repairs"), Field(field)];
         let message = "`repairs` needs a service to monitor, or no outage is ever noticed";
         require(!part.needs.0.is_empty(), &path("repairs")[..1], message, "a `depends_on` field")?;
-        span(&path("after"), repairs.after, Span::ZERO)?;
+        check_duration(&path("after"), repairs.after, Span::ZERO)?;
         // Skip the range check for the default manual repair time, which is deliberately longer
         // than any run.
         if repairs.by_hand != RepairsSpec::default().by_hand {
-            span(&path("by_hand"), *repairs.by_hand.0.end(), Span::ZERO)?;
+            check_duration(&path("by_hand"), *repairs.by_hand.0.end(), Span::ZERO)?;
         }
         for (field, name) in [("watches", &repairs.watches), ("out_of_band", &repairs.out_of_band)]
         {
@@ -265,16 +270,16 @@ impl MeshSpec {
 }
 
 /// Checks that no name appears twice.
-fn once<T>(named: &Named<T>) -> Checked {
-    for (place, (name, _)) in named.iter().enumerate() {
-        let fresh = named.place(name) == Some(place);
+fn check_unique_names<T>(named: &Named<T>) -> Checked {
+    for (index, (name, _)) in named.iter().enumerate() {
+        let fresh = named.place(name) == Some(index);
         let message = format!("`{name}` is defined twice");
-        require(fresh, &[Place::Entry(place)], message, "each name once")?;
+        require(fresh, &[Place::Entry(index)], message, "each name once")?;
     }
     Ok(())
 }
 
-fn called(name: &str) -> Checked {
+fn check_service_name(name: &str) -> Checked {
     let plain = |c: char| c.is_alphanumeric() || matches!(c, '-' | '_');
     let fits = name.starts_with(char::is_alphabetic)
         && name.chars().all(plain)
@@ -288,13 +293,13 @@ fn called(name: &str) -> Checked {
 
 fn check_dependency(need: &NeedSpec) -> Checked {
     use Place::Field;
-    span(&[Field("timeout")], need.timeout, Span::millis(1))?;
-    number(&[Field("tries")], u32::from(need.tries), 1..=100)?;
-    span(&[Field("wait")], need.wait, Span::ZERO)?;
-    number(&[Field("pool")], need.pool, 1..=1_000_000)?;
+    check_duration(&[Field("timeout")], need.timeout, Span::millis(1))?;
+    check_range(&[Field("tries")], u32::from(need.tries), 1..=100)?;
+    check_duration(&[Field("wait")], need.wait, Span::ZERO)?;
+    check_range(&[Field("pool")], need.pool, 1..=1_000_000)?;
     let Some(breaker) = need.breaker else { return Ok(()) };
-    number(&[Field("breaker"), Field("failures")], u32::from(breaker.failures), 1..=1_000)?;
-    span(&[Field("breaker"), Field("open")], breaker.open, Span::millis(1))
+    check_range(&[Field("breaker"), Field("failures")], u32::from(breaker.failures), 1..=1_000)?;
+    check_duration(&[Field("breaker"), Field("open")], breaker.open, Span::millis(1))
 }
 
 fn check_cache(part: &PartSpec) -> Checked {
@@ -302,22 +307,22 @@ fn check_cache(part: &PartSpec) -> Checked {
     let path = |field| [Place::Field("keeps"), Place::Field(field)];
     let message = "this service has a cache but no dependency to fill it from";
     require(!part.needs.0.is_empty(), &path("keeps")[..1], message, "a `depends_on` field")?;
-    number(&path("keys"), keeps.keys, 1..=1_000_000_000)?;
-    span(&path("fresh"), keeps.fresh, INTERVAL_MIN)
+    check_range(&path("keys"), keeps.keys, 1..=1_000_000_000)?;
+    check_duration(&path("fresh"), keeps.fresh, INTERVAL_MIN)
 }
 
 fn check_health_check(part: &PartSpec) -> Checked {
     use Place::{Field, Item};
     let path = |field| [Field("check"), Field(field)];
-    for (place, asked) in part.check.asks.iter().enumerate() {
+    for (index, asked) in part.check.asks.iter().enumerate() {
         if part.needs.place(asked).is_none() {
-            let path = [Field("check"), Field("asks"), Item(place)];
+            let path = [Field("check"), Field("asks"), Item(index)];
             return Err(unknown(&path, asked, "dependency of this service", &part.needs.names()));
         }
     }
-    span(&path("every"), part.check.every, INTERVAL_MIN)?;
-    span(&path("timeout"), part.check.timeout, Span::millis(1))?;
-    number(&path("misses"), u32::from(part.check.misses), 1..=100)
+    check_duration(&path("every"), part.check.every, INTERVAL_MIN)?;
+    check_duration(&path("timeout"), part.check.timeout, Span::millis(1))?;
+    check_range(&path("misses"), u32::from(part.check.misses), 1..=100)
 }
 
 fn unknown(path: &[Place], name: &str, what: &str, known: &[&str]) -> Misfit {

@@ -2,7 +2,7 @@
 //! fallbacks, liveness probes, message queues and autoscaling.
 
 use super::Place::{Entry, Field, Item};
-use super::{Checked, INTERVAL_MIN, Place, number, require, span, unknown};
+use super::{Checked, INTERVAL_MIN, Place, check_duration, check_range, require, unknown};
 use crate::mechanisms::load_balancer::Balancer;
 use crate::protocols::mesh::value_types::ServiceTime;
 use crate::protocols::mesh::{NeedSpec, PartSpec};
@@ -13,17 +13,17 @@ const AUTOSCALED_MAX: u32 = 200;
 
 pub(super) fn check(part: &PartSpec) -> Checked {
     service_time(part.service_time)?;
-    for (place, (_, kind)) in part.kinds.iter().enumerate() {
-        service_time(kind.service_time).map_err(|it| it.under(&[Field("kinds"), Entry(place)]))?;
+    for (index, (_, kind)) in part.kinds.iter().enumerate() {
+        service_time(kind.service_time).map_err(|it| it.under(&[Field("kinds"), Entry(index)]))?;
     }
-    for (place, (_, need)) in part.needs.iter().enumerate() {
-        dependency(part, place, need).map_err(|it| it.under(&[Field("needs"), Entry(place)]))?;
+    for (index, (_, need)) in part.needs.iter().enumerate() {
+        dependency(part, index, need).map_err(|it| it.under(&[Field("needs"), Entry(index)]))?;
     }
-    span(&[Field("startup")], part.startup, Span::ZERO)?;
+    check_duration(&[Field("startup")], part.startup, Span::ZERO)?;
     if let Some(limit) = part.max_connections {
-        number(&[Field("max_connections")], limit, 1..=1_000_000)?;
+        check_range(&[Field("max_connections")], limit, 1..=1_000_000)?;
     }
-    not_for_sources(
+    reject_on_traffic_source(
         part,
         &[
             ("service_time", part.service_time.is_some()),
@@ -45,7 +45,10 @@ pub(super) fn check(part: &PartSpec) -> Checked {
 
 /// Fails if `part` is a traffic source and any of `fields`, given as (name, whether it is set), is
 /// set.
-pub(super) fn not_for_sources(part: &PartSpec, fields: &[(&'static str, bool)]) -> Checked {
+pub(super) fn reject_on_traffic_source(
+    part: &PartSpec,
+    fields: &[(&'static str, bool)],
+) -> Checked {
     let Some((field, _)) = fields.iter().find(|(_, is_set)| *is_set) else { return Ok(()) };
     let message = format!("`{field}` does not apply to a traffic source");
     let expected = "this setting on a service that the traffic source calls, such as a gateway";
@@ -54,16 +57,16 @@ pub(super) fn not_for_sources(part: &PartSpec, fields: &[(&'static str, bool)]) 
 
 fn service_time(time: Option<ServiceTime>) -> Checked {
     let Some(ServiceTime::Percentiles(time)) = time else { return Ok(()) };
-    span(&[Field("service_time"), Field("p50")], time.p50, Span::micros(1))?;
-    span(&[Field("service_time"), Field("p99")], time.p99, time.p50)
+    check_duration(&[Field("service_time"), Field("p50")], time.p50, Span::micros(1))?;
+    check_duration(&[Field("service_time"), Field("p99")], time.p99, time.p50)
 }
 
-pub(super) fn is_dependency(part: &PartSpec, path: &[Place], name: &str) -> Checked {
+pub(super) fn require_dependency(part: &PartSpec, path: &[Place], name: &str) -> Checked {
     let missing = || unknown(path, name, "dependency of this service", &part.needs.names());
     part.needs.place(name).map(drop).ok_or_else(missing)
 }
 
-fn dependency(part: &PartSpec, place: usize, need: &NeedSpec) -> Checked {
+fn dependency(part: &PartSpec, index: usize, need: &NeedSpec) -> Checked {
     for (field, value, low) in [
         ("pool_timeout", need.pool_timeout, Span::ZERO),
         ("deadline", need.deadline, Span::millis(1)),
@@ -71,10 +74,10 @@ fn dependency(part: &PartSpec, place: usize, need: &NeedSpec) -> Checked {
         ("hedge", need.hedge, Span::ZERO),
         ("idle_timeout", need.idle_timeout, Span::ZERO),
     ] {
-        value.map_or(Ok(()), |value| span(&[Field(field)], value, low))?;
+        value.map_or(Ok(()), |value| check_duration(&[Field(field)], value, low))?;
     }
-    need.max_depth.map_or(Ok(()), |it| number(&[Field("max_depth")], it.into(), 1..=100))?;
-    not_for_sources(
+    need.max_depth.map_or(Ok(()), |it| check_range(&[Field("max_depth")], it.into(), 1..=100))?;
+    reject_on_traffic_source(
         part,
         &[
             ("pool_timeout", need.pool_timeout.is_some()),
@@ -90,9 +93,9 @@ fn dependency(part: &PartSpec, place: usize, need: &NeedSpec) -> Checked {
     let message = "a held connection cannot carry several calls at once";
     require(!shares, &[Field("hold_connection")], message, "neither `parallel` nor `hedge`")?;
     let Some(fallback) = &need.fallback else { return Ok(()) };
-    is_dependency(part, &[Field("fallback")], fallback)?;
+    require_dependency(part, &[Field("fallback")], fallback)?;
     let next = |at: &usize| part.needs.place(part.needs.0[*at].1.fallback.as_ref()?);
-    let ends = std::iter::successors(Some(place), next).nth(part.needs.0.len()).is_none();
+    let ends = std::iter::successors(Some(index), next).nth(part.needs.0.len()).is_none();
     require(
         ends,
         &[Field("fallback")],
@@ -102,8 +105,8 @@ fn dependency(part: &PartSpec, place: usize, need: &NeedSpec) -> Checked {
 }
 
 fn call_order(part: &PartSpec) -> Checked {
-    for (place, name) in part.call_order.iter().enumerate() {
-        is_dependency(part, &[Field("call_order"), Item(place)], name)?;
+    for (index, name) in part.call_order.iter().enumerate() {
+        require_dependency(part, &[Field("call_order"), Item(index)], name)?;
     }
     let is_called = |name: &str, need: &NeedSpec| {
         let mut of_kinds = part.kinds.iter().filter_map(|(_, kind)| kind.times.get(name));
@@ -126,13 +129,13 @@ fn liveness(part: &PartSpec) -> Checked {
     let path = |field| [Field("liveness"), Field(field)];
     let message = "operators have no process to restart";
     require(part.repairs.is_none(), &[Field("liveness")], message, "`liveness` or `repairs`")?;
-    for (place, name) in probe.depends_on.iter().enumerate() {
-        is_dependency(part, &[Field("liveness"), Field("depends_on"), Item(place)], name)?;
+    for (index, name) in probe.depends_on.iter().enumerate() {
+        require_dependency(part, &[Field("liveness"), Field("depends_on"), Item(index)], name)?;
     }
-    span(&path("interval"), probe.interval, INTERVAL_MIN)?;
-    span(&path("timeout"), probe.timeout, Span::millis(1))?;
-    span(&path("initial_delay"), probe.initial_delay, Span::ZERO)?;
-    number(&path("failure_threshold"), probe.failure_threshold.into(), 1..=100)
+    check_duration(&path("interval"), probe.interval, INTERVAL_MIN)?;
+    check_duration(&path("timeout"), probe.timeout, Span::millis(1))?;
+    check_duration(&path("initial_delay"), probe.initial_delay, Span::ZERO)?;
+    check_range(&path("failure_threshold"), probe.failure_threshold.into(), 1..=100)
 }
 
 fn message_queue(part: &PartSpec) -> Checked {
@@ -143,22 +146,26 @@ fn message_queue(part: &PartSpec) -> Checked {
     let is_plain = part.keeps.is_none() && part.autoscale.is_none();
     let message = "a message queue can neither cache nor be autoscaled";
     require(is_plain, &whole, message, "`cache` and `autoscale` on its consumers")?;
-    span(&path("visibility_timeout"), queue.visibility_timeout, INTERVAL_MIN)?;
-    span(&path("max_age"), queue.max_age, Span::ZERO)?;
-    span(&path("ttl"), queue.ttl.unwrap_or_default(), Span::ZERO)?;
-    number(&path("capacity"), queue.capacity, 1..=10_000_000)?;
-    number(&path("max_in_flight"), queue.max_in_flight.unwrap_or(1), 1..=100_000)?;
-    number(&path("max_deliveries"), queue.max_deliveries.unwrap_or(1).into(), 1..=1_000)
+    check_duration(&path("visibility_timeout"), queue.visibility_timeout, INTERVAL_MIN)?;
+    check_duration(&path("max_age"), queue.max_age, Span::ZERO)?;
+    check_duration(&path("ttl"), queue.ttl.unwrap_or_default(), Span::ZERO)?;
+    check_range(&path("capacity"), queue.capacity, 1..=10_000_000)?;
+    check_range(&path("max_in_flight"), queue.max_in_flight.unwrap_or(1), 1..=100_000)?;
+    check_range(&path("max_deliveries"), queue.max_deliveries.unwrap_or(1).into(), 1..=1_000)
 }
 
 fn autoscale(part: &PartSpec) -> Checked {
     let Some(scale) = &part.autoscale else { return Ok(()) };
     let path = |field| [Field("autoscale"), Field(field)];
-    number(&[Field("copies")], part.copies.into(), 1..=AUTOSCALED_MAX)?;
-    number(&path("max_replicas"), scale.max_replicas.into(), part.copies.into()..=AUTOSCALED_MAX)?;
+    check_range(&[Field("copies")], part.copies.into(), 1..=AUTOSCALED_MAX)?;
+    check_range(
+        &path("max_replicas"),
+        scale.max_replicas.into(),
+        part.copies.into()..=AUTOSCALED_MAX,
+    )?;
     let message = "no number of instances reaches a utilisation of 0";
     require(scale.target > Rate::NEVER, &path("target"), message, "a fraction such as 0.8")?;
-    span(&path("interval"), scale.interval, Span::secs(1))?;
-    span(&path("delay"), scale.delay, Span::ZERO)?;
-    span(&path("scale_down_delay"), scale.scale_down_delay, Span::ZERO)
+    check_duration(&path("interval"), scale.interval, Span::secs(1))?;
+    check_duration(&path("delay"), scale.delay, Span::ZERO)?;
+    check_duration(&path("scale_down_delay"), scale.scale_down_delay, Span::ZERO)
 }

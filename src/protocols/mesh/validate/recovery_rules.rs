@@ -1,8 +1,8 @@
 //! Validation of leases, replication, updates and the actions of operators.
 
 use super::Place::{Field, Item};
-use super::optional_rules::{is_dependency, not_for_sources};
-use super::{Checked, INTERVAL_MIN, Place, number, require, span, unknown};
+use super::optional_rules::{reject_on_traffic_source, require_dependency};
+use super::{Checked, INTERVAL_MIN, Place, check_duration, check_range, require, unknown};
 use crate::protocols::mesh::value_types::ServiceTime;
 use crate::protocols::mesh::{Action, ActionSpec, MeshSpec, PartSpec};
 use crate::sim::Span;
@@ -17,13 +17,13 @@ pub(super) fn check(graph: &MeshSpec, part: &PartSpec) -> Checked {
         ("release", part.release.is_some()),
         ("updates", part.updates.is_some()),
     ];
-    not_for_sources(part, &fields)?;
+    reject_on_traffic_source(part, &fields)?;
     lease(part).map_err(|it| it.under(&[Field("lease")]))?;
     replica(graph, part).map_err(|it| it.under(&[Field("replica_of")]))?;
     updates(graph, part)?;
     let actions = part.repairs.as_ref().map_or(&[][..], |repairs| &repairs.actions);
     let path = [Field("repairs"), Field("actions")];
-    number(&path, actions.len() as u32, 0..=ACTIONS_MAX)?;
+    check_range(&path, actions.len() as u32, 0..=ACTIONS_MAX)?;
     actions.iter().enumerate().try_for_each(|(index, it)| {
         action(graph, it, &actions[..index]).map_err(|it| it.under(&[Item(index)]).under(&path))
     })
@@ -42,9 +42,9 @@ fn service<'a>(
 
 fn lease(part: &PartSpec) -> Checked {
     let Some(lease) = &part.lease else { return Ok(()) };
-    is_dependency(part, &[Field("from")], &lease.from)?;
-    span(&[Field("renew_after")], lease.renew_after, INTERVAL_MIN)?;
-    span(&[Field("duration")], lease.duration, lease.renew_after)?;
+    require_dependency(part, &[Field("from")], &lease.from)?;
+    check_duration(&[Field("renew_after")], lease.renew_after, INTERVAL_MIN)?;
+    check_duration(&[Field("duration")], lease.duration, lease.renew_after)?;
     let waits = part.needs.get(&lease.from).is_some_and(|call| call.wait >= Span::millis(1));
     let message = "failed renewals would be retried without a pause";
     require(waits, &[Field("from")], message, "a dependency with a `retry_delay` of at least 1ms")
@@ -57,12 +57,12 @@ fn replica(graph: &MeshSpec, part: &PartSpec) -> Checked {
     let is_primary = primary.max_instances() == 1 && primary.replica_of.is_none();
     let message = format!("`{}` cannot be a primary", replica.primary);
     require(is_primary, &path, message, "a service with one instance and no `replica_of`")?;
-    span(&[Field("interval")], replica.interval, INTERVAL_MIN)?;
-    span(&[Field("max_lag")], replica.max_lag, replica.interval)?;
+    check_duration(&[Field("interval")], replica.interval, INTERVAL_MIN)?;
+    check_duration(&[Field("max_lag")], replica.max_lag, replica.interval)?;
     let message = "this replica would never catch up";
     require(replica.catch_up.mean() > 1.0, &[Field("catch_up")], message, "more than 1.0")?;
     let Some(timeout) = replica.promote_after else { return Ok(()) };
-    span(&[Field("promote_after")], timeout, replica.interval)?;
+    check_duration(&[Field("promote_after")], timeout, replica.interval)?;
     let replicas = graph.parts.iter().filter(|(_, other)| {
         let other = other.replica_of.as_ref();
         other.is_some_and(|it| it.primary == replica.primary && it.promote_after.is_some())
@@ -75,12 +75,12 @@ fn replica(graph: &MeshSpec, part: &PartSpec) -> Checked {
 fn updates(graph: &MeshSpec, part: &PartSpec) -> Checked {
     if let Some(updates) = &part.updates {
         service(graph, &[Field("updates"), Field("from")], &updates.from)?;
-        span(&[Field("updates"), Field("interval")], updates.interval, INTERVAL_MIN)?;
+        check_duration(&[Field("updates"), Field("interval")], updates.interval, INTERVAL_MIN)?;
     }
     let Some(release) = &part.release else { return Ok(()) };
     let message = "a release is published by a single instance";
     require(part.max_instances() == 1, &[Field("release")], message, "`replicas: 1`")?;
-    span(&[Field("release"), Field("at")], release.at, Span::ZERO)?;
+    check_duration(&[Field("release"), Field("at")], release.at, Span::ZERO)?;
     let (path, message) = ([Field("release"), Field("stages")], "a stage is smaller than the last");
     require(release.stages.is_sorted(), &path, message, "growing fractions, such as [0.01, 0.1]")
 }
@@ -88,15 +88,17 @@ fn updates(graph: &MeshSpec, part: &PartSpec) -> Checked {
 fn action(graph: &MeshSpec, action: &ActionSpec, earlier: &[ActionSpec]) -> Checked {
     let is_new = earlier.iter().all(|other| other.id != action.id);
     require(is_new, &[Field("id")], format!("`{}` is used twice", action.id), "a unique id")?;
-    span(&[Field("at")], action.at, earlier.last().map_or(Span::ZERO, |last| last.at))?;
+    check_duration(&[Field("at")], action.at, earlier.last().map_or(Span::ZERO, |last| last.at))?;
     service(graph, &[Field("on")], &action.on)?;
     match action.does {
-        Action::Workers(workers) => number(&[Field("does")], workers, 1..=100_000),
+        Action::Workers(workers) => check_range(&[Field("does")], workers, 1..=100_000),
         Action::Restore(ServiceTime::Percentiles(time)) => {
-            span(&[Field("does")], time.p50, Span::micros(1))?;
-            span(&[Field("does")], time.p99, time.p50)
+            check_duration(&[Field("does")], time.p50, Span::micros(1))?;
+            check_duration(&[Field("does")], time.p99, time.p50)
         }
-        Action::Restore(ServiceTime::Mean(mean)) => span(&[Field("does")], mean, Span::ZERO),
+        Action::Restore(ServiceTime::Mean(mean)) => {
+            check_duration(&[Field("does")], mean, Span::ZERO)
+        }
         _ => Ok(()),
     }
 }

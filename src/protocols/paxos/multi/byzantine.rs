@@ -15,8 +15,8 @@ const FORGED_SERIAL_BIT: u32 = 1 << 31;
 /// `Value` and `Contrary` put fabricated commands into `Accept`, `Promise` and `Teach` messages;
 /// `Contrary` is sent to only some recipients. With `Denial`, an acceptor denies what it accepted,
 /// and promises and accepts ballots that it should reject.
-pub(super) fn forge(msg: &Message, tells: LieKind) -> Option<Message> {
-    if tells == LieKind::Denial {
+pub(super) fn forge(msg: &Message, lie_kind: LieKind) -> Option<Message> {
+    if lie_kind == LieKind::Denial {
         return match *msg {
             Message::Promise { ballot, .. } | Message::Refusal { ballot, slot: 0, .. } => {
                 Some(Message::Promise { ballot, decided: 0, accepted: Entries::NONE })
@@ -28,23 +28,27 @@ pub(super) fn forge(msg: &Message, tells: LieKind) -> Option<Message> {
     let other = |entries: &Entries| -> Entries {
         let entries = entries.as_slice().iter();
         entries
-            .map(|(slot, entry)| (*slot, Entry { command: invented(entry.command), ..*entry }))
+            .map(|(slot, entry)| {
+                (*slot, Entry { command: fabricate_command(entry.command), ..*entry })
+            })
             .collect()
     };
     match msg {
         Message::Promise { ballot, decided, accepted } => {
             Some(Message::Promise { ballot: *ballot, decided: *decided, accepted: other(accepted) })
         }
-        Message::Accept { ballot, slot, command } => {
-            Some(Message::Accept { ballot: *ballot, slot: *slot, command: invented(*command) })
-        }
+        Message::Accept { ballot, slot, command } => Some(Message::Accept {
+            ballot: *ballot,
+            slot: *slot,
+            command: fabricate_command(*command),
+        }),
         Message::Teach { entries } => Some(Message::Teach { entries: other(entries) }),
         _ => None,
     }
 }
 
 /// Fabricates a command with a value and request ID that no client used.
-fn invented(command: Option<Command>) -> Option<Command> {
+fn fabricate_command(command: Option<Command>) -> Option<Command> {
     let mut command = command?.with_false_value();
     command.call.serial |= FORGED_SERIAL_BIT;
     Some(command)

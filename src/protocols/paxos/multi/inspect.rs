@@ -7,7 +7,7 @@ use crate::protocols::paxos::Ballot;
 use crate::sim::{Address, LogRow, NodeStatus, Op, Report, Role};
 
 impl MultiPaxos {
-    pub(super) fn in_brief(s: &State) -> NodeStatus {
+    pub(super) fn node_status(s: &State) -> NodeStatus {
         NodeStatus {
             role: s.role,
             epoch: s.promised.0,
@@ -17,10 +17,10 @@ impl MultiPaxos {
         }
     }
 
-    pub(super) fn in_full(&self, s: &State, rows: usize) -> Report {
+    pub(super) fn node_report(&self, s: &State, rows: usize) -> Report {
         let leader = s.leader.map_or("none".to_owned(), |node| Address::Node(node).to_string());
         let mut lines = vec![
-            ("promised", self.name(s.promised)),
+            ("promised", self.format_ballot(s.promised)),
             ("leader", leader),
             ("decided", format!("up to slot {}", s.decided)),
             ("last accepted", format!("slot {}", s.last_slot())),
@@ -46,12 +46,12 @@ impl MultiPaxos {
         let log = s.log.iter().skip(skipped);
         let is_decided = |slot: u64| slot <= s.decided || s.chosen.contains(&slot);
         let log = log.map(|(slot, entry)| log_row(*slot, entry, is_decided(*slot))).collect();
-        let status = MultiPaxos::in_brief(s);
+        let status = MultiPaxos::node_status(s);
         Report { glance: status, rows: lines, log, store: s.store.values().collect() }
     }
 
     /// Formats a ballot with its owner: `7 (n1)`.
-    fn name(&self, ballot: Ballot) -> String {
+    fn format_ballot(&self, ballot: Ballot) -> String {
         match ballot.owner(self.nodes) {
             Some(owner) => format!("{} (n{owner})", ballot.0),
             None => "none".to_owned(),

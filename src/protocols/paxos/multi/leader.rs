@@ -26,12 +26,12 @@ impl Step<'_> {
                 self.out.note(ProtocolEvent::Suspects(leader));
             }
         }
-        self.stand();
+        self.start_election();
     }
 
     /// Phase 1a: picks a ballot higher than any seen and sends `Prepare`. The ballot is persisted
     /// first, so that it is not reused after a restart (§2.5).
-    pub(super) fn stand(&mut self) {
+    pub(super) fn start_election(&mut self) {
         self.arm_election();
         let above = self.s.heard.max(self.s.promised);
         let Some(ballot) = above.next(self.s.me, self.paxos.nodes) else { return };
@@ -39,13 +39,13 @@ impl Step<'_> {
         (self.s.promises, self.s.reported) = (Voters::default(), BTreeMap::new());
         self.set_role(Role::Candidate, ballot);
         self.promise(ballot);
-        self.sync_first();
+        self.save_before_sending();
         let first = self.s.decided + 1;
         self.send_to_others(&Message::Prepare { ballot, first });
         // The candidate can count its own promise at once. It is durable before any other promise
         // arrives, because `Prepare` is sent only after the disk write.
-        let (me, decided, accepted) = (self.s.me, self.s.decided, self.report_from(first));
-        self.promised(me, ballot, decided, &accepted);
+        let (me, decided, accepted) = (self.s.me, self.s.decided, self.accepted_from(first));
+        self.on_promise(me, ballot, decided, &accepted);
     }
 
     /// Arms the election timer with a randomised timeout.
@@ -54,9 +54,15 @@ impl Step<'_> {
     }
 
     /// Handles a `Promise` (phase 1b) and the accepted entries that it reports.
-    pub(super) fn promised(&mut self, from: u16, ballot: Ballot, decided: u64, accepted: &Entries) {
+    pub(super) fn on_promise(
+        &mut self,
+        from: u16,
+        ballot: Ballot,
+        decided: u64,
+        accepted: &Entries,
+    ) {
         if ballot != self.s.ballot || self.s.role == Role::Follower {
-            return self.contained("ballot check", from);
+            return self.report_containment("ballot check", from);
         }
         if self.s.role == Role::Leader {
             return; // The quorum is already complete.
@@ -66,7 +72,7 @@ impl Step<'_> {
             return; // A correct acceptor cannot be this far ahead.
         }
         // Slots that the acceptor knows to be decided do not need to be proposed again.
-        self.take_decided(accepted, decided);
+        self.learn_decided(accepted, decided);
         for (slot, entry) in accepted.as_slice().iter().filter(|(slot, _)| *slot > decided) {
             let known = self.s.reported.entry(*slot).or_insert(*entry);
             if known.ballot < entry.ballot {
@@ -108,33 +114,33 @@ impl Step<'_> {
 
     /// Steps down if this node is a candidate or leader with a ballot lower than `ballot`. Returns
     /// whether it stepped down as a candidate.
-    pub(super) fn overtaken_by(&mut self, ballot: Ballot) -> bool {
+    pub(super) fn step_down_if_preempted(&mut self, ballot: Ballot) -> bool {
         if self.s.role == Role::Follower || self.s.ballot >= ballot {
             return false;
         }
-        let led = self.s.role == Role::Leader;
+        let was_leader = self.s.role == Role::Leader;
         self.s.open = BTreeMap::new();
         self.s.reported = BTreeMap::new();
         if self.s.leader == Some(self.s.me) {
             self.s.leader = None;
         }
         self.set_role(Role::Follower, ballot);
-        if led {
+        if was_leader {
             self.out.disarm(Timer::Heartbeat);
         }
         self.arm_election();
-        !led
+        !was_leader
     }
 
     /// Handles a `Refusal`: an acceptor has promised a higher ballot.
-    pub(super) fn refused(&mut self, ballot: Ballot, promised: Ballot) {
+    pub(super) fn on_refusal(&mut self, ballot: Ballot, promised: Ballot) {
         let is_real = promised.owner(self.paxos.nodes).is_some();
         if !is_real || ballot != self.s.ballot || self.s.role == Role::Follower {
             return;
         }
         self.s.heard = self.s.heard.max(promised);
-        if self.overtaken_by(promised) && !self.paxos.spec.back_off {
-            self.stand();
+        if self.step_down_if_preempted(promised) && !self.paxos.spec.back_off {
+            self.start_election();
         }
     }
 
@@ -155,25 +161,25 @@ impl Step<'_> {
     fn persist_proposals(&mut self) {
         self.save();
         if !self.paxos.spec.sync_first {
-            self.saved(WriteId(u64::MAX));
+            self.on_saved(WriteId(u64::MAX));
         }
     }
 
     /// Handles a completed disk write: counts the leader's acceptances of its own proposals that
     /// are now durable towards the quorum.
-    pub(super) fn saved(&mut self, write_id: WriteId) {
+    pub(super) fn on_saved(&mut self, write_id: WriteId) {
         while let Some(own) = self.s.own.pop_front_if(|own| own.ticket <= write_id) {
             let me = self.s.me;
             if own.ballot == self.s.ballot && self.s.role == Role::Leader {
-                self.accepted(me, own.ballot, own.slot);
+                self.on_accepted(me, own.ballot, own.slot);
             }
         }
     }
 
     /// Handles `Accepted` (phase 2b). The value is chosen once a quorum has accepted it.
-    pub(super) fn accepted(&mut self, from: u16, ballot: Ballot, slot: u64) {
+    pub(super) fn on_accepted(&mut self, from: u16, ballot: Ballot, slot: u64) {
         if ballot != self.s.ballot || self.s.role != Role::Leader {
-            return self.contained("ballot check", from);
+            return self.report_containment("ballot check", from);
         }
         let Some(open) = self.s.open.get_mut(&slot) else { return };
         open.accepted.insert(from);
@@ -205,13 +211,13 @@ impl Step<'_> {
         self.arm_heartbeat();
         self.send_heartbeat();
         let ballot = self.s.ballot;
-        let mut again: Vec<(u64, Voters)> = Vec::new();
+        let mut to_resend: Vec<(u64, Voters)> = Vec::new();
         for (slot, open) in &mut self.s.open {
-            if std::mem::replace(&mut open.old, true) && again.len() < RESENT_MAX {
-                again.push((*slot, open.accepted.clone()));
+            if std::mem::replace(&mut open.old, true) && to_resend.len() < RESENT_MAX {
+                to_resend.push((*slot, open.accepted.clone()));
             }
         }
-        for (slot, accepted) in again {
+        for (slot, accepted) in to_resend {
             let Some(command) = self.s.log.get(&slot).map(|entry| entry.command) else { continue };
             let me = self.s.me;
             let silent = |node: &u16| *node != me && !accepted.contains(*node);

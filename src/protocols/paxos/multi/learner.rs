@@ -70,7 +70,7 @@ impl Step<'_> {
     /// Recognises `from` as the leader of `ballot` and resets the election timer.
     pub(super) fn follow_leader(&mut self, from: u16, ballot: Ballot) {
         self.s.heard = self.s.heard.max(ballot);
-        self.overtaken_by(ballot);
+        self.step_down_if_preempted(ballot);
         if self.s.role == Role::Follower {
             self.s.leader = Some(from);
             self.arm_election();
@@ -91,7 +91,7 @@ impl Step<'_> {
     /// Handles a catch-up batch, and requests another if the batch was full.
     pub(super) fn on_catch_up(&mut self, from: u16, entries: &Entries) {
         let before = self.s.decided;
-        self.take_decided(entries, u64::MAX);
+        self.learn_decided(entries, u64::MAX);
         if self.s.decided > before && entries.as_slice().len() >= TAUGHT_MAX {
             self.out.send(Address::Node(from), Message::Ask { first: self.s.decided + 1 });
         }
@@ -100,14 +100,14 @@ impl Step<'_> {
     /// Stores the `entries` up to slot `upto` and marks them as chosen, since the sender knows them
     /// to be decided. Also promises each entry's ballot, so that a lower ballot cannot overwrite
     /// it.
-    pub(super) fn take_decided(&mut self, entries: &Entries, upto: u64) {
+    pub(super) fn learn_decided(&mut self, entries: &Entries, upto: u64) {
         for (slot, entry) in entries.as_slice() {
             if *slot > self.s.decided && *slot <= upto && !self.s.chosen.contains(slot) {
                 if *slot > self.s.decided + AHEAD_MAX {
                     return;
                 }
                 self.promise(entry.ballot);
-                self.overtaken_by(entry.ballot);
+                self.step_down_if_preempted(entry.ballot);
                 self.accept(*slot, *entry);
                 self.choose(*slot);
             }

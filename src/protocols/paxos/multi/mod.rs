@@ -238,7 +238,7 @@ impl Protocol for MultiPaxos {
     }
 
     fn step(&self, state: &mut State, event: Event<MultiPaxos>, out: &mut Outbox<MultiPaxos>) {
-        Step::new(self, state, out).take(event);
+        Step::new(self, state, out).handle(event);
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {
@@ -250,11 +250,11 @@ impl Protocol for MultiPaxos {
     }
 
     fn glance(&self, state: &State) -> NodeStatus {
-        MultiPaxos::in_brief(state)
+        MultiPaxos::node_status(state)
     }
 
     fn report(&self, state: &State, rows: usize) -> Report {
-        self.in_full(state, rows)
+        self.node_report(state, rows)
     }
 
     fn describe(msg: &Message) -> MessageSummary {

@@ -30,13 +30,13 @@ impl<'a> Step<'a> {
     }
 
     /// Dispatches one event to its handler, then writes any unsaved state changes to disk.
-    pub fn take(mut self, event: Event<MultiPaxos>) {
+    pub fn handle(mut self, event: Event<MultiPaxos>) {
         match event {
             Event::Deliver { from, msg } => self.deliver(from, msg),
             Event::Timeout(Timer::Election) => self.election_timeout(),
             Event::Timeout(Timer::Heartbeat) => self.heartbeat_due(),
             Event::Request { call, op } => self.request(call, op),
-            Event::Saved(write_id) => self.saved(write_id),
+            Event::Saved(write_id) => self.on_saved(write_id),
         }
         self.save();
     }
@@ -49,13 +49,13 @@ impl<'a> Step<'a> {
         match msg {
             Message::Prepare { ballot, first } => self.handle_prepare(node, ballot, first),
             Message::Promise { ballot, decided, accepted } => {
-                self.promised(node, ballot, decided, &accepted);
+                self.on_promise(node, ballot, decided, &accepted);
             }
             Message::Accept { ballot, slot, command } => {
                 self.handle_accept(node, slot, Entry { ballot, command });
             }
-            Message::Accepted { ballot, slot } => self.accepted(node, ballot, slot),
-            Message::Refusal { ballot, promised, .. } => self.refused(ballot, promised),
+            Message::Accepted { ballot, slot } => self.on_accepted(node, ballot, slot),
+            Message::Refusal { ballot, promised, .. } => self.on_refusal(ballot, promised),
             Message::Learn { ballot, slot } => self.learn(ballot, slot),
             Message::Heartbeat { ballot, decided } => self.heartbeat(node, ballot, decided),
             Message::Ask { first } => self.send_catch_up(node, first),
@@ -78,7 +78,7 @@ impl<'a> Step<'a> {
 
     /// Persists pending changes so that later messages wait for the disk (§2.5). Does nothing if
     /// `sync_first` is off, in which case a crash may lose acknowledged state.
-    pub fn sync_first(&mut self) {
+    pub fn save_before_sending(&mut self) {
         if self.paxos.spec.sync_first {
             self.save();
         }
@@ -104,7 +104,7 @@ impl<'a> Step<'a> {
         Some(write_id)
     }
 
-    pub fn contained(&mut self, by: &'static str, from: u16) {
+    pub fn report_containment(&mut self, by: &'static str, from: u16) {
         self.out.note(ProtocolEvent::Contained { by, from: Address::Node(from) });
     }
 
@@ -135,17 +135,17 @@ impl<'a> Step<'a> {
         }
         self.promise(ballot);
         self.arm_election();
-        self.sync_first();
-        let accepted = self.report_from(first);
+        self.save_before_sending();
+        let accepted = self.accepted_from(first);
         let decided = self.s.decided;
         self.send(from, Message::Promise { ballot, decided, accepted });
-        if self.overtaken_by(ballot) && !self.paxos.spec.back_off {
-            self.stand();
+        if self.step_down_if_preempted(ballot) && !self.paxos.spec.back_off {
+            self.start_election();
         }
     }
 
     /// Returns the entries accepted from slot `first` onwards.
-    pub fn report_from(&self, first: u64) -> Entries {
+    pub fn accepted_from(&self, first: u64) -> Entries {
         let entries = self.s.log.range(first..);
         entries.map(|(slot, entry)| (*slot, *entry)).collect()
     }
@@ -165,7 +165,7 @@ impl<'a> Step<'a> {
             return; // Too far behind; the next heartbeat starts a catch-up.
         }
         self.accept(slot, entry);
-        self.sync_first();
+        self.save_before_sending();
         self.send(from, Message::Accepted { ballot, slot });
     }
 
@@ -195,7 +195,7 @@ impl<'a> Step<'a> {
     }
 
     pub fn refuse(&mut self, from: u16, ballot: Ballot, slot: u64) {
-        self.contained("ballot check", from);
+        self.report_containment("ballot check", from);
         let promised = self.s.promised;
         self.send(from, Message::Refusal { ballot, promised, slot });
     }

@@ -30,7 +30,7 @@ impl Node {
         node.step(Event::Timeout(Timer::Election));
         node.sync();
         let (ballot, decided) = (node.state.ballot, disk.decided);
-        node.hear(2, Message::Promise { ballot, decided, accepted: Entries::NONE });
+        node.deliver(2, Message::Promise { ballot, decided, accepted: Entries::NONE });
         assert_eq!(node.state.role, Role::Leader);
         node
     }
@@ -47,11 +47,11 @@ impl Node {
         self.step(Event::Saved(self.written));
     }
 
-    fn hear(&mut self, from: u16, msg: Message) {
+    fn deliver(&mut self, from: u16, msg: Message) {
         self.step(Event::Deliver { from: Address::Node(from), msg });
     }
 
-    fn ask(&mut self, serial: u32) {
+    fn request_write(&mut self, serial: u32) {
         self.step(Event::Request { call: call(serial), op: Op::Write { key: 1, value: 7 } });
     }
 
@@ -100,8 +100,8 @@ fn a_leader_proposes_the_highest_that_was_reported_and_fills_gaps() {
         decided: 0,
         accepted: entries.iter().copied().collect(),
     };
-    node.hear(2, promise(&[(1, entry(3, 9)), (3, entry(2, 3))]));
-    node.hear(3, promise(&[(1, entry(1, 8)), (3, entry(5, 5))]));
+    node.deliver(2, promise(&[(1, entry(3, 9)), (3, entry(2, 3))]));
+    node.deliver(3, promise(&[(1, entry(1, 8)), (3, entry(5, 5))]));
     let proposed: Vec<_> = node
         .sent_to(4)
         .into_iter()
@@ -120,7 +120,7 @@ fn decided_entries_in_a_promise_are_learnt_and_not_reproposed() {
     node.step(Event::Timeout(Timer::Election));
     let ballot = node.state.ballot;
     let accepted = [(1, entry(2, 1)), (2, entry(2, 2)), (3, entry(2, 3))].into_iter().collect();
-    node.hear(2, Message::Promise { ballot, decided: 2, accepted });
+    node.deliver(2, Message::Promise { ballot, decided: 2, accepted });
     assert_eq!((node.state.decided, node.state.next), (2, 4));
     let slots: Vec<u64> = node.state.open.keys().copied().collect();
     assert_eq!(slots, [3]);
@@ -129,10 +129,10 @@ fn decided_entries_in_a_promise_are_learnt_and_not_reproposed() {
 #[test]
 fn a_leader_counts_itself_when_its_disk_has_it() {
     let mut node = Node::leading(&Stable::default());
-    node.ask(1);
+    node.request_write(1);
     let ballot = node.state.ballot;
-    node.hear(2, Message::Accepted { ballot, slot: 1 });
-    node.hear(2, Message::Accepted { ballot, slot: 1 });
+    node.deliver(2, Message::Accepted { ballot, slot: 1 });
+    node.deliver(2, Message::Accepted { ballot, slot: 1 });
     assert_eq!(node.state.decided, 0);
     node.sync();
     assert_eq!(node.state.decided, 1);
@@ -146,15 +146,15 @@ fn a_leader_counts_itself_when_its_disk_has_it() {
 #[test]
 fn open_proposals_and_accept_window_are_bounded() {
     let mut node = Node::leading(&Stable::default());
-    (1..=OPEN_MAX as u32 + 5).for_each(|serial| node.ask(serial));
+    (1..=OPEN_MAX as u32 + 5).for_each(|serial| node.request_write(serial));
     assert_eq!(node.state.open.len() as u64, OPEN_MAX);
     let mut node = Node::start(3, &Stable::default());
     let accept = |slot| Message::Accept { ballot: Ballot(2), slot, command: command(1) };
     for slot in [0, AHEAD_MAX + 1, u64::MAX] {
-        node.hear(2, accept(slot));
+        node.deliver(2, accept(slot));
         assert!(node.state.log.is_empty() && node.sent_to(2).is_empty(), "{slot}");
     }
-    node.hear(2, accept(AHEAD_MAX));
+    node.deliver(2, accept(AHEAD_MAX));
     assert_eq!(node.state.log.len(), 1);
 }
 
@@ -164,17 +164,17 @@ fn out_of_range_messages_change_nothing() {
     node.step(Event::Timeout(Timer::Election));
     let ballot = node.state.ballot;
     let far = || [(u64::MAX, entry(2, 1))].into_iter().collect();
-    node.hear(2, Message::Promise { ballot, decided: 0, accepted: far() });
-    node.hear(2, Message::Promise { ballot, decided: u64::MAX, accepted: Entries::NONE });
+    node.deliver(2, Message::Promise { ballot, decided: 0, accepted: far() });
+    node.deliver(2, Message::Promise { ballot, decided: u64::MAX, accepted: Entries::NONE });
     assert_eq!(node.state.role, Role::Candidate);
-    node.hear(2, Message::Teach { entries: far() });
-    node.hear(2, Message::Learn { ballot: Ballot(2), slot: u64::MAX });
-    node.hear(2, Message::Ask { first: 0 });
-    node.hear(2, Message::Accepted { ballot, slot: u64::MAX });
-    node.hear(2, Message::Heartbeat { ballot: Ballot(u64::MAX), decided: u64::MAX });
-    node.hear(2, Message::Prepare { ballot: Ballot(u64::MAX), first: u64::MAX });
+    node.deliver(2, Message::Teach { entries: far() });
+    node.deliver(2, Message::Learn { ballot: Ballot(2), slot: u64::MAX });
+    node.deliver(2, Message::Ask { first: 0 });
+    node.deliver(2, Message::Accepted { ballot, slot: u64::MAX });
+    node.deliver(2, Message::Heartbeat { ballot: Ballot(u64::MAX), decided: u64::MAX });
+    node.deliver(2, Message::Prepare { ballot: Ballot(u64::MAX), first: u64::MAX });
     assert_eq!((node.state.log.len(), node.state.chosen.len(), node.state.decided), (0, 0, 0));
-    node.hear(2, Message::Prepare { ballot: Ballot(5), first: 0 });
+    node.deliver(2, Message::Prepare { ballot: Ballot(5), first: 0 });
     assert_eq!(node.sent_to(2).len(), 1);
 }
 
@@ -183,7 +183,7 @@ fn lagging_proposer_must_catch_up_before_a_promise() {
     let slots = ENTRIES_MAX + 2;
     let mut node = Node::start(3, &disk(slots, slots));
     assert_eq!(node.state.decided, slots);
-    node.hear(2, Message::Prepare { ballot: Ballot(5), first: 1 });
+    node.deliver(2, Message::Prepare { ballot: Ballot(5), first: 1 });
     let on_catch_up = |msg: &Message| match msg {
         Message::Teach { entries } => Some(entries.as_slice().len()),
         _ => None,
@@ -193,7 +193,7 @@ fn lagging_proposer_must_catch_up_before_a_promise() {
         [Some(TAUGHT_MAX)]
     );
     assert_eq!(node.state.promised, Ballot(2));
-    node.hear(2, Message::Prepare { ballot: Ballot(5), first: 60 });
+    node.deliver(2, Message::Prepare { ballot: Ballot(5), first: 60 });
     assert_eq!(node.state.promised, Ballot(5));
 }
 
@@ -211,13 +211,13 @@ fn a_restart_applies_what_was_known_to_be_decided_and_keeps_the_rest() {
 #[test]
 fn unacknowledged_proposal_is_resent_at_the_second_heartbeat() {
     let mut node = Node::leading(&Stable::default());
-    node.ask(1);
+    node.request_write(1);
     let ballot = node.state.ballot;
     let again = |node: &Node, to| {
         node.sent_to(to).into_iter().filter(|msg| matches!(msg, Message::Accept { .. })).count()
     };
     node.paxos.spec.accept_quorum = Some(3);
-    node.hear(2, Message::Accepted { ballot, slot: 1 });
+    node.deliver(2, Message::Accepted { ballot, slot: 1 });
     node.step(Event::Timeout(Timer::Heartbeat));
     assert_eq!((again(&node, 2), again(&node, 3)), (0, 0));
     node.step(Event::Timeout(Timer::Heartbeat));

@@ -18,8 +18,8 @@ const BITS: u64 = 24;
 /// `Value` and `Contrary` put a fabricated value into every proposal; `Contrary` is sent to only
 /// some recipients. With `Denial`, an acceptor denies what it accepted, and promises ballots that
 /// it should reject.
-pub(super) fn forge(msg: &Message, tells: LieKind) -> Option<Message> {
-    if tells == LieKind::Denial {
+pub(super) fn forge(msg: &Message, lie_kind: LieKind) -> Option<Message> {
+    if lie_kind == LieKind::Denial {
         return match *msg {
             Message::Promise { ballot, accepted: Some(_) } | Message::Refusal { ballot, .. } => {
                 Some(Message::Promise { ballot, accepted: None })
@@ -27,7 +27,8 @@ pub(super) fn forge(msg: &Message, tells: LieKind) -> Option<Message> {
             _ => None,
         };
     }
-    let other = |proposal: Proposal| Proposal { value: invented(proposal.value), ..proposal };
+    let other =
+        |proposal: Proposal| Proposal { value: fabricate_value(proposal.value), ..proposal };
     match *msg {
         Message::Promise { ballot, accepted: Some(last) } => {
             Some(Message::Promise { ballot, accepted: Some(other(last)) })
@@ -39,7 +40,7 @@ pub(super) fn forge(msg: &Message, tells: LieKind) -> Option<Message> {
     }
 }
 
-fn invented(mut value: Value) -> Value {
+fn fabricate_value(mut value: Value) -> Value {
     value.call.serial |= FORGED_SERIAL_BIT;
     value.value = value.value.wrapping_add(FORGED_VALUE_OFFSET);
     value
@@ -49,7 +50,7 @@ fn invented(mut value: Value) -> Value {
 /// `false` if the target contains no value.
 pub(super) fn flip(what: Flip<'_, Paxos>, bit: u64) -> bool {
     let place = match what {
-        Flip::State(state) => in_memory(state, bit / BITS),
+        Flip::State(state) => pick_value_in_memory(state, bit / BITS),
         Flip::Stable(stable) => stable.accepted.as_mut().map(|last| &mut last.value),
         Flip::Msg(
             Message::Accept(proposal)
@@ -64,7 +65,7 @@ pub(super) fn flip(what: Flip<'_, Paxos>, bit: u64) -> bool {
 
 /// Selects the node's decided, accepted or currently proposed value, using the random number
 /// `pick`.
-fn in_memory(state: &mut State, pick: u64) -> Option<&mut Value> {
+fn pick_value_in_memory(state: &mut State, pick: u64) -> Option<&mut Value> {
     let under_way = match state.round.as_mut().map(|round| &mut round.phase) {
         Some(Phase::Accept { value, .. }) => Some(value),
         _ => None,

@@ -7,7 +7,7 @@ use crate::protocols::paxos::Ballot;
 use crate::sim::{Address, LogRow, NodeStatus, Report, Role};
 
 impl Paxos {
-    pub(super) fn in_brief(&self, s: &State) -> NodeStatus {
+    pub(super) fn node_status(&self, s: &State) -> NodeStatus {
         let role = if s.round.is_some() { Role::Proposer } else { Role::Acceptor };
         NodeStatus {
             role,
@@ -18,16 +18,16 @@ impl Paxos {
         }
     }
 
-    pub(super) fn in_full(&self, s: &State, rows: usize) -> Report {
+    pub(super) fn node_report(&self, s: &State, rows: usize) -> Report {
         let nothing = || "none".to_owned();
         let named = |proposal: &Proposal| {
-            format!("{} in ballot {}", text(proposal), self.name(proposal.ballot))
+            format!("{} in ballot {}", text(proposal), self.format_ballot(proposal.ballot))
         };
         let lines = vec![
-            ("promised", self.name(s.promised)),
+            ("promised", self.format_ballot(s.promised)),
             ("accepted", s.accepted.as_ref().map_or_else(nothing, named)),
             ("chosen", s.decided.as_ref().map_or_else(|| "unknown".to_owned(), text)),
-            ("proposal", self.proposes(s)),
+            ("proposal", self.describe_round(s)),
             ("waiting for", self.waits_for(s)),
             ("requests", s.waiting.len().to_string()),
         ];
@@ -39,21 +39,21 @@ impl Paxos {
             decided: s.decided.is_some(),
         });
         let store = s.decided.iter().map(|decided| (decided.value.key, decided.value.value));
-        let (status, log) = (self.in_brief(s), row.into_iter().collect());
+        let (status, log) = (self.node_status(s), row.into_iter().collect());
         Report { glance: status, rows: lines, log, store: store.collect() }
     }
 
     /// Formats a ballot with its owner: `7 (n1)`.
-    fn name(&self, ballot: Ballot) -> String {
+    fn format_ballot(&self, ballot: Ballot) -> String {
         match ballot.owner(self.nodes) {
             Some(owner) => format!("{} (n{owner})", ballot.0),
             None => "none".to_owned(),
         }
     }
 
-    fn proposes(&self, s: &State) -> String {
+    fn describe_round(&self, s: &State) -> String {
         let Some(round) = &s.round else { return "none".to_owned() };
-        let (number, quorums) = (self.name(round.ballot), self.quorums());
+        let (number, quorums) = (self.format_ballot(round.ballot), self.quorums());
         match &round.phase {
             Phase::Prepare { promises, .. } => {
                 let (found, needed) = (promises.count(), quorums.prepare);

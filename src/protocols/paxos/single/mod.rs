@@ -171,7 +171,7 @@ impl Paxos {
     }
 
     /// Returns the quorum timeout range after `failures` consecutive failed rounds.
-    fn patience(&self, failures: u8) -> RangeInclusive<Span> {
+    fn quorum_timeout(&self, failures: u8) -> RangeInclusive<Span> {
         let doublings = if self.spec.back_off { failures.min(PATIENCE_DOUBLINGS_MAX) } else { 0 };
         doubled(&self.spec.timeout, doublings)
     }
@@ -198,7 +198,7 @@ impl Protocol for Paxos {
     }
 
     fn step(&self, state: &mut State, event: Event<Paxos>, out: &mut Outbox<Paxos>) {
-        Step { paxos: self, s: state, out, unsaved: false }.take(&event);
+        Step { paxos: self, s: state, out, unsaved: false }.handle(&event);
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {
@@ -210,11 +210,11 @@ impl Protocol for Paxos {
     }
 
     fn glance(&self, state: &State) -> NodeStatus {
-        self.in_brief(state)
+        self.node_status(state)
     }
 
     fn report(&self, state: &State, rows: usize) -> Report {
-        self.in_full(state, rows)
+        self.node_report(state, rows)
     }
 
     fn describe(msg: &Message) -> MessageSummary {

@@ -21,7 +21,7 @@ pub(super) struct Step<'a> {
 
 impl Step<'_> {
     /// Handles the event, then persists any unsaved state.
-    pub fn take(mut self, event: &Event<Paxos>) {
+    pub fn handle(mut self, event: &Event<Paxos>) {
         match *event {
             Event::Deliver { from, msg } => self.deliver(from, msg),
             Event::Timeout(Timer::Round) => self.round_timeout(),
@@ -30,7 +30,7 @@ impl Step<'_> {
                 self.begin_round();
             }
             Event::Request { call, op } => self.request(call, op),
-            Event::Saved(write_id) => self.saved(write_id),
+            Event::Saved(write_id) => self.on_saved(write_id),
         }
         self.save();
     }
@@ -39,10 +39,10 @@ impl Step<'_> {
         let Some(node) = from.node().filter(|node| *node <= self.paxos.nodes) else { return };
         match msg {
             Message::Prepare { ballot } => self.on_prepare(node, ballot),
-            Message::Promise { ballot, accepted } => self.promised(node, ballot, accepted),
+            Message::Promise { ballot, accepted } => self.on_promise(node, ballot, accepted),
             Message::Accept(proposal) => self.on_accept(node, proposal),
-            Message::Accepted(proposal) => self.accepted(node, proposal),
-            Message::Refusal { ballot, promised } => self.refused(ballot, promised),
+            Message::Accepted(proposal) => self.on_accepted(node, proposal),
+            Message::Refusal { ballot, promised } => self.on_refusal(ballot, promised),
             Message::Learn(proposal) => self.learn(proposal),
         }
     }
@@ -62,7 +62,7 @@ impl Step<'_> {
 
     /// Persists state so that later messages wait for the disk (§2.5). With `sync_first` off this
     /// does nothing, and a crash can lose a promise or acceptance that was already sent.
-    fn sync_first(&mut self) {
+    fn save_before_sending(&mut self) {
         if self.paxos.spec.sync_first {
             self.save();
         }
@@ -76,7 +76,7 @@ impl Step<'_> {
         Some(self.out.save(Stable { promised: self.s.promised, accepted: self.s.accepted }))
     }
 
-    fn contained(&mut self, by: &'static str, from: u16) {
+    fn report_containment(&mut self, by: &'static str, from: u16) {
         self.out.note(ProtocolEvent::Contained { by, from: Address::Node(from) });
     }
 
@@ -84,7 +84,7 @@ impl Step<'_> {
     /// higher ballot, records the rejection in the trace.
     fn on_late_response(&mut self, from: u16, ballot: Ballot) {
         if ballot < self.s.promised {
-            self.contained("ballot check", from);
+            self.report_containment("ballot check", from);
         }
     }
 
@@ -104,9 +104,9 @@ impl Step<'_> {
             return self.refuse(from, ballot);
         }
         self.promise(ballot);
-        self.sync_first();
+        self.save_before_sending();
         self.send(from, Message::Promise { ballot, accepted: self.s.accepted });
-        self.overtaken_by(ballot);
+        self.abandon_if_preempted(ballot);
     }
 
     /// Phase 2b: accepts the proposal unless a higher ballot has been promised (P1a, §2.2).
@@ -122,13 +122,13 @@ impl Step<'_> {
         }) {
             // Reject a second value for the same ballot. A correct proposer proposes only one, so
             // the sender is equivocating.
-            return self.contained("ballot check", from);
+            return self.report_containment("ballot check", from);
         }
         self.promise(proposal.ballot);
         self.accept(proposal);
-        self.sync_first();
+        self.save_before_sending();
         self.send(from, Message::Accepted(proposal));
-        self.overtaken_by(proposal.ballot);
+        self.abandon_if_preempted(proposal.ballot);
     }
 
     fn promise(&mut self, ballot: Ballot) {
@@ -150,7 +150,7 @@ impl Step<'_> {
     /// Rejects a stale ballot. If the chosen value is known, replies with that instead, so that a
     /// proposer that missed the decision need not win a round to learn it (§2.3).
     fn refuse(&mut self, from: u16, ballot: Ballot) {
-        self.contained("ballot check", from);
+        self.report_containment("ballot check", from);
         let refusal = Message::Refusal { ballot, promised: self.s.promised };
         self.send(from, self.s.decided.map_or(refusal, Message::Learn));
     }
@@ -168,19 +168,19 @@ impl Step<'_> {
         self.s.waiting.iter_mut().for_each(|waiting| waiting.before_round = true);
         self.out.note(ProtocolEvent::Role { role: Role::Proposer, epoch: ballot.0 });
         self.promise(ballot);
-        self.out.arm(Timer::Round, self.paxos.patience(self.s.failures));
-        self.sync_first();
+        self.out.arm(Timer::Round, self.paxos.quorum_timeout(self.s.failures));
+        self.save_before_sending();
         self.send_to_others(Message::Prepare { ballot });
         let (promises, highest) = (Voters::default(), None);
         self.s.round = Some(Round { ballot, phase: Phase::Prepare { promises, highest } });
         // The node's own promise can count at once: `Prepare` waits for the disk write, so the
         // promise is durable before any other arrives.
         let (me, accepted) = (self.s.me, self.s.accepted);
-        self.promised(me, ballot, accepted);
+        self.on_promise(me, ballot, accepted);
     }
 
     /// Handles a `Promise` (phase 1b).
-    fn promised(&mut self, from: u16, ballot: Ballot, accepted: Option<Proposal>) {
+    fn on_promise(&mut self, from: u16, ballot: Ballot, accepted: Option<Proposal>) {
         let quorum = self.paxos.quorums().prepare;
         let Some(round) = self.s.round.as_mut().filter(|round| round.ballot == ballot) else {
             return self.on_late_response(from, ballot);
@@ -205,8 +205,8 @@ impl Step<'_> {
             (Some(bound), own) => {
                 let key = |value: Value| value.call.key();
                 if own.is_some_and(|own| key(own) != key(bound.value)) {
-                    let whose = bound.ballot.owner(self.paxos.nodes).unwrap_or(self.s.me);
-                    self.contained("adopted value", whose);
+                    let proposer = bound.ballot.owner(self.paxos.nodes).unwrap_or(self.s.me);
+                    self.report_containment("adopted value", proposer);
                 }
                 bound.value
             }
@@ -244,26 +244,26 @@ impl Step<'_> {
         self.s.round = Some(Round { ballot: proposal.ballot, phase });
         if !self.paxos.spec.sync_first || own == WriteId::default() {
             let me = self.s.me;
-            self.accepted(me, proposal);
+            self.on_accepted(me, proposal);
         }
     }
 
     /// Handles a completed disk write: counts the node's acceptance of its own proposal towards the
     /// quorum if it is now durable.
-    fn saved(&mut self, write_id: WriteId) {
+    fn on_saved(&mut self, write_id: WriteId) {
         let Some(Round { ballot, phase: Phase::Accept { value, own, .. } }) = &self.s.round else {
             return;
         };
         if write_id >= *own {
             let (me, proposal) = (self.s.me, Proposal { ballot: *ballot, value: *value });
-            self.accepted(me, proposal);
+            self.on_accepted(me, proposal);
         }
     }
 
     /// Handles a higher ballot, seen by the local acceptor or reported in a refusal. Abandons the
     /// round (§2.5) and retries, after a backoff if that is enabled. Without backoff, two dueling
     /// proposers can livelock (§2.4).
-    fn overtaken_by(&mut self, ballot: Ballot) {
+    fn abandon_if_preempted(&mut self, ballot: Ballot) {
         if self.s.round.as_ref().is_none_or(|round| round.ballot >= ballot) {
             return;
         }
@@ -273,19 +273,19 @@ impl Step<'_> {
         }
         self.out.arm(Timer::BackOff, self.paxos.back_off(self.s.failures));
         self.s.backing_off = true;
-        self.failed();
+        self.count_failure();
     }
 
-    fn failed(&mut self) {
+    fn count_failure(&mut self) {
         self.s.failures = (self.s.failures + 1).min(DOUBLINGS_MAX);
     }
 
     /// Handles a `Refusal`: an acceptor has promised a higher ballot.
-    fn refused(&mut self, ballot: Ballot, promised: Ballot) {
+    fn on_refusal(&mut self, ballot: Ballot, promised: Ballot) {
         let is_real = promised.owner(self.paxos.nodes).is_some();
         if is_real && self.s.round.as_ref().is_some_and(|round| round.ballot == ballot) {
             self.s.heard = self.s.heard.max(promised);
-            self.overtaken_by(promised);
+            self.abandon_if_preempted(promised);
         }
     }
 
@@ -293,7 +293,7 @@ impl Step<'_> {
     /// lost or acceptors are down. The same ballot could be retried, but a higher one is simpler.
     fn round_timeout(&mut self) {
         self.s.round = None;
-        self.failed();
+        self.count_failure();
         self.begin_round();
     }
 
@@ -307,7 +307,7 @@ impl Step<'_> {
     // Learner rules.
 
     /// Handles an `Accepted` (phase 2b). The value is chosen once a quorum has accepted it (§2.3).
-    fn accepted(&mut self, from: u16, proposal: Proposal) {
+    fn on_accepted(&mut self, from: u16, proposal: Proposal) {
         let (quorum, by_quorum) = (self.paxos.quorums().accept, self.paxos.spec.learn_by_quorum);
         let round = self.s.round.as_mut().filter(|round| round.ballot == proposal.ballot);
         let Some(Phase::Accept { value, accepted, .. }) = round.map(|round| &mut round.phase)
@@ -315,7 +315,7 @@ impl Step<'_> {
             return self.on_late_response(from, proposal.ballot);
         };
         if by_quorum && *value != proposal.value {
-            return self.contained("learning quorum", from);
+            return self.report_containment("learning quorum", from);
         }
         accepted.insert(from);
         if accepted.count() >= quorum || !by_quorum && from != self.s.me {

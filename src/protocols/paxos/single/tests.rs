@@ -31,11 +31,11 @@ impl Node {
         self.written.0 += saves.count() as u64;
     }
 
-    fn hear(&mut self, from: u16, msg: Message) {
+    fn deliver(&mut self, from: u16, msg: Message) {
         self.step(Event::Deliver { from: Address::Node(from), msg });
     }
 
-    fn ask(&mut self, serial: u32, op: Op) {
+    fn request(&mut self, serial: u32, op: Op) {
         self.step(Event::Request { call: call(1, serial), op });
     }
 
@@ -85,36 +85,36 @@ const WRITE: Op = Op::Write { key: 1, value: 7 };
 #[test]
 fn acceptor_honors_its_promise_and_reports_its_accepted_proposal() {
     let mut node = Node::start(3, PaxosSpec::default());
-    node.hear(2, Message::Accept(proposal(2, 2)));
-    node.hear(3, prepare(6));
+    node.deliver(2, Message::Accept(proposal(2, 2)));
+    node.deliver(3, prepare(6));
     let last = Some(proposal(2, 2));
     let promise = Message::Promise { ballot: Ballot(6), accepted: last };
     assert_eq!(node.sent(), [(Address::Node(3), promise)]);
-    node.hear(2, Message::Accept(proposal(5, 2)));
+    node.deliver(2, Message::Accept(proposal(5, 2)));
     let refusal = Message::Refusal { ballot: Ballot(5), promised: Ballot(6) };
     assert_eq!(node.sent(), [(Address::Node(2), refusal)]);
     assert_eq!((node.state.promised, node.state.accepted), (Ballot(6), last));
     // An acceptor still accepts `Accept` and `Prepare` messages whose ballot equals the one that it
     // promised.
-    node.hear(3, Message::Accept(proposal(6, 3)));
+    node.deliver(3, Message::Accept(proposal(6, 3)));
     assert_eq!(node.state.accepted, Some(proposal(6, 3)));
-    node.hear(3, prepare(6));
+    node.deliver(3, prepare(6));
     assert_eq!(node.sent().len(), 1);
 }
 
 #[test]
 fn promise_is_persisted_before_sending_and_a_repeat_needs_no_write() {
     let mut node = Node::start(3, PaxosSpec::default());
-    node.hear(2, prepare(2));
+    node.deliver(2, prepare(2));
     let place =
         |node: &Node, found: fn(&Effect<Paxos>) -> bool| node.effects.iter().position(found);
     let save = place(&node, |effect| matches!(effect, Effect::Save(_)));
     let send = place(&node, |effect| matches!(effect, Effect::Send { .. }));
     assert!(save.is_some() && save < send);
-    node.hear(2, prepare(2));
+    node.deliver(2, prepare(2));
     assert!(place(&node, |effect| matches!(effect, Effect::Save(_))).is_none());
     let mut hasty = Node::start(3, PaxosSpec { sync_first: false, ..PaxosSpec::default() });
-    hasty.hear(2, prepare(2));
+    hasty.deliver(2, prepare(2));
     let save = place(&hasty, |effect| matches!(effect, Effect::Save(_)));
     assert!(save > place(&hasty, |effect| matches!(effect, Effect::Send { .. })));
 }
@@ -123,11 +123,11 @@ fn promise_is_persisted_before_sending_and_a_repeat_needs_no_write() {
 fn foreign_ballots_and_two_values_per_ballot_are_rejected() {
     let mut node = Node::start(3, PaxosSpec::default());
     for msg in [prepare(3), prepare(0), prepare(u64::MAX), Message::Accept(proposal(3, 2))] {
-        node.hear(2, msg);
+        node.deliver(2, msg);
         assert!(node.sent().is_empty(), "{msg:?}");
     }
-    node.hear(2, Message::Accept(proposal(2, 2)));
-    node.hear(2, Message::Accept(proposal(2, 3)));
+    node.deliver(2, Message::Accept(proposal(2, 2)));
+    node.deliver(2, Message::Accept(proposal(2, 3)));
     assert!(node.sent().is_empty());
     assert_eq!(node.state.accepted, Some(proposal(2, 2)));
 }
@@ -135,21 +135,21 @@ fn foreign_ballots_and_two_values_per_ballot_are_rejected() {
 #[test]
 fn a_proposer_adopts_the_highest_value_and_counts_each_acceptor_once() {
     let mut node = Node::start(5, PaxosSpec::default());
-    node.ask(1, WRITE);
+    node.request(1, WRITE);
     let promise = |accepted| Message::Promise { ballot: Ballot(1), accepted };
-    node.hear(2, promise(Some(proposal(2, 2))));
-    node.hear(2, promise(Some(proposal(2, 2))));
+    node.deliver(2, promise(Some(proposal(2, 2))));
+    node.deliver(2, promise(Some(proposal(2, 2))));
     assert!(node.sent().is_empty(), "two of three");
-    node.hear(3, promise(None));
+    node.deliver(3, promise(None));
     let adopted = Proposal { ballot: Ballot(1), value: proposal(2, 2).value };
     assert_eq!(node.sent().len(), 4);
     assert!(node.sent().iter().all(|(_, msg)| *msg == Message::Accept(adopted)));
     // The node's own acceptance counts once it is durable. Duplicates from others count once.
-    node.hear(2, Message::Accepted(adopted));
-    node.hear(2, Message::Accepted(adopted));
+    node.deliver(2, Message::Accepted(adopted));
+    node.deliver(2, Message::Accepted(adopted));
     node.step(Event::Saved(node.written));
     assert_eq!(node.state.decided, None);
-    node.hear(4, Message::Accepted(adopted));
+    node.deliver(4, Message::Accepted(adopted));
     assert_eq!(node.state.decided, Some(adopted));
     assert_eq!(node.answers(), [(call(1, 1), Outcome::Refused)]);
 }
@@ -157,11 +157,11 @@ fn a_proposer_adopts_the_highest_value_and_counts_each_acceptor_once() {
 #[test]
 fn back_off_grows_and_ends_and_can_be_switched_off() {
     let mut node = Node::start(3, PaxosSpec::default());
-    node.ask(1, WRITE);
+    node.request(1, WRITE);
     let mut longest = Vec::new();
     for k in 0..10 {
         let round = node.state.round.as_ref().expect("it proposes").ballot;
-        node.hear(2, prepare(round.next(2, 3).expect("far from the end").0));
+        node.deliver(2, prepare(round.next(2, 3).expect("far from the end").0));
         let range = node.armed(Timer::BackOff).expect("it waits");
         longest.push(range.end().0);
         assert!(node.state.round.is_none(), "{k}");
@@ -171,18 +171,18 @@ fn back_off_grows_and_ends_and_can_be_switched_off() {
     assert_eq!(longest[0], 40_000);
     assert_eq!(longest[9], 40_000 << DOUBLINGS_MAX);
     node.paxos.spec.back_off = false;
-    node.hear(3, prepare(999));
+    node.deliver(3, prepare(999));
     assert_eq!(node.state.round.as_ref().map(|round| round.ballot), Some(Ballot(1000)));
 }
 
 #[test]
 fn refusal_with_an_invalid_ballot_is_ignored() {
     let mut node = Node::start(3, PaxosSpec::default());
-    node.ask(1, WRITE);
+    node.request(1, WRITE);
     let refusal = |promised| Message::Refusal { ballot: Ballot(1), promised: Ballot(promised) };
-    node.hear(2, refusal(u64::MAX));
+    node.deliver(2, refusal(u64::MAX));
     assert!(node.state.round.is_some());
-    node.hear(2, refusal(BALLOT_MAX));
+    node.deliver(2, refusal(BALLOT_MAX));
     assert!(node.state.round.is_none());
     node.step(Event::Timeout(Timer::BackOff));
     assert!(node.state.round.is_none(), "the numbers are used up, and nothing breaks");
@@ -191,17 +191,17 @@ fn refusal_with_an_invalid_ballot_is_ignored() {
 #[test]
 fn retried_request_is_queued_once_and_the_queue_is_bounded() {
     let mut node = Node::start(3, PaxosSpec::default());
-    node.ask(1, WRITE);
+    node.request(1, WRITE);
     let again = CallId { attempt: 2, ..call(1, 1) };
     node.step(Event::Request { call: again, op: WRITE });
     assert_eq!(node.state.waiting.len(), 1);
-    (2..2 + WAITING_MAX as u32).for_each(|serial| node.ask(serial, WRITE));
+    (2..2 + WAITING_MAX as u32).for_each(|serial| node.request(serial, WRITE));
     assert_eq!(node.state.waiting.len(), WAITING_MAX);
-    node.hear(2, Message::Learn(proposal(5, 2)));
+    node.deliver(2, Message::Learn(proposal(5, 2)));
     let answers = node.answers();
     assert_eq!((answers.len(), answers[0]), (WAITING_MAX, (again, Outcome::Refused)));
     // A later, conflicting `Learn` does not change the decision.
-    node.hear(3, Message::Learn(proposal(6, 3)));
+    node.deliver(3, Message::Learn(proposal(6, 3)));
     assert_eq!(node.state.decided, Some(proposal(5, 2)));
 }
 
@@ -214,13 +214,13 @@ fn each_lie_kind_forges_a_message() {
     assert_eq!(byzantine::forge(&refusal, LieKind::Denial), Some(free));
     assert_eq!(byzantine::forge(&free, LieKind::Denial), None);
     let accepted = Message::Accepted(proposal(2, 2));
-    for says in [LieKind::Value, LieKind::Contrary] {
-        let Some(Message::Accepted(lied)) = byzantine::forge(&accepted, says) else {
+    for lie_kind in [LieKind::Value, LieKind::Contrary] {
+        let Some(Message::Accepted(lied)) = byzantine::forge(&accepted, lie_kind) else {
             panic!("a lie")
         };
         assert_eq!(lied.ballot, Ballot(2));
         assert!(lied.value.value != 20 && lied.value.call != call(2, 1));
-        assert_eq!(byzantine::forge(&prepare(1), says), None);
+        assert_eq!(byzantine::forge(&prepare(1), lie_kind), None);
     }
 }
 
@@ -230,8 +230,8 @@ fn bit_flip_changes_a_value_if_there_is_one() {
     assert!(!Paxos::flip(Flip::State(&mut node.state), 5));
     let mut msg = prepare(1);
     assert!(!Paxos::flip(Flip::Msg(&mut msg), 5));
-    node.hear(2, Message::Accept(proposal(2, 2)));
-    node.hear(2, Message::Learn(proposal(2, 2)));
+    node.deliver(2, Message::Accept(proposal(2, 2)));
+    node.deliver(2, Message::Learn(proposal(2, 2)));
     for bit in 0..100 {
         let mut flipped = node.state.clone();
         assert!(Paxos::flip(Flip::State(&mut flipped), bit));

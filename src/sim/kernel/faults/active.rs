@@ -17,8 +17,8 @@ use crate::sim::trace::EventId;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Omission {
     pub fault: FaultId,
-    pub pulled: EventId,
-    pub way: Direction,
+    pub applied: EventId,
+    pub direction: Direction,
     pub rate: Rate,
 }
 
@@ -26,7 +26,7 @@ pub(crate) struct Omission {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Slowness {
     pub fault: FaultId,
-    pub pulled: EventId,
+    pub applied: EventId,
     pub time: Span,
 }
 
@@ -35,23 +35,23 @@ pub(crate) struct Slowness {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ActiveDurabilityFault {
     pub fault: FaultId,
-    pub pulled: EventId,
-    pub mood: CrashDurability,
+    pub applied: EventId,
+    pub durability: CrashDurability,
 }
 
 /// An active fault on disk writes. Delays from several faults add up.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ActiveWriteFault {
     pub fault: FaultId,
-    pub pulled: EventId,
-    pub trouble: DiskFault,
+    pub applied: EventId,
+    pub kind: DiskFault,
 }
 
 /// An active clock drift. Drifts from several faults add up.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ActiveDrift {
     pub fault: FaultId,
-    pub pulled: EventId,
+    pub applied: EventId,
     pub ppm: i32,
 }
 
@@ -59,7 +59,7 @@ pub(crate) struct ActiveDrift {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ActiveGrayFault {
     pub fault: FaultId,
-    pub pulled: EventId,
+    pub applied: EventId,
     pub rate: Rate,
     /// Delay before an affected request is handled. Zero drops the request.
     pub delay: Span,
@@ -69,7 +69,7 @@ pub(crate) struct ActiveGrayFault {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ActiveRejection {
     pub fault: FaultId,
-    pub pulled: EventId,
+    pub applied: EventId,
     pub rate: Rate,
     pub how: Rejection,
 }
@@ -78,7 +78,7 @@ pub(crate) struct ActiveRejection {
 #[derive(Clone, Debug)]
 pub(crate) struct ActiveContentFault {
     pub fault: FaultId,
-    pub pulled: EventId,
+    pub applied: EventId,
     pub keys: Rate,
     pub content: Content,
     pub cache: Cache,
@@ -88,22 +88,22 @@ pub(crate) struct ActiveContentFault {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ActiveEarlySend {
     pub fault: FaultId,
-    pub pulled: EventId,
+    pub applied: EventId,
 }
 
 /// An active fault that pauses or crashes a node.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ActiveProcessFault {
     pub fault: FaultId,
-    pub pulled: EventId,
-    pub life: ProcessState,
+    pub applied: EventId,
+    pub state: ProcessState,
 }
 
 /// An active fault that overrides an on/off protocol setting on one node.
 #[derive(Clone, Debug)]
 pub(crate) struct SwitchOverride {
     pub fault: FaultId,
-    pub pulled: EventId,
+    pub applied: EventId,
     pub switch: Option<String>,
     pub on: Option<bool>,
 }
@@ -123,7 +123,7 @@ impl SwitchOverride {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ActiveSetting {
     pub fault: FaultId,
-    pub pulled: EventId,
+    pub applied: EventId,
     pub setting: Setting,
 }
 
@@ -131,19 +131,19 @@ pub(crate) struct ActiveSetting {
 #[derive(Clone, Debug)]
 pub(crate) struct ActiveByzantineFault {
     pub fault: FaultId,
-    pub pulled: EventId,
+    pub applied: EventId,
     /// The Byzantine behavior, with all node selectors resolved.
     pub lie: Lie,
     /// Signs on behalf of this node and the nodes that it colludes with.
-    pub liar: ByzantineSigner,
+    pub signer: ByzantineSigner,
 }
 
 impl ActiveByzantineFault {
     /// Returns whether this fault alters messages sent to `receiver`.
-    pub fn tells(&self, who: Address) -> bool {
+    pub fn alters_messages_to(&self, receiver: Address) -> bool {
         match &self.lie {
             Lie::Tell { to: None, .. } => true,
-            Lie::Tell { to: Some(target), .. } => target.members().contains(&who),
+            Lie::Tell { to: Some(target), .. } => target.members().contains(&receiver),
             _ => false,
         }
     }
@@ -153,8 +153,8 @@ impl ActiveByzantineFault {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Flips {
     pub fault: FaultId,
-    pub pulled: EventId,
-    pub spot: CorruptionSite,
+    pub applied: EventId,
+    pub site: CorruptionSite,
     pub rate: Rate,
 }
 
@@ -162,18 +162,18 @@ pub(crate) struct Flips {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ActiveFaults {
     pub omissions: Vec<Omission>,
-    pub services: Vec<Slowness>,
+    pub slowdowns: Vec<Slowness>,
     pub gray_faults: Vec<ActiveGrayFault>,
     pub rejections: Vec<ActiveRejection>,
     pub contents: Vec<ActiveContentFault>,
     pub early: Vec<ActiveEarlySend>,
     pub settings: Vec<ActiveSetting>,
-    pub turns: Vec<SwitchOverride>,
-    pub power: Vec<ActiveProcessFault>,
+    pub switch_overrides: Vec<SwitchOverride>,
+    pub process_faults: Vec<ActiveProcessFault>,
     pub durability_faults: Vec<ActiveDurabilityFault>,
     pub writes: Vec<ActiveWriteFault>,
     pub drifts: Vec<ActiveDrift>,
-    pub lies: Vec<ActiveByzantineFault>,
+    pub byzantine_faults: Vec<ActiveByzantineFault>,
     pub flips: Vec<Flips>,
 }
 
@@ -181,44 +181,48 @@ impl ActiveFaults {
     /// Adds a fault primitive to this node's active faults if it needs no other handling, such as
     /// message omission or clock drift. Ignores the remaining primitives, which the kernel applies
     /// itself.
-    pub fn take(&mut self, (fault, pulled): (FaultId, EventId), primitive: &FaultPrimitive) {
+    pub fn add(&mut self, (fault, applied): (FaultId, EventId), primitive: &FaultPrimitive) {
         match *primitive {
             FaultPrimitive::Turn { ref switch, on, .. } => {
                 let switch = switch.clone();
-                self.turns.push(SwitchOverride { fault, pulled, switch, on });
+                self.switch_overrides.push(SwitchOverride { fault, applied, switch, on });
             }
             FaultPrimitive::Omit { way, rate, .. } => {
-                self.omissions.push(Omission { fault, pulled, way, rate });
+                self.omissions.push(Omission { fault, applied, direction: way, rate });
             }
             FaultPrimitive::Disk { mood, .. } => {
-                self.durability_faults.push(ActiveDurabilityFault { fault, pulled, mood });
+                self.durability_faults.push(ActiveDurabilityFault {
+                    fault,
+                    applied,
+                    durability: mood,
+                });
             }
             FaultPrimitive::Write { trouble, .. } => {
-                self.writes.push(ActiveWriteFault { fault, pulled, trouble });
+                self.writes.push(ActiveWriteFault { fault, applied, kind: trouble });
             }
             FaultPrimitive::Clock { drift_ppm: ppm, .. } => {
-                self.drifts.push(ActiveDrift { fault, pulled, ppm });
+                self.drifts.push(ActiveDrift { fault, applied, ppm });
             }
             FaultPrimitive::Service { time, .. } => {
-                self.services.push(Slowness { fault, pulled, time });
+                self.slowdowns.push(Slowness { fault, applied, time });
             }
             FaultPrimitive::Gray { rate, delay, .. } => {
-                let takes = |delay: Span| delay == Span::ZERO;
+                let drops = |delay: Span| delay == Span::ZERO;
                 self.gray_faults
-                    .retain(|old| old.fault != fault || takes(old.delay) != takes(delay));
-                self.gray_faults.push(ActiveGrayFault { fault, pulled, rate, delay });
+                    .retain(|old| old.fault != fault || drops(old.delay) != drops(delay));
+                self.gray_faults.push(ActiveGrayFault { fault, applied, rate, delay });
             }
             FaultPrimitive::Reject { rate, how, .. } => {
-                self.rejections.push(ActiveRejection { fault, pulled, rate, how });
+                self.rejections.push(ActiveRejection { fault, applied, rate, how });
             }
             FaultPrimitive::Content { keys, content, .. } => {
                 let cache = Cache::default();
-                self.contents.push(ActiveContentFault { fault, pulled, keys, content, cache });
+                self.contents.push(ActiveContentFault { fault, applied, keys, content, cache });
             }
             FaultPrimitive::Setting { setting, .. } => {
-                self.settings.push(ActiveSetting { fault, pulled, setting });
+                self.settings.push(ActiveSetting { fault, applied, setting });
             }
-            FaultPrimitive::Early { .. } => self.early.push(ActiveEarlySend { fault, pulled }),
+            FaultPrimitive::Early { .. } => self.early.push(ActiveEarlySend { fault, applied }),
             _ => {}
         }
     }
@@ -226,62 +230,63 @@ impl ActiveFaults {
     /// Returns the active durability fault that loses the most data in a crash. It takes precedence
     /// over milder ones.
     pub fn worst_disk(&self) -> Option<&ActiveDurabilityFault> {
-        self.durability_faults.iter().max_by_key(|hold| hold.mood)
+        self.durability_faults.iter().max_by_key(|active| active.durability)
     }
 
     /// Removes a healed fault from this node. Its crashes, pauses, durability changes, Byzantine
     /// behavior and bit flips are left for the kernel to remove, because they need further cleanup.
     pub fn release(&mut self, fault: FaultId) {
-        self.omissions.retain(|hold| hold.fault != fault);
-        self.services.retain(|hold| hold.fault != fault);
-        self.writes.retain(|hold| hold.fault != fault);
-        self.drifts.retain(|hold| hold.fault != fault);
-        self.gray_faults.retain(|hold| hold.fault != fault);
-        self.rejections.retain(|hold| hold.fault != fault);
-        self.contents.retain(|hold| hold.fault != fault);
-        self.early.retain(|hold| hold.fault != fault);
-        self.settings.retain(|hold| hold.fault != fault);
-        self.turns.retain(|hold| hold.fault != fault);
+        self.omissions.retain(|active| active.fault != fault);
+        self.slowdowns.retain(|active| active.fault != fault);
+        self.writes.retain(|active| active.fault != fault);
+        self.drifts.retain(|active| active.fault != fault);
+        self.gray_faults.retain(|active| active.fault != fault);
+        self.rejections.retain(|active| active.fault != fault);
+        self.contents.retain(|active| active.fault != fault);
+        self.early.retain(|active| active.fault != fault);
+        self.settings.retain(|active| active.fault != fault);
+        self.switch_overrides.retain(|active| active.fault != fault);
     }
 
     /// Returns the IDs of the active faults, possibly with duplicates.
     pub fn faults(&self) -> Vec<FaultId> {
-        let mut faults: Vec<FaultId> = self.power.iter().map(|hold| hold.fault).collect();
-        faults.extend(self.omissions.iter().map(|hold| hold.fault));
-        faults.extend(self.services.iter().map(|hold| hold.fault));
-        faults.extend(self.durability_faults.iter().map(|hold| hold.fault));
-        faults.extend(self.writes.iter().map(|hold| hold.fault));
-        faults.extend(self.drifts.iter().map(|hold| hold.fault));
-        faults.extend(self.gray_faults.iter().map(|hold| hold.fault));
-        faults.extend(self.rejections.iter().map(|hold| hold.fault));
-        faults.extend(self.contents.iter().map(|hold| hold.fault));
-        faults.extend(self.early.iter().map(|hold| hold.fault));
-        faults.extend(self.settings.iter().map(|hold| hold.fault));
-        faults.extend(self.turns.iter().map(|hold| hold.fault));
-        faults.extend(self.lies.iter().map(|hold| hold.fault));
-        faults.extend(self.flips.iter().map(|hold| hold.fault));
+        let mut faults: Vec<FaultId> =
+            self.process_faults.iter().map(|active| active.fault).collect();
+        faults.extend(self.omissions.iter().map(|active| active.fault));
+        faults.extend(self.slowdowns.iter().map(|active| active.fault));
+        faults.extend(self.durability_faults.iter().map(|active| active.fault));
+        faults.extend(self.writes.iter().map(|active| active.fault));
+        faults.extend(self.drifts.iter().map(|active| active.fault));
+        faults.extend(self.gray_faults.iter().map(|active| active.fault));
+        faults.extend(self.rejections.iter().map(|active| active.fault));
+        faults.extend(self.contents.iter().map(|active| active.fault));
+        faults.extend(self.early.iter().map(|active| active.fault));
+        faults.extend(self.settings.iter().map(|active| active.fault));
+        faults.extend(self.switch_overrides.iter().map(|active| active.fault));
+        faults.extend(self.byzantine_faults.iter().map(|active| active.fault));
+        faults.extend(self.flips.iter().map(|active| active.fault));
         faults
     }
 
     /// Returns the process state that the active faults impose. Down overrides paused, which
     /// overrides up.
-    pub fn life(&self) -> ProcessState {
-        self.power.iter().map(|hold| hold.life).max().unwrap_or_default()
+    pub fn process_state(&self) -> ProcessState {
+        self.process_faults.iter().map(|active| active.state).max().unwrap_or_default()
     }
 
     /// Returns the total clock drift from all active faults.
     pub fn drift_ppm(&self) -> i32 {
-        self.drifts.iter().fold(0, |sum, hold| sum.saturating_add(hold.ppm))
+        self.drifts.iter().fold(0, |sum, active| sum.saturating_add(active.ppm))
     }
 
     /// Returns the base processing time `own` plus any delay added by faults.
-    pub fn slow(&self, own: Span) -> Span {
-        self.services.iter().fold(own, |sum, hold| sum + hold.time)
+    pub fn processing_time(&self, own: Span) -> Span {
+        self.slowdowns.iter().fold(own, |sum, active| sum + active.time)
     }
 
     /// Returns the base write latency `own` plus any delay added by faults.
-    pub fn write(&self, own: Span) -> Span {
-        self.writes.iter().fold(own, |sum, hold| match hold.trouble {
+    pub fn write_latency(&self, own: Span) -> Span {
+        self.writes.iter().fold(own, |sum, active| match active.kind {
             DiskFault::Slow(by) => sum + by,
             DiskFault::Hangs | DiskFault::Full => sum,
         })
@@ -289,17 +294,17 @@ impl ActiveFaults {
 
     /// Returns whether the disk has stopped completing writes.
     pub fn hangs(&self) -> bool {
-        self.writes.iter().any(|hold| hold.trouble == DiskFault::Hangs)
+        self.writes.iter().any(|active| active.kind == DiskFault::Hangs)
     }
 
     /// Returns whether no fault slows the node's processing or disk writes.
     pub fn is_prompt(&self) -> bool {
-        self.services.is_empty() && self.writes.is_empty()
+        self.slowdowns.is_empty() && self.writes.is_empty()
     }
 
     /// Returns the timer duration `wait`, scaled by any misconfiguration.
-    pub fn stretch(&self, wait: Span) -> Span {
-        self.settings.iter().fold(wait, |wait, hold| match hold.setting {
+    pub fn scale_timer(&self, wait: Span) -> Span {
+        self.settings.iter().fold(wait, |wait, active| match active.setting {
             Setting::Timers { factor } => Span(wait.0.saturating_mul(u64::from(factor))),
             _ => wait,
         })
@@ -307,9 +312,9 @@ impl ActiveFaults {
 
     /// Returns how long acknowledged writes stay in the disk's volatile cache, and the fault event
     /// responsible. `None` if they are durable when acknowledged.
-    pub fn cache(&self) -> Option<(Span, EventId)> {
-        let caches = self.settings.iter().filter_map(|hold| match hold.setting {
-            Setting::Flush { after } => Some((after, hold.pulled)),
+    pub fn flush_delay(&self) -> Option<(Span, EventId)> {
+        let caches = self.settings.iter().filter_map(|active| match active.setting {
+            Setting::Flush { after } => Some((after, active.applied)),
             _ => None,
         });
         caches.max()
@@ -326,21 +331,21 @@ impl ActiveFaults {
         if self.omissions.is_empty() {
             return None;
         }
-        let mut omissions = self.omissions.iter().filter(|hold| hold.way == way);
-        let hit = omissions.find(|hold| {
+        let mut omissions = self.omissions.iter().filter(|active| active.direction == way);
+        let hit = omissions.find(|active| {
             let key = identity.child(if way == Direction::Send { 5 } else { 6 });
-            rng.hits(key, Purpose::Fault(hold.fault.0), hold.rate)
+            rng.hits(key, Purpose::Fault(active.fault.0), active.rate)
         });
-        hit.map(|hold| (hold.fault, hold.pulled))
+        hit.map(|active| (active.fault, active.applied))
     }
 
     /// Returns the Byzantine fault that withholds messages from `to`, if any.
     #[inline]
-    pub fn silences(&self, to: Address) -> Option<(FaultId, EventId)> {
-        let silent = |hold: &&ActiveByzantineFault| match &hold.lie {
+    pub fn withholds_from(&self, to: Address) -> Option<(FaultId, EventId)> {
+        let silent = |active: &&ActiveByzantineFault| match &active.lie {
             Lie::Withhold { from } => from.members().contains(&to),
             _ => false,
         };
-        self.lies.iter().find(silent).map(|hold| (hold.fault, hold.pulled))
+        self.byzantine_faults.iter().find(silent).map(|active| (active.fault, active.applied))
     }
 }

@@ -12,9 +12,9 @@ use crate::sim::client::{CallId, Outcome};
 use crate::sim::injection::fault_primitive::{FaultId, Lie};
 use crate::sim::kernel::Kernel;
 use crate::sim::kernel::host::MessageHandle;
-use crate::sim::kernel::schedule::pending_event::{Envelope, Load, Pending};
+use crate::sim::kernel::schedule::pending_event::{Envelope, Payload, Pending};
 use crate::sim::model::node::CrashDurability;
-use crate::sim::model::work_queue::Line;
+use crate::sim::model::work_queue::Worker;
 use crate::sim::protocol::WriteId;
 use crate::sim::protocol::signatures::{ByzantineSigner, LieKind};
 use crate::sim::rng::{Identity, Purpose};
@@ -31,11 +31,11 @@ const FORGED_OFFSET: u64 = 900_000_000_000;
 #[derive(Clone, Debug)]
 pub(crate) struct SecondInstance {
     pub fault: FaultId,
-    pub pulled: EventId,
+    pub applied: EventId,
     /// The public address of the equivocating node.
-    of: Address,
+    public_address: Address,
     /// The instance's internal address, which locates it in `Kernel::nodes`.
-    body: Address,
+    internal_address: Address,
     /// The peers that communicate with this second instance instead of the first.
     seen_by: Vec<Address>,
 }
@@ -56,24 +56,29 @@ impl SecondInstance {
 /// event of that fault.
 pub(crate) struct Route {
     pub to: Address,
-    pub lever: Option<EventId>,
+    pub equivocation: Option<EventId>,
 }
 
 impl Kernel {
     /// Returns the address under which others know `who`. The second instance of an equivocating
     /// node has an internal address, which maps to that of the node. Other addresses are unchanged.
-    pub(crate) fn public(&self, who: Address) -> Address {
+    pub(crate) fn public_address(&self, who: Address) -> Address {
         if who.is_node() && who.index() >= self.size {
-            let face = self.second_instances.iter().find(|face| face.body == who);
-            return face.map_or(who, |face| face.of);
+            let instance =
+                self.second_instances.iter().find(|instance| instance.internal_address == who);
+            return instance.map_or(who, |instance| instance.public_address);
         }
         who
     }
 
     /// Returns a node's instances: the node itself, and its second instance if it is equivocating.
     pub(crate) fn instances_of(&self, who: Address) -> impl Iterator<Item = Address> + use<> {
-        let face = self.second_instances.iter().find(|face| face.of == who).map(|face| face.body);
-        std::iter::once(who).chain(face)
+        let instance = self
+            .second_instances
+            .iter()
+            .find(|instance| instance.public_address == who)
+            .map(|instance| instance.internal_address);
+        std::iter::once(who).chain(instance)
     }
 
     /// Activates a Byzantine fault on a node.
@@ -81,21 +86,21 @@ impl Kernel {
         &mut self,
         who: Address,
         all: &[Address],
-        hold: (FaultId, EventId),
+        active: (FaultId, EventId),
         lie: &Lie,
     ) {
-        let (fault, pulled) = hold;
+        let (fault, applied) = active;
         if !who.is_node() || who.index() >= self.size {
             return;
         }
-        let tells = if let Lie::Tell { says, .. } = lie { *says } else { LieKind::Contrary };
-        let byzantine = ByzantineSigner::new(who, tells, all.to_vec());
-        let hold = ActiveByzantineFault { fault, pulled, lie: lie.clone(), liar: byzantine };
-        self.nodes[who.index()].holds.lies.push(hold);
+        let lie_kind = if let Lie::Tell { says, .. } = lie { *says } else { LieKind::Contrary };
+        let byzantine = ByzantineSigner::new(who, lie_kind, all.to_vec());
+        let active = ActiveByzantineFault { fault, applied, lie: lie.clone(), signer: byzantine };
+        self.nodes[who.index()].faults.byzantine_faults.push(active);
         if let Lie::Equivocate { second } = lie
-            && !self.second_instances.iter().any(|face| face.of == who)
+            && !self.second_instances.iter().any(|instance| instance.public_address == who)
         {
-            self.spawn_second_instance(who, (fault, pulled), second.members());
+            self.spawn_second_instance(who, (fault, applied), second.members());
         }
     }
 
@@ -103,54 +108,68 @@ impl Kernel {
     /// which the peers in `seen_by` communicate with.
     fn spawn_second_instance(
         &mut self,
-        of: Address,
-        (fault, pulled): (FaultId, EventId),
+        public_address: Address,
+        (fault, applied): (FaultId, EventId),
         seen_by: &[Address],
     ) {
-        let mut node = self.nodes[of.index()].clone();
-        let body = Address::Node(self.nodes.len() as u16 + 1);
+        let mut node = self.nodes[public_address.index()].clone();
+        let internal_address = Address::Node(self.nodes.len() as u16 + 1);
         node.held.clear();
         node.inbox.clear();
         node.synced = node.written;
-        for pending in node.lines.iter_mut().flat_map(Line::iter_mut) {
-            self.renumber(pending);
+        for pending in node.workers.iter_mut().flat_map(Worker::iter_mut) {
+            self.duplicate_handles(pending);
         }
-        for (_, handle) in &mut node.said {
+        for (_, handle) in &mut node.replay_history {
             *handle = self.program.copy(*handle);
         }
-        self.program.grow(of.index());
-        for timer in self.program.timer_keys(body.index()) {
-            let armed = self.program.armed(body.index(), timer).expect("it was listed as armed");
+        self.program.clone_instance(public_address.index());
+        for timer in self.program.timer_keys(internal_address.index()) {
+            let armed = self
+                .program
+                .armed(internal_address.index(), timer)
+                .expect("it was listed as armed");
             armed.identity = armed.identity.child(u64::from(fault.0));
             armed.due = armed.due.max(self.now);
             armed.queued = armed.due;
-            self.queue.push(armed.due, Pending::Timer { node: body, timer });
+            self.queue.push(armed.due, Pending::Timer { node: internal_address, timer });
         }
         self.nodes.push(node);
         let seen_by = seen_by.to_vec();
-        self.second_instances.push(SecondInstance { fault, pulled, of, body, seen_by });
+        self.second_instances.push(SecondInstance {
+            fault,
+            applied,
+            public_address,
+            internal_address,
+            seen_by,
+        });
     }
 
     /// Removes the Byzantine behavior of a healed fault. An equivocating node, which runs two
     /// protocol instances, keeps only the first.
     pub(super) fn heal_byzantine_fault(&mut self, fault: FaultId) {
         for node in &mut self.nodes {
-            node.holds.lies.retain(|hold| hold.fault != fault);
-            if !node.holds.lies.iter().any(|hold| matches!(hold.lie, Lie::Replay { .. })) {
-                node.said.drain(..).for_each(|(_, handle)| self.program.discard(handle));
+            node.faults.byzantine_faults.retain(|active| active.fault != fault);
+            if !node
+                .faults
+                .byzantine_faults
+                .iter()
+                .any(|active| matches!(active.lie, Lie::Replay { .. }))
+            {
+                node.replay_history.drain(..).for_each(|(_, handle)| self.program.discard(handle));
             }
         }
         let second_instances: Vec<SecondInstance> =
-            self.second_instances.extract_if(.., |face| face.fault == fault).collect();
-        for body in second_instances.into_iter().map(|face| face.body.index()) {
+            self.second_instances.extract_if(.., |instance| instance.fault == fault).collect();
+        for body in second_instances.into_iter().map(|instance| instance.internal_address.index()) {
             // Shut down the equivocating node's second instance and mark it as gone, so that
             // messages still in flight to it are discarded.
             self.program.disarm_all(body);
             self.program.disk_mut(body).crash_in(CrashDurability::Wiped, self.now);
             let node = &mut self.nodes[body];
-            (node.gone, node.written, node.synced) = (true, WriteId(0), WriteId(0));
+            (node.is_retired, node.written, node.synced) = (true, WriteId(0), WriteId(0));
             for held in std::mem::take(&mut node.held) {
-                self.discard_load(held.letter.load);
+                self.discard_payload(held.envelope.payload);
             }
         }
     }
@@ -161,40 +180,49 @@ impl Kernel {
     #[inline]
     pub(crate) fn route(&self, from: Address, to: Address) -> Option<Route> {
         if self.second_instances.is_empty() {
-            return Some(Route { to, lever: None });
+            return Some(Route { to, equivocation: None });
         }
-        let name = self.public(from);
-        let ours = self.second_instances.iter().find(|face| face.of == name);
-        let theirs = self.second_instances.iter().find(|face| face.of == to);
-        let second = ours.is_some_and(|face| face.body == from);
+        let name = self.public_address(from);
+        let ours = self.second_instances.iter().find(|instance| instance.public_address == name);
+        let theirs = self.second_instances.iter().find(|instance| instance.public_address == to);
+        let second = ours.is_some_and(|instance| instance.internal_address == from);
         // Two nodes that equivocate under the same fault collude: their first instances talk to
         // each other, and so do their second ones.
         let share = ours.zip(theirs).is_some_and(|(a, b)| a.fault == b.fault);
-        if let Some(face) = ours.filter(|_| !share)
-            && face.is_seen_by(to) != second
+        if let Some(instance) = ours.filter(|_| !share)
+            && instance.is_seen_by(to) != second
         {
             return None;
         }
-        let primitive = ours.map(|face| face.pulled);
-        let meets = theirs.filter(|face| if share { second } else { face.is_seen_by(name) });
-        Some(Route { to: meets.map_or(to, |face| face.body), lever: primitive })
+        let primitive = ours.map(|instance| instance.applied);
+        let meets =
+            theirs.filter(|instance| if share { second } else { instance.is_seen_by(name) });
+        Some(Route {
+            to: meets.map_or(to, |instance| instance.internal_address),
+            equivocation: primitive,
+        })
     }
 
     /// Applies a node's Byzantine faults to an outgoing message. Returns the fault event that
     /// altered it, if any.
-    pub(crate) fn tell(
+    pub(crate) fn forge_message(
         &mut self,
         me: Address,
         to: Address,
         handle: MessageHandle,
     ) -> Option<EventId> {
-        let mut bent = None;
-        for hold in self.nodes[me.index()].holds.lies.iter().filter(|hold| hold.tells(to)) {
-            if self.program.forge(me.index(), handle, to, &hold.liar) {
-                bent = Some(hold.pulled);
+        let mut altered_by = None;
+        for active in self.nodes[me.index()]
+            .faults
+            .byzantine_faults
+            .iter()
+            .filter(|active| active.alters_messages_to(to))
+        {
+            if self.program.forge(me.index(), handle, to, &active.signer) {
+                altered_by = Some(active.applied);
             }
         }
-        bent
+        altered_by
     }
 
     /// Applies a node's Byzantine faults to a response. Returns the result and the fault event that
@@ -206,13 +234,20 @@ impl Kernel {
         outcome: Outcome,
     ) -> (Outcome, Option<EventId>) {
         let node = &self.nodes[me.index()];
-        let Some(hold) = node.holds.lies.iter().find(|hold| hold.tells(call.client)) else {
+        let Some(active) = node
+            .faults
+            .byzantine_faults
+            .iter()
+            .find(|active| active.alters_messages_to(call.client))
+        else {
             return (outcome, None);
         };
-        match (hold.liar.tells(), outcome) {
-            (LieKind::Denial, Outcome::Read(Some(_))) => (Outcome::Read(None), Some(hold.pulled)),
+        match (active.signer.tells(), outcome) {
+            (LieKind::Denial, Outcome::Read(Some(_))) => {
+                (Outcome::Read(None), Some(active.applied))
+            }
             (LieKind::Contrary | LieKind::Value, Outcome::Read(value)) => {
-                (Outcome::Read(Some(value.unwrap_or(0) + FORGED_OFFSET)), Some(hold.pulled))
+                (Outcome::Read(Some(value.unwrap_or(0) + FORGED_OFFSET)), Some(active.applied))
             }
             (_, other) => (other, None),
         }
@@ -230,26 +265,29 @@ impl Kernel {
         sink: &mut TraceSink,
     ) {
         let node = &mut self.nodes[me.index()];
-        let Some((hold, rate)) = node.holds.lies.iter().find_map(|hold| match hold.lie {
-            Lie::Replay { rate } => Some(((hold.fault, hold.pulled), rate)),
-            _ => None,
-        }) else {
+        let Some((active, rate)) =
+            node.faults.byzantine_faults.iter().find_map(|active| match active.lie {
+                Lie::Replay { rate } => Some(((active.fault, active.applied), rate)),
+                _ => None,
+            })
+        else {
             return;
         };
-        if node.said.len() == REPLAY_HISTORY_MAX
-            && let Some((_, oldest)) = node.said.pop_front()
+        if node.replay_history.len() == REPLAY_HISTORY_MAX
+            && let Some((_, oldest)) = node.replay_history.pop_front()
         {
             self.program.discard(oldest);
         }
-        node.said.push_back((to, self.program.copy(handle)));
-        let purpose = Purpose::Fault(hold.0.0);
-        if !self.chance.hits(identity.child(7), purpose, rate) {
+        node.replay_history.push_back((to, self.program.copy(handle)));
+        let purpose = Purpose::Fault(active.0.0);
+        if !self.rng.hits(identity.child(7), purpose, rate) {
             return;
         }
-        let last = self.nodes[me.index()].said.len() as u64 - 1;
-        let pick = self.chance.number(identity.child(8), purpose, &(0..=last));
-        let (to, said) = self.nodes[me.index()].said[pick as usize];
-        let envelope = Envelope::new(me, to, Load::Peer(self.program.copy(said)), identity.twin());
-        self.send(envelope, (cause, Some(hold.1)), sink);
+        let last = self.nodes[me.index()].replay_history.len() as u64 - 1;
+        let pick = self.rng.number(identity.child(8), purpose, &(0..=last));
+        let (to, old_message) = self.nodes[me.index()].replay_history[pick as usize];
+        let envelope =
+            Envelope::new(me, to, Payload::Peer(self.program.copy(old_message)), identity.twin());
+        self.send(envelope, (cause, Some(active.1)), sink);
     }
 }

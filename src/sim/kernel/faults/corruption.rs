@@ -29,7 +29,7 @@ pub const SCRUB: &str = "scrub";
 /// On/off settings for the fault-tolerance mechanisms built into the kernel.
 #[derive(Clone, Copy, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a switch of its own")]
-pub(crate) struct Guards {
+pub(crate) struct Safeguards {
     pub checksum: bool,
     pub scrub: bool,
     /// Whether a node crashes itself when its disk stops responding.
@@ -43,27 +43,28 @@ impl Kernel {
     pub(super) fn apply_corruption(
         &mut self,
         who: Address,
-        (fault, pulled): (FaultId, EventId),
+        (fault, applied): (FaultId, EventId),
         (site, rate): (CorruptionSite, Rate),
         sink: &mut TraceSink,
     ) {
         let node = &mut self.nodes[who.index()];
         let identity = Identity(mix(u64::from(fault.0))).child(who.index() as u64);
-        let bit = self.chance.number(identity, Purpose::Fault(fault.0), &(0..=u64::MAX - 1));
+        let bit = self.rng.number(identity, Purpose::Fault(fault.0), &(0..=u64::MAX - 1));
         let flipped = match site {
             CorruptionSite::Memory => {
-                node.life != ProcessState::Down && self.program.flip_state(who.index(), bit)
+                node.process_state != ProcessState::Down
+                    && self.program.flip_state(who.index(), bit)
             }
             CorruptionSite::Disk => self.program.disk_mut(who.index()).flip_at(self.now, bit),
             CorruptionSite::Transit | CorruptionSite::Core => {
-                node.holds.flips.push(Flips { fault, pulled, spot: site, rate });
+                node.faults.flips.push(Flips { fault, applied, site: site, rate });
                 return;
             }
         };
         if !flipped {
             return; // there was nothing to flip
         }
-        let because = || Causes::from_slice(&[CausalParent::Of(pulled)]);
+        let because = || Causes::from_slice(&[CausalParent::Of(applied)]);
         let id = self.emit(sink, Some(who), because, EventKind::Corrupted { spot: site });
         let node = &mut self.nodes[who.index()];
         if site == CorruptionSite::Memory {
@@ -85,14 +86,14 @@ impl Kernel {
         identity: Identity,
     ) -> Option<(EventId, bool)> {
         let mut found = None;
-        for flips in &self.nodes[me.index()].holds.flips {
+        for flips in &self.nodes[me.index()].faults.flips {
             let purpose = Purpose::Fault(flips.fault.0);
-            if !self.chance.hits(identity.child(9), purpose, flips.rate) {
+            if !self.rng.hits(identity.child(9), purpose, flips.rate) {
                 continue;
             }
-            let bit = self.chance.number(identity.child(10), purpose, &(0..=u64::MAX - 1));
+            let bit = self.rng.number(identity.child(10), purpose, &(0..=u64::MAX - 1));
             if self.program.flip(handle, bit) {
-                found = Some((flips.pulled, flips.spot == CorruptionSite::Transit));
+                found = Some((flips.applied, flips.site == CorruptionSite::Transit));
             }
         }
         found
@@ -108,15 +109,15 @@ impl Kernel {
     ) -> (Outcome, Option<EventId>) {
         let Outcome::Read(Some(value)) = outcome else { return (outcome, None) };
         let mut flips =
-            self.nodes[me.index()].holds.flips.iter().filter(|f| f.spot == CorruptionSite::Core);
+            self.nodes[me.index()].faults.flips.iter().filter(|f| f.site == CorruptionSite::Core);
         let hit = flips.find(|flips| {
-            self.chance.hits(identity.child(9), Purpose::Fault(flips.fault.0), flips.rate)
+            self.rng.hits(identity.child(9), Purpose::Fault(flips.fault.0), flips.rate)
         });
         match hit {
             Some(flips) => {
                 let purpose = Purpose::Fault(flips.fault.0);
-                let bit = self.chance.number(identity.child(10), purpose, &(0..=31));
-                (Outcome::Read(Some(value ^ 1 << bit)), Some(flips.pulled))
+                let bit = self.rng.number(identity.child(10), purpose, &(0..=31));
+                (Outcome::Read(Some(value ^ 1 << bit)), Some(flips.applied))
             }
             None => (outcome, None),
         }
@@ -148,7 +149,11 @@ impl Kernel {
             node.tainted = Some(id);
             return true;
         }
-        node.holds.power.push(ActiveProcessFault { fault, pulled: id, life: ProcessState::Down });
+        node.faults.process_faults.push(ActiveProcessFault {
+            fault,
+            applied: id,
+            state: ProcessState::Down,
+        });
         let because = || Causes::from_slice(&[CausalParent::Of(id)]);
         let contained = ProtocolEvent::Contained { by: CHECKSUM, from: who };
         self.emit(sink, Some(who), because, EventKind::Noted(contained));
@@ -163,7 +168,7 @@ impl Kernel {
         else {
             return;
         };
-        disk.mend();
+        disk.repair();
         node.corrupted_by = None;
         let because = || Causes::from_slice(&[CausalParent::Of(id)]);
         let contained = ProtocolEvent::Contained { by: SCRUB, from: who };
@@ -172,10 +177,10 @@ impl Kernel {
 
     /// Stops a healed fault's bit flips and repairs the disks that it corrupted.
     pub(super) fn release_corruption(&mut self, fault: FaultId) {
-        for (body, node) in self.nodes.iter_mut().enumerate() {
-            node.holds.flips.retain(|flips| flips.fault != fault);
+        for (instance, node) in self.nodes.iter_mut().enumerate() {
+            node.faults.flips.retain(|flips| flips.fault != fault);
             if node.corrupted_by.is_some_and(|(by, _)| by == fault) {
-                self.program.disk_mut(body).mend();
+                self.program.disk_mut(instance).repair();
                 node.corrupted_by = None;
             }
         }
@@ -183,7 +188,7 @@ impl Kernel {
 
     /// Turns one of the kernel's built-in mechanisms, such as checksums or the disk watchdog, on or
     /// off by name. Returns whether the name is known.
-    pub(crate) fn guard(&mut self, switch: &str, on: bool) -> bool {
+    pub(crate) fn set_safeguard(&mut self, switch: &str, on: bool) -> bool {
         match switch {
             CHECKSUM => self.guards.checksum = on,
             SCRUB => {

@@ -9,7 +9,7 @@ use super::active::ActiveProcessFault;
 use crate::sim::address::Address;
 use crate::sim::injection::fault_primitive::DiskFault;
 use crate::sim::kernel::Kernel;
-use crate::sim::kernel::schedule::pending_event::{Envelope, Load, Pending};
+use crate::sim::kernel::schedule::pending_event::{Envelope, Payload, Pending};
 use crate::sim::model::node::ProcessState;
 use crate::sim::protocol::events::ProtocolEvent;
 use crate::sim::protocol::{MessageClass, WriteId};
@@ -29,8 +29,8 @@ pub const NO_ROOM: &str = "has no room on its disk, and stops";
 impl Kernel {
     /// Returns whether a message is a heartbeat or probe, which does not depend on pending writes.
     pub(crate) fn is_liveness_probe(&self, envelope: &Envelope) -> bool {
-        matches!(envelope.load, Load::Peer(_))
-            && self.describe(envelope.load).kind.nature == MessageClass::Probe
+        matches!(envelope.payload, Payload::Peer(_))
+            && self.describe(envelope.payload).kind.nature == MessageClass::Probe
     }
 
     /// Crashes a node that is about to write to a full disk. Returns whether it did.
@@ -40,20 +40,20 @@ impl Kernel {
         cause: EventId,
         sink: &mut TraceSink,
     ) -> bool {
-        let mut holds = self.nodes[me.index()].holds.writes.iter();
-        let Some(hold) = holds.find(|hold| hold.trouble == DiskFault::Full).copied() else {
+        let mut holds = self.nodes[me.index()].faults.writes.iter();
+        let Some(active) = holds.find(|active| active.kind == DiskFault::Full).copied() else {
             return false;
         };
         let because =
-            || Causes::from_slice(&[CausalParent::Of(cause), CausalParent::Of(hold.pulled)]);
-        let said = EventKind::Noted(ProtocolEvent::Other(NO_ROOM, [0, 0]));
-        let id = self.emit(sink, Some(me), because, said);
-        self.die(me, (hold.fault, id), sink);
+            || Causes::from_slice(&[CausalParent::Of(cause), CausalParent::Of(active.applied)]);
+        let event = EventKind::Noted(ProtocolEvent::Other(NO_ROOM, [0, 0]));
+        let id = self.emit(sink, Some(me), because, event);
+        self.crash_and_schedule_restart(me, (active.fault, id), sink);
         true
     }
 
     /// Holds back a write's completion while the disk is hung.
-    pub(crate) fn hang(
+    pub(crate) fn stall_write(
         &mut self,
         me: Address,
         confirmation: Pending,
@@ -61,11 +61,11 @@ impl Kernel {
         sink: &mut TraceSink,
     ) {
         let node = &mut self.nodes[me.index()];
-        let pulled = node.holds.writes.last().map(|hold| hold.pulled);
-        let is_first = node.stuck.is_empty();
-        node.stuck.push(confirmation);
+        let applied = node.faults.writes.last().map(|active| active.applied);
+        let is_first = node.stalled_writes.is_empty();
+        node.stalled_writes.push(confirmation);
         if is_first {
-            let because = || std::iter::once(saved).chain(pulled).map(CausalParent::Of).collect();
+            let because = || std::iter::once(saved).chain(applied).map(CausalParent::Of).collect();
             self.emit(
                 sink,
                 Some(me),
@@ -76,10 +76,10 @@ impl Kernel {
     }
 
     /// Completes the held-back writes if the disk is no longer hung.
-    pub(super) fn free_disk(&mut self, me: Address) {
+    pub(super) fn complete_stalled_writes(&mut self, me: Address) {
         let node = &mut self.nodes[me.index()];
-        if !node.holds.hangs() {
-            for pending in std::mem::take(&mut node.stuck) {
+        if !node.faults.hangs() {
+            for pending in std::mem::take(&mut node.stalled_writes) {
                 self.queue.push(self.now, pending);
             }
         }
@@ -89,7 +89,7 @@ impl Kernel {
     pub(crate) fn set_watchdog(&mut self, me: Address, write_id: WriteId) {
         if self.guards.watchdog {
             let incarnation = self.nodes[me.index()].incarnation;
-            let pending = Pending::Watch { node: me, ticket: write_id, incarnation };
+            let pending = Pending::Watchdog { node: me, ticket: write_id, incarnation };
             self.queue.push(self.now + PATIENCE, pending);
         }
     }
@@ -105,14 +105,17 @@ impl Kernel {
     ) {
         let node = &self.nodes[me.index()];
         let waits = node.incarnation == incarnation && node.synced < write_id;
-        let Some(hold) = node.holds.writes.last().copied() else { return };
-        if !self.guards.watchdog || !waits || node.life != ProcessState::Up {
+        let Some(active) = node.faults.writes.last().copied() else { return };
+        if !self.guards.watchdog || !waits || node.process_state != ProcessState::Up {
             return;
         }
-        self.count(Identity(mix(me.index() as u64)));
-        self.contained(me, "disk watchdog", me, hold.pulled, sink);
-        let power =
-            ActiveProcessFault { fault: hold.fault, pulled: hold.pulled, life: ProcessState::Down };
+        self.count_event(Identity(mix(me.index() as u64)));
+        self.record_containment(me, "disk watchdog", me, active.applied, sink);
+        let power = ActiveProcessFault {
+            fault: active.fault,
+            applied: active.applied,
+            state: ProcessState::Down,
+        };
         self.apply_process_fault(me, power, sink);
     }
 }

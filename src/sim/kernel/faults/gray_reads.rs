@@ -21,17 +21,17 @@ pub const CHECKED_KEYS: u64 = 1_000_000;
 const WRONG_VALUE_OFFSET: u64 = 900_000_000_000;
 /// Maximum number of outstanding reads tracked per fault. Beyond it, a tracked read is forgotten
 /// and so receives the correct value.
-const OPEN_MAX: usize = 1 << 12;
+const OUTSTANDING_READS_MAX: usize = 1 << 12;
 
 /// State that a node needs to serve stale or wrong reads under a gray fault: its outstanding reads,
 /// and the old value of each key.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Cache {
     /// The key of each outstanding read.
-    asked: BTreeMap<CallId, u64>,
+    outstanding_reads: BTreeMap<CallId, u64>,
     /// The value that each key had when it was first read under the fault. Stale reads keep
     /// returning it.
-    copies: BTreeMap<u64, Option<u64>>,
+    stale_values: BTreeMap<u64, Option<u64>>,
 }
 
 /// Returns whether `key` is in the affected fraction `keys`. Affected keys are spread evenly,
@@ -44,10 +44,10 @@ pub fn strikes(keys: Rate, key: u64) -> bool {
 
 impl ActiveContentFault {
     fn answer(&mut self, call: CallId, value: Option<u64>) -> Option<u64> {
-        let Some(key) = self.cache.asked.remove(&call) else { return value };
+        let Some(key) = self.cache.outstanding_reads.remove(&call) else { return value };
         match self.content {
             Content::Wrong => Some(value.unwrap_or(0) + WRONG_VALUE_OFFSET),
-            Content::Stale => *self.cache.copies.entry(key).or_insert(value),
+            Content::Stale => *self.cache.stale_values.entry(key).or_insert(value),
         }
     }
 }
@@ -57,11 +57,11 @@ impl Kernel {
     /// that the response can be altered later.
     pub(crate) fn track_read(&mut self, me: Address, call: CallId, op: Op) {
         let Op::Read { key } = op else { return };
-        for hold in &mut self.nodes[me.index()].holds.contents {
-            if strikes(hold.keys, key) {
-                hold.cache.asked.insert(call, key);
-                if hold.cache.asked.len() > OPEN_MAX {
-                    hold.cache.asked.pop_first();
+        for active in &mut self.nodes[me.index()].faults.contents {
+            if strikes(active.keys, key) {
+                active.cache.outstanding_reads.insert(call, key);
+                if active.cache.outstanding_reads.len() > OUTSTANDING_READS_MAX {
+                    active.cache.outstanding_reads.pop_first();
                 }
             }
         }
@@ -76,14 +76,14 @@ impl Kernel {
         outcome: Outcome,
     ) -> (Outcome, Option<EventId>) {
         let Outcome::Read(truth) = outcome else { return (outcome, None) };
-        let (mut value, mut bent) = (truth, None);
-        for hold in &mut self.nodes[me.index()].holds.contents {
-            let told = hold.answer(call, value);
-            if told != value {
-                (value, bent) = (told, Some(hold.pulled));
+        let (mut value, mut altered_by) = (truth, None);
+        for active in &mut self.nodes[me.index()].faults.contents {
+            let returned = active.answer(call, value);
+            if returned != value {
+                (value, altered_by) = (returned, Some(active.applied));
             }
         }
-        (Outcome::Read(value), bent)
+        (Outcome::Read(value), altered_by)
     }
 }
 

@@ -13,7 +13,7 @@ use crate::sim::trace::{EventId, TraceSink};
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ActiveSurge {
     pub fault: FaultId,
-    pub pulled: EventId,
+    pub applied: EventId,
     pub factor: u32,
 }
 
@@ -22,13 +22,13 @@ impl Kernel {
     pub(super) fn apply_surge(
         &mut self,
         clients: &[Address],
-        hold: ActiveSurge,
+        surge: ActiveSurge,
         sink: &mut TraceSink,
     ) {
         for who in clients.iter().copied().filter(|who| !who.is_node()) {
             let Some(caller) = self.callers.get_mut(who.index()) else { continue };
-            caller.surges.push(hold);
-            self.update_surge_factor(who, hold.fault, hold.pulled, sink);
+            caller.surges.push(surge);
+            self.update_surge_factor(who, surge.fault, surge.applied, sink);
         }
     }
 
@@ -37,7 +37,7 @@ impl Kernel {
         for k in 0..self.callers.len() {
             let surges = &mut self.callers[k].surges;
             let before = surges.len();
-            surges.retain(|hold| hold.fault != fault);
+            surges.retain(|surge| surge.fault != fault);
             if surges.len() < before {
                 self.update_surge_factor(Address::Client(k as u16 + 1), fault, healed, sink);
             }
@@ -52,7 +52,7 @@ impl Kernel {
         sink: &mut TraceSink,
     ) {
         let caller = &mut self.callers[who.index()];
-        let more = caller.surges.iter().map(|hold| hold.factor.saturating_sub(1));
+        let more = caller.surges.iter().map(|surge| surge.factor.saturating_sub(1));
         let factor = more.fold(1_u32, u32::saturating_add);
         let identity = surge_identity(fault, who).child(u64::from(factor));
         self.client_outbox.reuse(self.now, identity);
@@ -65,18 +65,19 @@ impl Kernel {
         &mut self,
         clients: &[Address],
         calls: u32,
-        (fault, pulled): (FaultId, EventId),
+        (fault, applied): (FaultId, EventId),
         sink: &mut TraceSink,
     ) {
-        let known = clients.iter().copied().filter(|who| !who.is_node());
-        let known: Vec<Address> = known.filter(|who| who.index() < self.callers.len()).collect();
-        let among = known.len() as u32;
-        for (k, who) in (0..).zip(known) {
+        let senders = clients.iter().copied().filter(|who| !who.is_node());
+        let senders: Vec<Address> =
+            senders.filter(|who| who.index() < self.callers.len()).collect();
+        let among = senders.len() as u32;
+        for (k, who) in (0..).zip(senders) {
             let share = calls / among + u32::from(k < calls % among);
             let identity = surge_identity(fault, who);
             self.client_outbox.reuse(self.now, identity);
             self.callers[who.index()].client.burst(share, &mut self.client_outbox);
-            self.apply_client_effects(who, pulled, identity, sink);
+            self.apply_client_effects(who, applied, identity, sink);
         }
     }
 }

@@ -18,30 +18,36 @@ use load_surge::ActiveSurge;
 
 use super::schedule::pending_event::Pending;
 use super::service_dependencies::Degradations;
-use super::{Injected, Kernel, Waiting};
+use super::{AwaitingLeader, Injected, Kernel};
 use crate::sim::address::Address;
 use crate::sim::injection::fault_primitive::{
     FaultId, FaultPrimitive, Lie, NodeSelector, Of, Plan, StartCondition,
 };
-use crate::sim::injection::trigger::{Awaited, TriggerEvent};
+use crate::sim::injection::trigger::{AwaitingTrigger, TriggerEvent};
 use crate::sim::model::network::Overlay;
-use crate::sim::model::node::{Held, ProcessState};
+use crate::sim::model::node::{HeldMessage, ProcessState};
 use crate::sim::model::topology::Domain;
-use crate::sim::model::work_queue::Line;
+use crate::sim::model::work_queue::Worker;
 use crate::sim::protocol::WriteId;
 use crate::sim::trace::{CausalParent, Causes, EventId, EventKind, TraceSink};
 
 impl Kernel {
     pub(super) fn inject(&mut self, fault: FaultId, plan: &Plan, sink: &mut TraceSink) {
         let injected = self.emit(sink, None, Causes::new, EventKind::Injected(fault));
-        let then = plan.then.clone();
-        let holds_for = plan.holds_for;
+        let follow_ups = plan.then.clone();
+        let duration = plan.holds_for;
         let guard = plan.guard;
         let changed = Vec::new();
-        self.faults.insert(fault, Injected { record: injected, holds_for, then, guard, changed });
+        self.faults
+            .insert(fault, Injected { record: injected, duration, follow_ups, guard, changed });
         match plan.after {
-            Some(left) => {
-                self.awaited.push(Awaited { fault, injected, left, plan: plan.clone() });
+            Some(remaining) => {
+                self.awaiting_trigger.push(AwaitingTrigger {
+                    fault,
+                    injected,
+                    remaining,
+                    plan: plan.clone(),
+                });
             }
             None => self.begin_fault((fault, injected), plan, sink),
         }
@@ -57,8 +63,8 @@ impl Kernel {
         plan: &Plan,
         sink: &mut TraceSink,
     ) {
-        for (cue, primitive) in &plan.steps {
-            match cue {
+        for (condition, primitive) in &plan.steps {
+            match condition {
                 StartCondition::After(span) if span.0 == 0 => {
                     self.apply_primitive(fault, injected, primitive, sink);
                 }
@@ -66,22 +72,26 @@ impl Kernel {
                     let primitive = Arc::new(primitive.clone());
                     self.queue.push(
                         self.now + *span,
-                        Pending::Pull { fault, injected, lever: primitive },
+                        Pending::ApplyPrimitive { fault, injected, primitive },
                     );
                 }
                 StartCondition::OnLeader => {
                     let primitive = Arc::new(primitive.clone());
-                    self.waiting.push(Waiting { fault, injected, lever: primitive });
+                    self.awaiting_leader.push(AwaitingLeader {
+                        fault,
+                        injected,
+                        primitive: primitive,
+                    });
                 }
             }
         }
         if let Some(watched) = plan.guard {
-            let after = plan.steps.iter().filter_map(|(cue, _)| match cue {
+            let after = plan.steps.iter().filter_map(|(condition, _)| match condition {
                 StartCondition::After(span) => Some(*span),
                 StartCondition::OnLeader => None,
             });
             let last = after.max().unwrap_or_default();
-            self.queue.push(self.now + last + watched, Pending::Judge { fault, injected });
+            self.queue.push(self.now + last + watched, Pending::CheckRollout { fault, injected });
         }
     }
 
@@ -101,65 +111,66 @@ impl Kernel {
         }
         let Some(primitive) = self.resolve(primitive) else {
             let primitive = Arc::new(primitive.clone());
-            self.waiting.push(Waiting { fault, injected, lever: primitive });
+            self.awaiting_leader.push(AwaitingLeader { fault, injected, primitive: primitive });
             return;
         };
         let primitive = Arc::new(primitive);
         let because = || Causes::from_slice(&[CausalParent::Of(injected)]);
         let what = EventKind::Pulled { fault, lever: primitive.clone() };
-        let pulled = self.emit(sink, None, because, what);
-        self.hold(fault, pulled, &primitive, sink);
-        self.note_change(fault, &primitive, pulled);
+        let applied = self.emit(sink, None, because, what);
+        self.activate(fault, applied, &primitive, sink);
+        self.note_change(fault, &primitive, applied);
         let Some(held) = self.faults.get_mut(&fault) else { return };
-        let (holds_for, then) = (held.holds_for.take(), std::mem::take(&mut held.then));
+        let (holds_for, then) = (held.duration.take(), std::mem::take(&mut held.follow_ups));
         if let Some(span) = holds_for {
             self.queue.push(self.now + span, Pending::Heal { fault });
         }
         for (span, mut next) in then {
             *next.groups_mut().0 = primitive.groups().0.clone();
             let primitive = Arc::new(next);
-            self.queue.push(self.now + span, Pending::Pull { fault, injected, lever: primitive });
+            self.queue
+                .push(self.now + span, Pending::ApplyPrimitive { fault, injected, primitive });
         }
     }
 
-    fn hold(
+    fn activate(
         &mut self,
         fault: FaultId,
-        pulled: EventId,
+        applied: EventId,
         primitive: &FaultPrimitive,
         sink: &mut TraceSink,
     ) {
         let now = self.now;
         match primitive {
             FaultPrimitive::Link { from, to, fate } => {
-                let overlay = Overlay { fault, pulled, fate: fate.clone() };
-                self.overlays.hold(from.members(), to.members(), overlay);
+                let overlay = Overlay { fault, pulled: applied, fate: fate.clone() };
+                self.link_faults.hold(from.members(), to.members(), overlay);
             }
             FaultPrimitive::Power { node, to } => {
                 let instances = node.members().iter().flat_map(|who| self.instances_of(*who));
                 for who in instances.collect::<Vec<_>>() {
                     self.apply_process_fault(
                         who,
-                        ActiveProcessFault { fault, pulled, life: *to },
+                        ActiveProcessFault { fault, applied, state: *to },
                         sink,
                     );
                 }
             }
             FaultPrimitive::Surge { client, factor } => {
-                let hold = ActiveSurge { fault, pulled, factor: *factor };
-                self.apply_surge(client.members(), hold, sink);
+                let active = ActiveSurge { fault, applied, factor: *factor };
+                self.apply_surge(client.members(), active, sink);
             }
             FaultPrimitive::Burst { client, calls } => {
-                self.burst(client.members(), *calls, (fault, pulled), sink);
+                self.burst(client.members(), *calls, (fault, applied), sink);
             }
             FaultPrimitive::Lie { node, lie } => {
                 for who in node.members() {
-                    self.apply_byzantine_fault(*who, node.members(), (fault, pulled), lie);
+                    self.apply_byzantine_fault(*who, node.members(), (fault, applied), lie);
                 }
             }
             FaultPrimitive::Corrupt { node, spot, rate } => {
                 for who in node.members().iter().filter(|who| who.is_node()) {
-                    self.apply_corruption(*who, (fault, pulled), (*spot, *rate), sink);
+                    self.apply_corruption(*who, (fault, applied), (*spot, *rate), sink);
                 }
             }
             FaultPrimitive::Omit { node, .. }
@@ -176,16 +187,16 @@ impl Kernel {
                 let instances = node.members().iter().flat_map(|who| self.instances_of(*who));
                 for who in instances.filter(|who| who.is_node()).collect::<Vec<_>>() {
                     if let Some(node) = self.nodes.get_mut(who.index()) {
-                        node.hold((fault, pulled), primitive, now);
+                        node.activate((fault, applied), primitive, now);
                         self.apply_switch_overrides(who);
                     }
                 }
             }
         }
-        self.count_stopped();
+        self.refresh_stopped();
     }
 
-    pub(crate) fn count_stopped(&mut self) {
+    pub(crate) fn refresh_stopped(&mut self) {
         let nodes = self.nodes.iter().take(self.size).enumerate();
         let stopped = nodes.filter(|(_, node)| node.stopped.is_some());
         self.stopped = stopped.map(|(k, _)| k as u16).collect();
@@ -196,48 +207,48 @@ impl Kernel {
         let Some(Injected { record: injected, .. }) = self.faults.remove(&fault) else { return };
         let because = || Causes::from_slice(&[CausalParent::Of(injected)]);
         let healed = self.emit(sink, None, because, EventKind::Healed(fault));
-        self.overlays.release(fault);
+        self.link_faults.release(fault);
         self.release_surge(fault, healed, sink);
-        self.waiting.retain(|waiting| waiting.fault != fault);
-        self.awaited.retain(|awaited| awaited.fault != fault);
+        self.awaiting_leader.retain(|waiting| waiting.fault != fault);
+        self.awaiting_trigger.retain(|awaited| awaited.fault != fault);
         self.heal_byzantine_fault(fault);
         self.release_corruption(fault);
         for k in 0..self.nodes.len() {
             let (now, base) = (self.now, self.disk.mood);
             let node = &mut self.nodes[k];
-            node.holds.release(fault);
-            node.settle_clock(now);
+            node.faults.release(fault);
+            node.update_drift(now);
             let who = Address::Node(k as u16 + 1);
-            if node.holds.power.iter().any(|hold| hold.fault == fault) {
-                node.holds.power.retain(|hold| hold.fault != fault);
+            if node.faults.process_faults.iter().any(|active| active.fault == fault) {
+                node.faults.process_faults.retain(|active| active.fault != fault);
                 self.update_process_state(who, healed, sink);
             }
             // Reset the disk's durability mode only after the restart above, so that the node boots
             // from the disk as the fault left it.
             let node = &mut self.nodes[k];
-            node.holds.durability_faults.retain(|hold| hold.fault != fault);
-            node.mood = node.holds.worst_disk().map_or(base, |hold| hold.mood);
-            if node.life == ProcessState::Up && node.holds.is_prompt() {
+            node.faults.durability_faults.retain(|active| active.fault != fault);
+            node.durability = node.faults.worst_disk().map_or(base, |active| active.durability);
+            if node.process_state == ProcessState::Up && node.faults.is_prompt() {
                 node.stopped = node.degradations.oldest();
             }
-            self.free_disk(who);
+            self.complete_stalled_writes(who);
             self.apply_switch_overrides(who);
         }
-        self.count_stopped();
+        self.refresh_stopped();
     }
 
     pub(super) fn apply_process_fault(
         &mut self,
         who: Address,
-        hold: ActiveProcessFault,
+        active: ActiveProcessFault,
         sink: &mut TraceSink,
     ) {
         let Some(node) = self.nodes.get_mut(who.index()).filter(|_| who.is_node()) else { return };
-        node.holds.power.retain(|old| old.fault != hold.fault);
-        if hold.life != ProcessState::Up {
-            node.holds.power.push(hold);
+        node.faults.process_faults.retain(|old| old.fault != active.fault);
+        if active.state != ProcessState::Up {
+            node.faults.process_faults.push(active);
         }
-        self.update_process_state(who, hold.pulled, sink);
+        self.update_process_state(who, active.applied, sink);
     }
 
     /// Moves a node to the process state that its active faults impose. Down overrides paused,
@@ -249,8 +260,8 @@ impl Kernel {
         sink: &mut TraceSink,
     ) {
         let node = &self.nodes[who.index()];
-        let before = node.life;
-        let after = node.holds.life();
+        let before = node.process_state;
+        let after = node.faults.process_state();
         if before == after {
             return;
         }
@@ -261,7 +272,7 @@ impl Kernel {
         }
         let node = &mut self.nodes[who.index()];
         let stop = node.stopped.map(|(_, id)| id);
-        node.life = after;
+        node.process_state = after;
         node.stopped = if after == ProcessState::Up {
             node.degradations.oldest()
         } else {
@@ -277,7 +288,7 @@ impl Kernel {
             let node = &mut self.nodes[who.index()];
             node.incarnation += 1;
             let mut causes = Causes::from_slice(&[CausalParent::Of(id)]);
-            causes.extend(node.forgot.take().or(node.tainted).map(CausalParent::Of));
+            causes.extend(node.lost_writes.take().or(node.tainted).map(CausalParent::Of));
             self.start_node(who, causes, sink);
             self.count_trigger(TriggerEvent::Returns);
         } else if before == ProcessState::Paused && after == ProcessState::Up {
@@ -290,27 +301,27 @@ impl Kernel {
     fn crash(&mut self, who: Address, process_state: EventId, sink: &mut TraceSink) {
         let node = &mut self.nodes[who.index()];
         self.program.disarm_all(who.index());
-        node.stuck.clear();
-        node.holds.contents.iter_mut().for_each(|hold| hold.cache = Cache::default());
-        node.lacks.clear();
+        node.stalled_writes.clear();
+        node.faults.contents.iter_mut().for_each(|active| active.cache = Cache::default());
+        node.missed_messages.clear();
         node.degradations = Degradations::default();
         node.incarnation += 1;
-        let gone = self.program.disk_mut(who.index()).crash_in(node.mood, self.now);
+        let gone = self.program.disk_mut(who.index()).crash_in(node.durability, self.now);
         (node.written, node.synced, node.sync_due) = (WriteId(0), WriteId(0), self.now);
         let (unsent, unread) = (std::mem::take(&mut node.held), std::mem::take(&mut node.inbox));
-        let lines = std::mem::take(&mut node.lines);
-        let primitive = node.holds.worst_disk().map(|hold| CausalParent::Of(hold.pulled));
+        let lines = std::mem::take(&mut node.workers);
+        let primitive = node.faults.worst_disk().map(|active| CausalParent::Of(active.applied));
         if gone > 0 {
             let mut causes = Causes::from_slice(&[CausalParent::Of(process_state)]);
             causes.extend(primitive);
             let id = self.emit(sink, Some(who), || causes, EventKind::Forgot { writes: gone });
-            self.nodes[who.index()].forgot = Some(id);
+            self.nodes[who.index()].lost_writes = Some(id);
         }
-        for Held { letter, .. } in unsent {
-            self.lack(letter.to, process_state, who);
-            self.discard_load(letter.load);
+        for HeldMessage { envelope, .. } in unsent {
+            self.record_missed_message(envelope.to, process_state, who);
+            self.discard_payload(envelope.payload);
         }
-        for pending in unread.iter().chain(lines.iter().flat_map(Line::iter)) {
+        for pending in unread.iter().chain(lines.iter().flat_map(Worker::iter)) {
             self.discard(pending);
         }
     }
@@ -328,7 +339,7 @@ impl Kernel {
         for pending in inbox {
             if let Pending::Timer { timer, .. } = pending {
                 let Some(armed) = self.program.armed(who.index(), timer) else {
-                    self.program.forget(timer);
+                    self.program.release_timer_key(timer);
                     continue;
                 };
                 (armed.queued, armed.delayed) = (self.now, stop);
@@ -338,18 +349,18 @@ impl Kernel {
         self.resume_workers(who);
     }
 
-    pub(crate) fn switch(&mut self, switch: &'static str, on: bool, sink: &mut TraceSink) {
-        let mut known = self.program.set(switch, on)
-            | self.guard(switch, on)
+    pub(crate) fn set_switch(&mut self, switch: &'static str, on: bool, sink: &mut TraceSink) {
+        let mut exists = self.program.set(switch, on)
+            | self.set_safeguard(switch, on)
             | self.service.set(switch, on)
-            | self.watch(switch, on);
+            | self.set_rollout_checks(switch, on);
         for k in 0..self.nodes.len() {
             self.apply_switch_overrides(Address::Node(k as u16 + 1));
         }
         for caller in &mut self.callers {
-            known |= caller.client.set(switch, on);
+            exists |= caller.client.set(switch, on);
         }
-        if known {
+        if exists {
             self.emit(sink, None, Causes::new, EventKind::Switched { switch, on });
         }
     }
@@ -402,9 +413,9 @@ impl Kernel {
                 let leader = self.leader()?;
                 nodes.map(Address::Node).filter(|who| *who != leader).skip(1).collect()
             }
-            NodeSelector::Chosen(choice) => self.choose(*choice)?,
+            NodeSelector::Chosen(choice) => self.resolve_choice(*choice)?,
             NodeSelector::Unchosen(choice) => {
-                let chosen = self.choose(*choice)?;
+                let chosen = self.resolve_choice(*choice)?;
                 nodes.map(Address::Node).filter(|who| !chosen.contains(who)).collect()
             }
             NodeSelector::Nodes => nodes.map(Address::Node).collect(),
@@ -429,9 +440,9 @@ impl Kernel {
     /// Returns the leader with the highest epoch among the nodes that are not down.
     pub(crate) fn leader(&self) -> Option<Address> {
         let alive = self.nodes.iter().take(self.size).enumerate();
-        let alive = alive.filter(|(_, node)| node.life != ProcessState::Down);
-        let glances = alive.map(|(k, _)| (self.program.glance(k), k));
-        let leaders = glances.filter(|(status, _)| status.role.leads());
+        let alive = alive.filter(|(_, node)| node.process_state != ProcessState::Down);
+        let statuses = alive.map(|(k, _)| (self.program.status(k), k));
+        let leaders = statuses.filter(|(status, _)| status.role.leads());
         let newest = leaders.max_by_key(|(status, k)| (status.epoch, std::cmp::Reverse(*k)));
         newest.map(|(_, k)| Address::Node(k as u16 + 1))
     }

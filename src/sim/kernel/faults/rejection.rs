@@ -8,7 +8,7 @@ use crate::sim::address::Address;
 use crate::sim::client::Outcome;
 use crate::sim::kernel::Kernel;
 use crate::sim::kernel::host::HostEvent;
-use crate::sim::kernel::schedule::pending_event::{Envelope, Load, Pending};
+use crate::sim::kernel::schedule::pending_event::{Envelope, Payload, Pending};
 use crate::sim::model::node::ProcessState;
 use crate::sim::protocol::service_events::{Exit, Rejection};
 use crate::sim::rng::{Identity, Purpose, mix};
@@ -18,38 +18,43 @@ impl Kernel {
     /// If an active fault makes the receiver respond to this request with an error, returns the
     /// trace event that applied that fault.
     pub(crate) fn error_fault(&self, envelope: &Envelope) -> Option<EventId> {
-        let holds = &self.nodes[envelope.to.index()].holds;
-        let hits = |hold: &&ActiveRejection| {
-            let purpose = Purpose::Fault(hold.fault.0);
-            hold.how == Rejection::Error
-                && self.chance.hits(envelope.identity.child(9), purpose, hold.rate)
+        let holds = &self.nodes[envelope.to.index()].faults;
+        let hits = |active: &&ActiveRejection| {
+            let purpose = Purpose::Fault(active.fault.0);
+            active.how == Rejection::Error
+                && self.rng.hits(envelope.identity.child(9), purpose, active.rate)
         };
-        holds.rejections.iter().find(hits).filter(|_| self.is_request(envelope)).map(|it| it.pulled)
+        holds
+            .rejections
+            .iter()
+            .find(hits)
+            .filter(|_| self.is_request(envelope))
+            .map(|it| it.applied)
     }
 
     /// Returns whether a message is a request, either from a client or from one service to another.
     pub(crate) fn is_request(&self, envelope: &Envelope) -> bool {
-        match envelope.load {
-            Load::Call(..) => true,
-            Load::Peer(handle) => self.services && self.program.is_request(handle),
-            Load::Answer(..) | Load::Aside(_) => false,
+        match envelope.payload {
+            Payload::Request(..) => true,
+            Payload::Peer(handle) => self.services && self.program.is_request(handle),
+            Payload::Response(..) | Payload::Health(_) => false,
         }
     }
 
     /// Returns whether the host of a node that is down still refuses connections. It does not if
     /// another fault has taken the whole machine down.
     fn refuses_connections(&self, who: Address) -> bool {
-        let holds = &self.nodes[who.index()].holds;
+        let holds = &self.nodes[who.index()].faults;
         let refuses = |down: &ActiveProcessFault| {
             holds.rejections.iter().any(|it| it.fault == down.fault && it.how == Rejection::Refused)
         };
         !holds.rejections.is_empty()
-            && holds.power.iter().filter(|it| it.life == ProcessState::Down).all(refuses)
+            && holds.process_faults.iter().filter(|it| it.state == ProcessState::Down).all(refuses)
     }
 
     /// Drops a message addressed to a node that is down. If only the process was killed and its
     /// host is still up, the sender gets a "connection refused" response.
-    pub(crate) fn miss(
+    pub(crate) fn drop_at_down_node(
         &mut self,
         envelope: &Envelope,
         stop: Option<EventId>,
@@ -57,7 +62,7 @@ impl Kernel {
     ) {
         let refuses = self.refuses_connections(envelope.to);
         let response = refuses.then(|| self.rejection(envelope, Rejection::Refused)).flatten();
-        let dropped = self.refuse(envelope, DropReason::Down, stop, sink);
+        let dropped = self.drop_at_receiver(envelope, DropReason::Down, stop, sink);
         if let Some(response) = response {
             self.respond(envelope, response, &[dropped], sink);
         }
@@ -65,14 +70,16 @@ impl Kernel {
 
     /// Creates the error or "connection refused" response to a message. Returns `None` if the
     /// message is not a request.
-    pub(crate) fn rejection(&mut self, envelope: &Envelope, how: Rejection) -> Option<Load> {
-        match (envelope.load, how) {
-            (Load::Call(call, _), Rejection::Error) => Some(Load::Answer(call, Outcome::Refused)),
-            (Load::Call(call, _), Rejection::Refused) => {
-                Some(Load::Answer(call, Outcome::CONNECTION_REFUSED))
+    pub(crate) fn rejection(&mut self, envelope: &Envelope, how: Rejection) -> Option<Payload> {
+        match (envelope.payload, how) {
+            (Payload::Request(call, _), Rejection::Error) => {
+                Some(Payload::Response(call, Outcome::Refused))
             }
-            (Load::Peer(handle), _) => self.program.rejection(handle, how).map(Load::Peer),
-            (Load::Answer(..) | Load::Aside(_), _) => None,
+            (Payload::Request(call, _), Rejection::Refused) => {
+                Some(Payload::Response(call, Outcome::CONNECTION_REFUSED))
+            }
+            (Payload::Peer(handle), _) => self.program.rejection(handle, how).map(Payload::Peer),
+            (Payload::Response(..) | Payload::Health(_), _) => None,
         }
     }
 
@@ -80,7 +87,7 @@ impl Kernel {
     pub(crate) fn respond(
         &mut self,
         request: &Envelope,
-        response: Load,
+        response: Payload,
         because: &[EventId],
         sink: &mut TraceSink,
     ) {
@@ -105,7 +112,7 @@ impl Kernel {
                 self.reset_connections(who, Exit::Killed, event, sink);
             }
             (_, ProcessState::Paused) => {
-                if let Some(limit) = self.program.hang_limit(self.public(who)) {
+                if let Some(limit) = self.program.hang_limit(self.public_address(who)) {
                     self.queue
                         .push(self.now + limit, Pending::KillHung { node: who, since: event });
                 }
@@ -132,16 +139,19 @@ impl Kernel {
     /// `since`. The restart ends the hang.
     pub(crate) fn kill_hung(&mut self, who: Address, since: EventId, sink: &mut TraceSink) {
         let node = &self.nodes[who.index()];
-        let still_hangs =
-            node.life == ProcessState::Paused && node.stopped.is_some_and(|(_, id)| id == since);
-        let Some(hold) = node.holds.power.first().copied().filter(|_| still_hangs) else { return };
-        self.count(hold.fault.into());
+        let still_hangs = node.process_state == ProcessState::Paused
+            && node.stopped.is_some_and(|(_, id)| id == since);
+        let Some(active) = node.faults.process_faults.first().copied().filter(|_| still_hangs)
+        else {
+            return;
+        };
+        self.count_event(active.fault.into());
         self.reset_connections(who, Exit::Hung, since, sink);
-        let down = ActiveProcessFault { life: ProcessState::Down, ..hold };
-        self.nodes[who.index()].holds.power = vec![down];
+        let down = ActiveProcessFault { state: ProcessState::Down, ..active };
+        self.nodes[who.index()].faults.process_faults = vec![down];
         self.update_process_state(who, since, sink);
-        self.nodes[who.index()].holds.power.clear();
+        self.nodes[who.index()].faults.process_faults.clear();
         self.update_process_state(who, since, sink);
-        self.count_stopped();
+        self.refresh_stopped();
     }
 }

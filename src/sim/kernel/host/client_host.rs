@@ -7,22 +7,27 @@ use std::fmt::Debug;
 use crate::sim::client::{Client, ClientEvent, ClientOutbox};
 use crate::sim::collections::Table;
 use crate::sim::kernel::faults::load_surge::ActiveSurge;
-use crate::sim::model::node::{Armed, MissedMessage};
+use crate::sim::model::node::{ArmedTimer, MissedMessage};
 
 /// A client or monitor, with its kernel-side state.
 #[derive(Clone, Debug)]
 pub(crate) struct ClientHost {
     pub client: Box<dyn AnyClient>,
     /// Armed timers, keyed by `ClientTimer::number`.
-    pub timers: Table<u64, Armed>,
-    pub lacks: VecDeque<MissedMessage>,
+    pub timers: Table<u64, ArmedTimer>,
+    pub missed_messages: VecDeque<MissedMessage>,
     pub surges: Vec<ActiveSurge>,
 }
 
 impl ClientHost {
     pub fn new(client: impl Client) -> ClientHost {
         let client = Box::new(client);
-        ClientHost { client, timers: Table::default(), lacks: VecDeque::new(), surges: Vec::new() }
+        ClientHost {
+            client,
+            timers: Table::default(),
+            missed_messages: VecDeque::new(),
+            surges: Vec::new(),
+        }
     }
 }
 

@@ -3,13 +3,13 @@
 
 use super::HostEffect;
 use crate::sim::kernel::Kernel;
-use crate::sim::kernel::schedule::pending_event::{Load, Pending};
-use crate::sim::model::work_queue::Line;
+use crate::sim::kernel::schedule::pending_event::{Payload, Pending};
+use crate::sim::model::work_queue::Worker;
 
 impl Kernel {
     /// Releases the payload of a message that will not be delivered.
-    pub(crate) fn discard_load(&mut self, load: Load) {
-        if let Load::Peer(handle) = load {
+    pub(crate) fn discard_payload(&mut self, load: Payload) {
+        if let Payload::Peer(handle) = load {
             self.program.discard(handle);
         }
     }
@@ -17,35 +17,37 @@ impl Kernel {
     /// Frees the message or timer key that a queued event refers to, when the event is canceled.
     pub(crate) fn discard(&mut self, pending: &Pending) {
         match pending {
-            Pending::Deliver(envelope) => self.discard_load(envelope.load),
-            Pending::Timer { timer, .. } => self.program.forget(*timer),
+            Pending::Deliver(envelope) => self.discard_payload(envelope.payload),
+            Pending::Timer { timer, .. } => self.program.release_timer_key(*timer),
             _ => {}
         }
     }
 
     /// Releases the resources of an effect that will not be applied.
-    pub(crate) fn discard_effect(&mut self, want: &HostEffect) {
-        match *want {
+    pub(crate) fn discard_effect(&mut self, effect: &HostEffect) {
+        match *effect {
             HostEffect::Send { handle, .. } => self.program.discard(handle),
-            HostEffect::Arm { timer, .. } | HostEffect::Disarm(timer) => self.program.forget(timer),
-            HostEffect::Save => self.program.unwrite(),
+            HostEffect::Arm { timer, .. } | HostEffect::Disarm(timer) => {
+                self.program.release_timer_key(timer)
+            }
+            HostEffect::Save => self.program.discard_write(),
             HostEffect::Answer { .. } | HostEffect::Note(_) | HostEffect::Trace(_) => {}
         }
     }
 
     /// Copies a payload, allocating a new handle if it has one.
-    pub(crate) fn copy_load(&mut self, load: Load) -> Load {
+    pub(crate) fn copy_payload(&mut self, load: Payload) -> Payload {
         match load {
-            Load::Peer(handle) => Load::Peer(self.program.copy(handle)),
+            Payload::Peer(handle) => Payload::Peer(self.program.copy(handle)),
             other => other,
         }
     }
 
     /// Gives a cloned queue event its own copy of the message or timer key that it refers to, since
     /// each handle must have a single owner.
-    pub(crate) fn renumber(&mut self, pending: &mut Pending) {
+    pub(crate) fn duplicate_handles(&mut self, pending: &mut Pending) {
         match pending {
-            Pending::Deliver(envelope) => envelope.load = self.copy_load(envelope.load),
+            Pending::Deliver(envelope) => envelope.payload = self.copy_payload(envelope.payload),
             Pending::Timer { timer, .. } => *timer = self.program.copy_key(*timer),
             _ => {}
         }
@@ -54,17 +56,17 @@ impl Kernel {
     /// Checks for leaks: returns whether the number of stored messages and timer keys equals the
     /// number of handles to them that the kernel still holds.
     pub(crate) fn has_no_leaked_handles(&self) -> bool {
-        let is_peers = |load: &Load| matches!(load, Load::Peer(_));
-        let has_number = |pending: &&Pending| match pending {
-            Pending::Deliver(envelope) => is_peers(&envelope.load),
+        let is_peers = |load: &Payload| matches!(load, Payload::Peer(_));
+        let has_handle = |pending: &&Pending| match pending {
+            Pending::Deliver(envelope) => is_peers(&envelope.payload),
             other => matches!(other, Pending::Timer { .. }),
         };
-        let mut numbers = self.queue.iter().map(|(_, pending)| pending).filter(has_number).count();
+        let mut handles = self.queue.iter().map(|(_, pending)| pending).filter(has_handle).count();
         for node in &self.nodes {
-            let waiting = node.inbox.iter().chain(node.lines.iter().flat_map(Line::iter));
-            numbers += waiting.filter(has_number).count() + node.said.len();
-            numbers += node.held.iter().filter(|held| is_peers(&held.letter.load)).count();
+            let waiting = node.inbox.iter().chain(node.workers.iter().flat_map(Worker::iter));
+            handles += waiting.filter(has_handle).count() + node.replay_history.len();
+            handles += node.held.iter().filter(|held| is_peers(&held.envelope.payload)).count();
         }
-        numbers == self.program.kept()
+        handles == self.program.handle_count()
     }
 }

@@ -15,8 +15,8 @@ use std::fmt::Debug;
 use super::faults::active::SwitchOverride;
 use crate::sim::address::Address;
 use crate::sim::client::{CallId, HealthMessage, Op, Outcome};
-use crate::sim::model::disk::Drive;
-use crate::sim::model::node::Armed;
+use crate::sim::model::disk::AnyDisk;
+use crate::sim::model::node::ArmedTimer;
 use crate::sim::protocol::events::ProtocolEvent;
 use crate::sim::protocol::service_events::{CallEvent, Exit, Rejection};
 use crate::sim::protocol::signatures::ByzantineSigner;
@@ -74,9 +74,9 @@ pub(crate) enum HostEffect {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct StepContext {
     /// Index of the node in the kernel's node list. An equivocating node has two entries there.
-    pub body: usize,
+    pub instance: usize,
     /// The node's public address, which both instances of an equivocating node share.
-    pub name: Address,
+    pub address: Address,
     pub clock: Instant,
     pub monotonic: Instant,
     pub identity: Identity,
@@ -87,7 +87,7 @@ pub(crate) struct StepContext {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct StepResult {
     /// A summary of the node's new state, mixed into the hash that identifies the run.
-    pub bits: [u64; 2],
+    pub state_summary: [u64; 2],
     pub read_clock: bool,
     pub hit_bug: bool,
 }
@@ -102,39 +102,39 @@ pub(crate) trait Program: Any + Debug + Send + Sync {
     fn reseed(&mut self, rng: KeyedRng);
 
     /// Starts a node from its disk.
-    fn boot(&mut self, at: &StepContext, wants: &mut Vec<HostEffect>);
+    fn boot(&mut self, at: &StepContext, effects: &mut Vec<HostEffect>);
     /// Passes one event to a node and stores the resulting effects in `effects`, which must be
     /// empty.
     fn step(
         &mut self,
         at: &StepContext,
-        told: &HostEvent,
-        wants: &mut Vec<HostEffect>,
+        event: &HostEvent,
+        effects: &mut Vec<HostEffect>,
     ) -> StepResult;
     /// Appends a clone of the node at index `like`, with all its writes synced, to serve as the
     /// second instance of an equivocating node.
-    fn grow(&mut self, like: usize);
+    fn clone_instance(&mut self, like: usize);
     /// Flips a bit in a node's volatile state. Returns `false` if there was nothing to flip.
-    fn flip_state(&mut self, body: usize, bit: u64) -> bool;
+    fn flip_state(&mut self, instance: usize, bit: u64) -> bool;
 
     /// Returns a node's disk.
-    fn disk(&self, body: usize) -> &dyn Drive;
+    fn disk(&self, instance: usize) -> &dyn AnyDisk;
     /// Returns a node's disk for modification.
-    fn disk_mut(&mut self, body: usize) -> &mut dyn Drive;
+    fn disk_mut(&mut self, instance: usize) -> &mut dyn AnyDisk;
     /// Submits to the node's disk the oldest of the writes that the protocol requested while
     /// handling the last event. Returns the write's ID.
-    fn write(&mut self, body: usize) -> WriteId;
+    fn write(&mut self, instance: usize) -> WriteId;
     /// Discards the oldest of the writes that the protocol requested while handling the last event,
     /// instead of submitting it to the disk.
-    fn unwrite(&mut self);
+    fn discard_write(&mut self);
     /// Returns whether a node sends messages before its preceding writes are durable.
-    fn speaks_first(&self, body: usize) -> bool;
+    fn replies_before_fsync(&self, instance: usize) -> bool;
 
     /// Returns a summary of a message.
     fn describe(&self, handle: MessageHandle) -> MessageSummary;
     /// Consumes a message addressed to a client or monitor, and returns the equivalent health
     /// message, if any.
-    fn aside(&mut self, handle: MessageHandle) -> Option<HealthMessage>;
+    fn take_health_message(&mut self, handle: MessageHandle) -> Option<HealthMessage>;
     /// Copies a message and returns the new handle.
     fn copy(&mut self, handle: MessageHandle) -> MessageHandle;
     /// Releases a message that will not be delivered.
@@ -142,7 +142,7 @@ pub(crate) trait Program: Any + Debug + Send + Sync {
     /// Replaces a message with a forged one. Returns `false` if the protocol has no forgery for it.
     fn forge(
         &mut self,
-        body: usize,
+        instance: usize,
         handle: MessageHandle,
         to: Address,
         signer: &ByzantineSigner,
@@ -153,31 +153,31 @@ pub(crate) trait Program: Any + Debug + Send + Sync {
     /// Arms or reschedules a timer. Returns `true` if the caller must add an entry for it to the
     /// event queue. Otherwise the existing queue entry is reused, and the `timer` handle is
     /// released.
-    fn arm(&mut self, body: usize, timer: TimerKey, armed: &Armed) -> bool;
+    fn arm(&mut self, instance: usize, timer: TimerKey, armed: &ArmedTimer) -> bool;
     /// Returns a timer's state if it is armed.
-    fn armed(&mut self, body: usize, timer: TimerKey) -> Option<&mut Armed>;
+    fn armed(&mut self, instance: usize, timer: TimerKey) -> Option<&mut ArmedTimer>;
     /// Disarms a timer, and returns its state and kind if it was armed.
-    fn disarm(&mut self, body: usize, timer: TimerKey) -> Option<(Armed, TimerKind)>;
+    fn disarm(&mut self, instance: usize, timer: TimerKey) -> Option<(ArmedTimer, TimerKind)>;
     /// Disarms all timers of a node.
-    fn disarm_all(&mut self, body: usize);
+    fn disarm_all(&mut self, instance: usize);
     /// Returns a newly allocated handle for each of a node's armed timers.
-    fn timer_keys(&mut self, body: usize) -> Vec<TimerKey>;
+    fn timer_keys(&mut self, instance: usize) -> Vec<TimerKey>;
     /// Allocates a second handle to the same timer.
     fn copy_key(&mut self, timer: TimerKey) -> TimerKey;
     /// Releases a timer handle without disarming the timer.
-    fn forget(&mut self, timer: TimerKey);
+    fn release_timer_key(&mut self, timer: TimerKey);
     /// Returns the armed timers with their expiry times.
-    fn timers(&self, body: usize) -> Vec<RunningTimer>;
+    fn timers(&self, instance: usize) -> Vec<RunningTimer>;
     /// Returns the number of message and timer handles that are still allocated, for leak checks.
-    fn kept(&self) -> usize;
+    fn handle_count(&self) -> usize;
 
     /// Returns whether the timer represents a service's processing time.
-    fn works(&self, timer: TimerKey) -> bool;
+    fn is_work_timer(&self, timer: TimerKey) -> bool;
     /// Returns the node whose response a service's timer is waiting for.
-    fn awaited(&self, body: usize, timer: TimerKey) -> Option<Address>;
+    fn awaited(&self, instance: usize, timer: TimerKey) -> Option<Address>;
     /// Returns whether service instance `who` may call `target`, directly or indirectly, to serve a
     /// request.
-    fn needs(&self, who: Address, target: Address) -> bool;
+    fn depends_on(&self, who: Address, target: Address) -> bool;
     /// Returns whether a message is a request from one service to another, excluding health checks.
     fn is_request(&self, handle: MessageHandle) -> bool;
     /// Creates the response with which a service rejects a message, if it is a request.
@@ -190,16 +190,16 @@ pub(crate) trait Program: Any + Debug + Send + Sync {
     fn set(&mut self, switch: &str, on: bool) -> bool;
     /// Gives one node its own protocol settings: those shared by the cluster, with `overrides`
     /// applied.
-    fn turn(&mut self, body: usize, turns: &[SwitchOverride]);
+    fn override_switches(&mut self, instance: usize, overrides: &[SwitchOverride]);
     /// Returns the name and value of each of the protocol's on/off settings.
     fn switches(&self) -> Vec<(&'static str, bool)>;
 
     /// Returns a node's status summary.
-    fn glance(&self, body: usize) -> NodeStatus;
+    fn status(&self, instance: usize) -> NodeStatus;
     /// Returns a node's detailed state for display, with at most `rows` log entries.
-    fn report(&self, body: usize, rows: usize) -> Report;
+    fn report(&self, instance: usize, rows: usize) -> Report;
     /// Returns a service's utilization.
-    fn pressure(&self, body: usize) -> Option<Utilisation>;
+    fn utilisation(&self, instance: usize) -> Option<Utilisation>;
 }
 
 impl Clone for Box<dyn Program> {

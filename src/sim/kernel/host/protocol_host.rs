@@ -9,8 +9,8 @@ use crate::sim::address::Address;
 use crate::sim::client::HealthMessage;
 use crate::sim::kernel::faults::active::SwitchOverride;
 use crate::sim::kernel::schedule::timers::Timers;
-use crate::sim::model::disk::{Disk, Drive};
-use crate::sim::model::node::{Armed, CrashDurability};
+use crate::sim::model::disk::{AnyDisk, Disk};
+use crate::sim::model::node::{ArmedTimer, CrashDurability};
 use crate::sim::protocol::outbox::Outbox;
 use crate::sim::protocol::service_events::Rejection;
 use crate::sim::protocol::signatures::ByzantineSigner;
@@ -29,7 +29,7 @@ struct NodeInstance<P: Protocol> {
     timers: Timers<P::Timer>,
     /// This node's own copy of the protocol configuration, if a fault has overridden one of its
     /// settings.
-    own: Option<Arc<P>>,
+    overridden_protocol: Option<Arc<P>>,
 }
 
 /// Stores everything that has a protocol-specific type: the configuration, each node's state, and
@@ -54,13 +54,18 @@ impl<P: Protocol> ProtocolHost<P> {
             let me = Address::Node(instances.len() as u16 + 1);
             let state = protocol.boot(me, stable.as_ref(), &mut outbox());
             let disk = Disk::new(stable, CrashDurability::default());
-            instances.push(NodeInstance { state, disk, timers: Timers::new(), own: None });
+            instances.push(NodeInstance {
+                state,
+                disk,
+                timers: Timers::new(),
+                overridden_protocol: None,
+            });
         }
         ProtocolHost { protocol, instances, outbox: outbox() }
     }
 
-    pub fn state(&self, body: usize) -> &P::State {
-        &self.instances[body].state
+    pub fn state(&self, instance: usize) -> &P::State {
+        &self.instances[instance].state
     }
 }
 
@@ -74,23 +79,23 @@ impl<P: Protocol> Program for ProtocolHost<P> {
         self.outbox.reseed(rng);
     }
 
-    fn boot(&mut self, at: &StepContext, wants: &mut Vec<HostEffect>) {
-        let body = &mut self.instances[at.body];
+    fn boot(&mut self, at: &StepContext, effects: &mut Vec<HostEffect>) {
+        let instance = &mut self.instances[at.instance];
         self.outbox.reuse(at, WriteId(0));
-        let protocol = body.own.as_deref().unwrap_or(&self.protocol);
-        body.state = protocol.boot(at.name, body.disk.stable(), &mut self.outbox);
-        self.outbox.hand_over(wants);
+        let protocol = instance.overridden_protocol.as_deref().unwrap_or(&self.protocol);
+        instance.state = protocol.boot(at.address, instance.disk.stable(), &mut self.outbox);
+        self.outbox.move_effects_to(effects);
     }
 
     fn step(
         &mut self,
         at: &StepContext,
-        told: &HostEvent,
-        wants: &mut Vec<HostEffect>,
+        host_event: &HostEvent,
+        effects: &mut Vec<HostEffect>,
     ) -> StepResult {
-        let body = &mut self.instances[at.body];
-        self.outbox.reuse(at, body.disk.written());
-        let event = match *told {
+        let instance = &mut self.instances[at.instance];
+        self.outbox.reuse(at, instance.disk.written());
+        let event = match *host_event {
             HostEvent::Deliver { from, handle } => {
                 Event::Deliver { from, msg: self.outbox.messages.remove(handle.0) }
             }
@@ -101,59 +106,63 @@ impl<P: Protocol> Program for ProtocolHost<P> {
             }
             HostEvent::Saved(write_id) => Event::Saved(write_id),
             HostEvent::Exit(why) => {
-                self.protocol.exit(&mut body.state, why, &mut self.outbox);
-                self.outbox.hand_over(wants);
-                return StepResult { bits: [0; 2], read_clock: false, hit_bug: false };
+                self.protocol.exit(&mut instance.state, why, &mut self.outbox);
+                self.outbox.move_effects_to(effects);
+                return StepResult { state_summary: [0; 2], read_clock: false, hit_bug: false };
             }
         };
-        let protocol = body.own.as_deref().unwrap_or(&self.protocol);
-        protocol.step(&mut body.state, event, &mut self.outbox);
-        let NodeStatus { role, epoch, length, decided, .. } = self.protocol.glance(&body.state);
-        self.outbox.hand_over(wants);
-        let bits = [epoch << 8 | role as u64, length << 32 ^ decided];
+        let protocol = instance.overridden_protocol.as_deref().unwrap_or(&self.protocol);
+        protocol.step(&mut instance.state, event, &mut self.outbox);
+        let NodeStatus { role, epoch, length, decided, .. } = self.protocol.glance(&instance.state);
+        self.outbox.move_effects_to(effects);
+        let state_summary = [epoch << 8 | role as u64, length << 32 ^ decided];
         StepResult {
-            bits,
+            state_summary,
             read_clock: self.outbox.has_read_clock(),
             hit_bug: self.outbox.has_hit_bug(),
         }
     }
 
-    fn grow(&mut self, like: usize) {
-        let mut body = self.instances[like].clone();
-        body.disk.sync(body.disk.written());
-        self.instances.push(body);
+    fn clone_instance(&mut self, like: usize) {
+        let mut instance = self.instances[like].clone();
+        instance.disk.sync(instance.disk.written());
+        self.instances.push(instance);
     }
 
-    fn flip_state(&mut self, body: usize, bit: u64) -> bool {
-        P::flip(Flip::State(&mut self.instances[body].state), bit)
+    fn flip_state(&mut self, instance: usize, bit: u64) -> bool {
+        P::flip(Flip::State(&mut self.instances[instance].state), bit)
     }
 
-    fn disk(&self, body: usize) -> &dyn Drive {
-        &self.instances[body].disk
+    fn disk(&self, instance: usize) -> &dyn AnyDisk {
+        &self.instances[instance].disk
     }
 
-    fn disk_mut(&mut self, body: usize) -> &mut dyn Drive {
-        &mut self.instances[body].disk
+    fn disk_mut(&mut self, instance: usize) -> &mut dyn AnyDisk {
+        &mut self.instances[instance].disk
     }
 
-    fn write(&mut self, body: usize) -> WriteId {
+    fn write(&mut self, instance: usize) -> WriteId {
         let delta = self.outbox.saves.pop_front().expect("each save is written once");
-        self.instances[body].disk.write(delta)
+        self.instances[instance].disk.write(delta)
     }
 
-    fn unwrite(&mut self) {
+    fn discard_write(&mut self) {
         self.outbox.saves.pop_front();
     }
 
-    fn speaks_first(&self, body: usize) -> bool {
-        self.instances[body].own.as_deref().unwrap_or(&self.protocol).speaks_first()
+    fn replies_before_fsync(&self, instance: usize) -> bool {
+        self.instances[instance]
+            .overridden_protocol
+            .as_deref()
+            .unwrap_or(&self.protocol)
+            .speaks_first()
     }
 
     fn describe(&self, handle: MessageHandle) -> MessageSummary {
         P::describe(&self.outbox.messages[handle.0])
     }
 
-    fn aside(&mut self, handle: MessageHandle) -> Option<HealthMessage> {
+    fn take_health_message(&mut self, handle: MessageHandle) -> Option<HealthMessage> {
         P::aside(&self.outbox.messages.remove(handle.0))
     }
 
@@ -168,13 +177,14 @@ impl<P: Protocol> Program for ProtocolHost<P> {
 
     fn forge(
         &mut self,
-        body: usize,
+        instance: usize,
         handle: MessageHandle,
         to: Address,
         signer: &ByzantineSigner,
     ) -> bool {
         let msg = &mut self.outbox.messages[handle.0];
-        let Some(lie) = self.protocol.forge(&self.instances[body].state, msg, to, signer) else {
+        let Some(lie) = self.protocol.forge(&self.instances[instance].state, msg, to, signer)
+        else {
             return false;
         };
         *msg = lie;
@@ -185,36 +195,36 @@ impl<P: Protocol> Program for ProtocolHost<P> {
         P::flip(Flip::Msg(&mut self.outbox.messages[handle.0]), bit)
     }
 
-    fn arm(&mut self, body: usize, timer: TimerKey, armed: &Armed) -> bool {
+    fn arm(&mut self, instance: usize, timer: TimerKey, armed: &ArmedTimer) -> bool {
         let key = &self.outbox.keys[timer.0];
-        let timers = &mut self.instances[body].timers;
-        let Some(known) = timers.get_mut(key) else {
+        let timers = &mut self.instances[instance].timers;
+        let Some(existing) = timers.get_mut(key) else {
             timers.add(key.clone(), *armed);
             return true;
         };
-        let keeps_place = known.move_to(armed);
+        let keeps_place = existing.move_to(armed);
         if keeps_place {
-            self.forget(timer);
+            self.release_timer_key(timer);
         }
         !keeps_place
     }
 
-    fn armed(&mut self, body: usize, timer: TimerKey) -> Option<&mut Armed> {
-        self.instances[body].timers.get_mut(&self.outbox.keys[timer.0])
+    fn armed(&mut self, instance: usize, timer: TimerKey) -> Option<&mut ArmedTimer> {
+        self.instances[instance].timers.get_mut(&self.outbox.keys[timer.0])
     }
 
-    fn disarm(&mut self, body: usize, timer: TimerKey) -> Option<(Armed, TimerKind)> {
+    fn disarm(&mut self, instance: usize, timer: TimerKey) -> Option<(ArmedTimer, TimerKind)> {
         let key = &self.outbox.keys[timer.0];
-        Some((self.instances[body].timers.remove(key)?, P::timer(key)))
+        Some((self.instances[instance].timers.remove(key)?, P::timer(key)))
     }
 
-    fn disarm_all(&mut self, body: usize) {
-        self.instances[body].timers.clear();
+    fn disarm_all(&mut self, instance: usize) {
+        self.instances[instance].timers.clear();
     }
 
-    fn timer_keys(&mut self, body: usize) -> Vec<TimerKey> {
+    fn timer_keys(&mut self, instance: usize) -> Vec<TimerKey> {
         let mut keys = Vec::new();
-        for (timer, _) in self.instances[body].timers.iter() {
+        for (timer, _) in self.instances[instance].timers.iter() {
             keys.push(self.outbox.key(timer.clone()));
         }
         keys
@@ -224,32 +234,32 @@ impl<P: Protocol> Program for ProtocolHost<P> {
         self.outbox.key(self.outbox.keys[timer.0].clone())
     }
 
-    fn forget(&mut self, timer: TimerKey) {
+    fn release_timer_key(&mut self, timer: TimerKey) {
         self.outbox.keys.remove(timer.0);
     }
 
-    fn timers(&self, body: usize) -> Vec<RunningTimer> {
+    fn timers(&self, instance: usize) -> Vec<RunningTimer> {
         let mut timers = Vec::new();
-        for (timer, armed) in self.instances[body].timers.iter() {
+        for (timer, armed) in self.instances[instance].timers.iter() {
             let name = P::timer(timer).name;
             timers.push(RunningTimer { name, started: armed.since, due: armed.due });
         }
         timers
     }
 
-    fn kept(&self) -> usize {
+    fn handle_count(&self) -> usize {
         self.outbox.messages.len() + self.outbox.keys.len()
     }
 
-    fn works(&self, timer: TimerKey) -> bool {
+    fn is_work_timer(&self, timer: TimerKey) -> bool {
         P::works(&self.outbox.keys[timer.0])
     }
 
-    fn awaited(&self, body: usize, timer: TimerKey) -> Option<Address> {
-        self.protocol.awaited(self.state(body), &self.outbox.keys[timer.0])
+    fn awaited(&self, instance: usize, timer: TimerKey) -> Option<Address> {
+        self.protocol.awaited(self.state(instance), &self.outbox.keys[timer.0])
     }
 
-    fn needs(&self, who: Address, target: Address) -> bool {
+    fn depends_on(&self, who: Address, target: Address) -> bool {
         self.protocol.needs(who, target)
     }
 
@@ -270,32 +280,32 @@ impl<P: Protocol> Program for ProtocolHost<P> {
         self.protocol.set(switch, on)
     }
 
-    fn turn(&mut self, body: usize, turns: &[SwitchOverride]) {
-        if turns.is_empty() {
-            self.instances[body].own = None;
+    fn override_switches(&mut self, instance: usize, overrides: &[SwitchOverride]) {
+        if overrides.is_empty() {
+            self.instances[instance].overridden_protocol = None;
             return;
         }
         let mut own = self.protocol.clone();
-        for turn in turns {
-            turn.apply(own.switches());
+        for switch_override in overrides {
+            switch_override.apply(own.switches());
         }
-        self.instances[body].own = Some(Arc::new(own));
+        self.instances[instance].overridden_protocol = Some(Arc::new(own));
     }
 
     fn switches(&self) -> Vec<(&'static str, bool)> {
         switch_values(self.protocol.clone().switches())
     }
 
-    fn glance(&self, body: usize) -> NodeStatus {
-        self.protocol.glance(self.state(body))
+    fn status(&self, instance: usize) -> NodeStatus {
+        self.protocol.glance(self.state(instance))
     }
 
-    fn report(&self, body: usize, rows: usize) -> Report {
-        self.protocol.report(self.state(body), rows)
+    fn report(&self, instance: usize, rows: usize) -> Report {
+        self.protocol.report(self.state(instance), rows)
     }
 
-    fn pressure(&self, body: usize) -> Option<Utilisation> {
-        self.protocol.pressure(self.state(body))
+    fn utilisation(&self, instance: usize) -> Option<Utilisation> {
+        self.protocol.pressure(self.state(instance))
     }
 }
 

@@ -7,7 +7,7 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use crate::sim::collections::Slots;
+use crate::sim::collections::Slab;
 use crate::sim::time::Instant;
 
 /// A queue entry, packed so that one comparison orders two entries: time (64 bits), insertion
@@ -32,18 +32,18 @@ pub(crate) struct Queue<T> {
     near: Wheel<16>,
     /// Timing wheel for events in the next 2 s, which covers most client timeouts.
     far: Wheel<2_048>,
-    rest: BinaryHeap<Reverse<Entry>>,
+    overflow: BinaryHeap<Reverse<Entry>>,
     /// The earliest entry outside the `near` wheel, that is, in the `far` wheel or the overflow
     /// heap.
     later: Entry,
-    slab: Slots<T>,
-    made: u64,
+    slab: Slab<T>,
+    sequence: u64,
 }
 
 impl<T> Queue<T> {
     pub fn new() -> Self {
-        let (near, far, rest) = (Wheel::new(), Wheel::new(), BinaryHeap::new());
-        Queue { near, far, rest, later: NEVER, slab: Slots::new(), made: 0 }
+        let (near, far, overflow) = (Wheel::new(), Wheel::new(), BinaryHeap::new());
+        Queue { near, far, overflow, later: NEVER, slab: Slab::new(), sequence: 0 }
     }
 
     #[inline(always)]
@@ -54,13 +54,14 @@ impl<T> Queue<T> {
 
     fn enter(&mut self, at: Instant, slot: u32) {
         assert!(slot < PENDING_MAX, "more is to come than any world needs");
-        self.made += 1;
-        debug_assert!(self.made < 1 << SEQUENCE_BITS, "a run ends before 2^40 events");
-        let entry = Entry::from(at.0) << 64 | Entry::from(self.made << SLOT_BITS | u64::from(slot));
-        if !self.near.take(entry) {
+        self.sequence += 1;
+        debug_assert!(self.sequence < 1 << SEQUENCE_BITS, "a run ends before 2^40 events");
+        let entry =
+            Entry::from(at.0) << 64 | Entry::from(self.sequence << SLOT_BITS | u64::from(slot));
+        if !self.near.try_insert(entry) {
             self.later = self.later.min(entry);
-            if !self.far.take(entry) {
-                self.rest.push(Reverse(entry));
+            if !self.far.try_insert(entry) {
+                self.overflow.push(Reverse(entry));
             }
         }
     }
@@ -76,9 +77,12 @@ impl<T> Queue<T> {
     fn pop_later(&mut self) -> Option<Entry> {
         let first_of =
             |rest: &BinaryHeap<Reverse<Entry>>| rest.peek().map_or(NEVER, |first| first.0);
-        let entry =
-            if self.far.first < first_of(&self.rest) { self.far.pop() } else { self.rest.pop()?.0 };
-        self.later = self.far.first.min(first_of(&self.rest));
+        let entry = if self.far.first < first_of(&self.overflow) {
+            self.far.pop()
+        } else {
+            self.overflow.pop()?.0
+        };
+        self.later = self.far.first.min(first_of(&self.overflow));
         Some(entry)
     }
 
@@ -99,7 +103,7 @@ impl<T> Queue<T> {
 
     /// Iterates over the pending events in no particular order.
     pub fn iter(&self) -> impl Iterator<Item = (Instant, &T)> {
-        let rest = self.rest.iter().map(|Reverse(entry)| *entry);
+        let rest = self.overflow.iter().map(|Reverse(entry)| *entry);
         let entries = self.near.iter().chain(self.far.iter()).chain(rest);
         entries.map(|entry| (at_of(entry), &self.slab[slot_of(entry)]))
     }
@@ -113,8 +117,8 @@ struct Wheel<const TICK_US: u64> {
     entries: Box<[Entry; TICKS]>,
     /// Bitmap of the occupied positions in `entries`. For fast scanning, `nonzero_words` has one
     /// bit for each nonzero word of this bitmap.
-    taken: [u64; u16::BITS as usize],
-    words: u16,
+    occupied: [u64; u16::BITS as usize],
+    nonzero_words: u16,
     /// The earliest entry in the timing wheel, or `NEVER` if it is empty.
     first: Entry,
 }
@@ -130,19 +134,19 @@ impl<const TICK_US: u64> Wheel<TICK_US> {
 
     fn new() -> Self {
         let entries = Box::new([0; TICKS]);
-        Wheel { tick: 0, entries, taken: [0; _], words: 0, first: NEVER }
+        Wheel { tick: 0, entries, occupied: [0; _], nonzero_words: 0, first: NEVER }
     }
 
     /// Tries to insert an entry. Returns `false` if its tick is occupied or out of range.
     #[inline]
-    fn take(&mut self, entry: Entry) -> bool {
+    fn try_insert(&mut self, entry: Entry) -> bool {
         let place = Self::place_of(entry);
-        if Self::tick_of(entry).wrapping_sub(self.tick) >= TICKS as u64 || self.is_taken(place) {
+        if Self::tick_of(entry).wrapping_sub(self.tick) >= TICKS as u64 || self.is_occupied(place) {
             return false;
         }
         self.entries[place] = entry;
-        self.taken[place / 64] |= 1 << (place % 64);
-        self.words |= 1 << (place / 64);
+        self.occupied[place / 64] |= 1 << (place % 64);
+        self.nonzero_words |= 1 << (place / 64);
         self.first = self.first.min(entry);
         true
     }
@@ -152,15 +156,18 @@ impl<const TICK_US: u64> Wheel<TICK_US> {
     fn pop(&mut self) -> Entry {
         let (first, place) = (self.first, Self::place_of(self.first));
         let (word, bit) = (place / 64, place % 64);
-        self.taken[word] &= !(1 << bit);
-        self.words &= !(u16::from(self.taken[word] == 0) << word);
+        self.occupied[word] &= !(1 << bit);
+        self.nonzero_words &= !(u16::from(self.occupied[word] == 0) << word);
         // Find the new earliest entry in the occupancy bitmap: the next set bit in the same word
         // or, failing that, the first set bit in the next nonzero word.
-        let later = self.taken[word] >> bit << bit;
-        let ahead = self.words.rotate_right(word as u32 + 1).trailing_zeros() as usize;
-        let other = (word + 1 + ahead) % self.taken.len();
-        let (word, bits) =
-            std::hint::select_unpredictable(later != 0, (word, later), (other, self.taken[other]));
+        let later = self.occupied[word] >> bit << bit;
+        let ahead = self.nonzero_words.rotate_right(word as u32 + 1).trailing_zeros() as usize;
+        let other = (word + 1 + ahead) % self.occupied.len();
+        let (word, bits) = std::hint::select_unpredictable(
+            later != 0,
+            (word, later),
+            (other, self.occupied[other]),
+        );
         self.first = match bits {
             0 => NEVER,
             _ => self.entries[word * 64 + bits.trailing_zeros() as usize],
@@ -174,14 +181,14 @@ impl<const TICK_US: u64> Wheel<TICK_US> {
         self.tick = self.tick.max(Self::tick_of(entry));
     }
 
-    fn is_taken(&self, place: usize) -> bool {
-        self.taken[place / 64] & 1 << (place % 64) != 0
+    fn is_occupied(&self, place: usize) -> bool {
+        self.occupied[place / 64] & 1 << (place % 64) != 0
     }
 
     fn iter(&self) -> impl Iterator<Item = Entry> {
-        let words = (0..self.taken.len()).filter(|word| self.taken[*word] != 0);
+        let words = (0..self.occupied.len()).filter(|word| self.occupied[*word] != 0);
         let places = words.flat_map(|word| word * 64..(word + 1) * 64);
-        places.filter(|place| self.is_taken(*place)).map(|place| self.entries[place])
+        places.filter(|place| self.is_occupied(*place)).map(|place| self.entries[place])
     }
 }
 

@@ -13,15 +13,15 @@ use crate::sim::trace::EventId;
 
 /// The payload of a message.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Load {
+pub(crate) enum Payload {
     /// A protocol message.
     Peer(MessageHandle),
     /// A client request.
-    Call(CallId, Op),
+    Request(CallId, Op),
     /// The response to a client request.
-    Answer(CallId, Outcome),
+    Response(CallId, Outcome),
     /// A health message.
-    Aside(HealthMessage),
+    Health(HealthMessage),
 }
 
 /// A message in flight.
@@ -29,7 +29,7 @@ pub(crate) enum Load {
 pub(crate) struct Envelope {
     pub from: Address,
     pub to: Address,
-    pub load: Load,
+    pub payload: Payload,
     pub sent: EventId,
     pub sent_at: Instant,
     pub identity: Identity,
@@ -37,17 +37,27 @@ pub(crate) struct Envelope {
     pub delayed: Option<EventId>,
     /// If a gray failure delayed this request at its receiver, the receiver's incarnation at that
     /// time. A different incarnation on delivery means that the receiver crashed in between.
-    pub left_by: Option<u32>,
+    pub delayed_in_incarnation: Option<u32>,
     /// The fault event that corrupted the message in transit, which a checksum can detect.
-    pub broken: Option<EventId>,
+    pub corrupted_by: Option<EventId>,
 }
 
 impl Envelope {
     /// Creates a message that has not been sent yet.
-    pub const fn new(from: Address, to: Address, load: Load, identity: Identity) -> Envelope {
+    pub const fn new(from: Address, to: Address, payload: Payload, identity: Identity) -> Envelope {
         let (sent, sent_at) = (EventId(0), Instant::ZERO);
-        let (delayed, left_by, broken) = (None, None, None);
-        Envelope { from, to, load, sent, sent_at, identity, delayed, left_by, broken }
+        let (delayed, delayed_in_incarnation, corrupted_by) = (None, None, None);
+        Envelope {
+            from,
+            to,
+            payload,
+            sent,
+            sent_at,
+            identity,
+            delayed,
+            delayed_in_incarnation,
+            corrupted_by,
+        }
     }
 }
 
@@ -65,21 +75,21 @@ pub(crate) enum Pending {
     /// A disk acknowledges all writes up to `ticket`.
     Synced { node: Address, ticket: WriteId, incarnation: u32, identity: Identity, saved: EventId },
     /// The watchdog checks whether write `ticket` has completed.
-    Watch { node: Address, ticket: WriteId, incarnation: u32 },
+    Watchdog { node: Address, ticket: WriteId, incarnation: u32 },
     /// A node's worker finishes processing its current event. `worker` is the index of its work
     /// queue.
-    Turn { node: Address, worker: usize, incarnation: u32 },
+    WorkDone { node: Address, worker: usize, incarnation: u32 },
     /// A process that crashed itself restarts.
     Restart { node: Address, fault: FaultId, incarnation: u32 },
     /// A liveness probe restarts a service instance, if it is still in the hang that began with the
     /// trace event `since`.
     KillHung { node: Address, since: EventId },
     /// A staged rollout runs its final health check on the nodes that it changed.
-    Judge { fault: FaultId, injected: EventId },
+    CheckRollout { fault: FaultId, injected: EventId },
     /// The event that a deferred fault was waiting for has occurred, so the fault starts.
     Begin { fault: FaultId, injected: EventId, plan: Box<Plan> },
     /// A fault primitive is applied.
-    Pull { fault: FaultId, injected: EventId, lever: Arc<FaultPrimitive> },
+    ApplyPrimitive { fault: FaultId, injected: EventId, primitive: Arc<FaultPrimitive> },
     /// A fault heals automatically, because its duration has elapsed or operators have repaired it.
     Heal { fault: FaultId },
 }
@@ -87,7 +97,7 @@ pub(crate) enum Pending {
 impl Pending {
     /// Returns whether this is the delivery of a client request.
     pub fn is_call(&self) -> bool {
-        matches!(self, Pending::Deliver(Envelope { load: Load::Call(..), .. }))
+        matches!(self, Pending::Deliver(Envelope { payload: Payload::Request(..), .. }))
     }
 
     /// Returns the node that must process this event. `None` if a client, a monitor or the kernel
@@ -98,13 +108,13 @@ impl Pending {
             Pending::Timer { node, .. } | Pending::Synced { node, .. } => Some(*node),
             Pending::ClientTimer { .. }
             | Pending::Scrub { .. }
-            | Pending::Watch { .. }
-            | Pending::Turn { .. }
+            | Pending::Watchdog { .. }
+            | Pending::WorkDone { .. }
             | Pending::Restart { .. }
             | Pending::KillHung { .. }
-            | Pending::Judge { .. }
+            | Pending::CheckRollout { .. }
             | Pending::Begin { .. }
-            | Pending::Pull { .. }
+            | Pending::ApplyPrimitive { .. }
             | Pending::Heal { .. } => None,
         }
     }

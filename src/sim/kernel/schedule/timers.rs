@@ -5,59 +5,59 @@
 
 use std::collections::BTreeMap;
 
-use crate::sim::model::node::Armed;
+use crate::sim::model::node::ArmedTimer;
 
 /// Number of timers stored in a `Vec`, where linear search is fastest. Further timers overflow into
 /// a `BTreeMap`.
-const FEW: usize = 8;
+const LIST_MAX: usize = 8;
 
 /// A map from keys to armed timers. Iteration order is unspecified.
 #[derive(Clone, Debug)]
 pub(crate) struct Timers<K> {
-    few: Vec<(K, Armed)>,
-    more: BTreeMap<K, Armed>,
+    list: Vec<(K, ArmedTimer)>,
+    overflow: BTreeMap<K, ArmedTimer>,
 }
 
 impl<K: Ord> Timers<K> {
     pub const fn new() -> Timers<K> {
-        Timers { few: Vec::new(), more: BTreeMap::new() }
+        Timers { list: Vec::new(), overflow: BTreeMap::new() }
     }
 
     fn place(&self, key: &K) -> Option<usize> {
-        self.few.iter().position(|(known, _)| known == key)
+        self.list.iter().position(|(stored, _)| stored == key)
     }
 
-    pub fn get_mut(&mut self, key: &K) -> Option<&mut Armed> {
+    pub fn get_mut(&mut self, key: &K) -> Option<&mut ArmedTimer> {
         match self.place(key) {
-            Some(place) => Some(&mut self.few[place].1),
-            None if self.more.is_empty() => None,
-            None => self.more.get_mut(key),
+            Some(place) => Some(&mut self.list[place].1),
+            None if self.overflow.is_empty() => None,
+            None => self.overflow.get_mut(key),
         }
     }
 
     /// Inserts a timer, which must not already be armed.
-    pub fn add(&mut self, key: K, armed: Armed) {
-        if self.few.len() < FEW {
-            self.few.push((key, armed));
+    pub fn add(&mut self, key: K, armed: ArmedTimer) {
+        if self.list.len() < LIST_MAX {
+            self.list.push((key, armed));
         } else {
-            self.more.insert(key, armed);
+            self.overflow.insert(key, armed);
         }
     }
 
-    pub fn remove(&mut self, key: &K) -> Option<Armed> {
+    pub fn remove(&mut self, key: &K) -> Option<ArmedTimer> {
         match self.place(key) {
-            Some(place) => Some(self.few.swap_remove(place).1),
-            None if self.more.is_empty() => None,
-            None => self.more.remove(key),
+            Some(place) => Some(self.list.swap_remove(place).1),
+            None if self.overflow.is_empty() => None,
+            None => self.overflow.remove(key),
         }
     }
 
     pub fn clear(&mut self) {
-        self.few.clear();
-        self.more.clear();
+        self.list.clear();
+        self.overflow.clear();
     }
 
-    pub fn iter(&self) -> impl Iterator<Item = (&K, &Armed)> {
-        self.few.iter().map(|(key, armed)| (key, armed)).chain(self.more.iter())
+    pub fn iter(&self) -> impl Iterator<Item = (&K, &ArmedTimer)> {
+        self.list.iter().map(|(key, armed)| (key, armed)).chain(self.overflow.iter())
     }
 }

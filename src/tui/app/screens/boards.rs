@@ -67,7 +67,7 @@ fn start(state: &mut State, start: Result<Start, String>) {
 }
 
 /// Turns the open run's fault-tolerance mechanism at index `selected` on or off.
-fn turn(state: &mut State, selected: usize) {
+fn toggle_mechanism(state: &mut State, selected: usize) {
     let Some(lab) = state.lab.as_deref_mut() else { return };
     let Some((switch, on)) = lab.scene.switches.get(selected).copied() else { return };
     let branched = lab.apply(RunCommand::Set { switch: switch.to_owned(), on: !on });
@@ -103,7 +103,7 @@ pub(crate) fn key(state: &mut State, key: Key) {
         Request::Close => leave(state),
         Request::Show(action) => show(state, action),
         Request::Open(run) => start(state, run),
-        Request::Toggle(index) => turn(state, index),
+        Request::Toggle(index) => toggle_mechanism(state, index),
         Request::Inject(digit) => inject(state, digit),
         Request::SearchGlossary => {
             leave(state);

@@ -14,7 +14,7 @@ use crate::tui::views::context::Pane;
 
 /// Starts the cause analysis of the selected or current error or failure, and opens the panel that
 /// explains it.
-pub(crate) fn ask(state: &mut State) {
+pub(crate) fn open(state: &mut State) {
     let Some(lab) = state.shown_lab() else { return };
     // Discard cached explanations of pending requests, because those requests may have completed
     // since.
@@ -54,10 +54,10 @@ pub(crate) fn ask(state: &mut State) {
     };
     // Reuse a causal chain from an earlier analysis if there is one. Prefer a chain that covers
     // this exact failure to one for its group of related failures.
-    let tells = |chain: &Chain| chain.failures.iter().any(|failure| failure.same(&asked));
-    let known = lab.chains.iter().position(tells);
-    let known = known.or_else(|| lab.chains.iter().position(|c| c.finding.same(&finding)));
-    match known {
+    let covers_failure = |chain: &Chain| chain.failures.iter().any(|failure| failure.same(&asked));
+    let cached = lab.chains.iter().position(covers_failure);
+    let cached = cached.or_else(|| lab.chains.iter().position(|c| c.finding.same(&finding)));
+    match cached {
         Some(place) if lab.inquiry.is_none() => {
             let chain = lab.chains.remove(place);
             let finding = chain.finding.clone();
@@ -76,7 +76,7 @@ pub(crate) fn ask(state: &mut State) {
 
 /// Keeps the open explanation panel up to date while the run continues. It switches to an error
 /// when the first one occurs, and from an error to a failure when one occurs.
-pub(crate) fn follow(state: &mut State) {
+pub(crate) fn refresh(state: &mut State) {
     let Some(lab) = state.shown_lab().filter(|lab| lab.inquiry.is_none()) else { return };
     let is_outdated = match lab.chains.first() {
         None => lab.finding_in_question().is_some(),
@@ -90,23 +90,23 @@ pub(crate) fn follow(state: &mut State) {
         }
     };
     if is_outdated {
-        ask(state);
+        open(state);
     }
 }
 
 /// Explains why the oldest pending request is still waiting. Does so only if there is no failure to
 /// explain, and the request has either exceeded its SLO or is blocked by a fault.
 fn explain_pending_request(lab: &Lab, finding: Option<&Finding>) -> Option<Chain> {
-    let (waited, promised) = pending::longest_wait(lab.session())?;
+    let (waited, slo) = pending::longest_wait(lab.session())?;
     let is_asked = match finding {
         None => true,
         Some(finding) => {
             let is_selected = Some(finding.event) == lab.event;
-            finding.grade == Severity::Deviation && waited > promised && !is_selected
+            finding.grade == Severity::Deviation && waited > slo && !is_selected
         }
     };
     let chain = is_asked.then(|| pending::waiting(lab.session()))??;
-    (waited > promised || !chain.faults.is_empty()).then_some(chain)
+    (waited > slo || !chain.faults.is_empty()).then_some(chain)
 }
 
 /// Moves the selection through the events listed in the explanation panel, or seeks the run to the
@@ -142,7 +142,7 @@ pub(crate) fn jump(state: &mut State, action: Action) -> bool {
     let here = lab.session().position().moves;
     let moment = lab.helps.as_ref().and_then(|search| search.odds.as_ref()?.1);
     let jumped = lab.helps.as_ref().and_then(|search| search.jumped);
-    let said = match (action, moment, lab.jumped.or(jumped)) {
+    let message = match (action, moment, lab.jumped.or(jumped)) {
         (Action::NextMilestone, Some(at), _) if is_asked => {
             lab.seek(Seek::Time(at));
             let there = lab.session().position().moves;
@@ -163,7 +163,7 @@ pub(crate) fn jump(state: &mut State, action: Action) -> bool {
         lab.refresh();
     }
     state.over = None;
-    state.say(said);
+    state.say(message);
     true
 }
 

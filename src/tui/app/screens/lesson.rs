@@ -38,8 +38,8 @@ pub fn open(state: &mut State, name: &str) {
     });
     let (tutor, session) = Tutor::resume(lesson, kept);
     let mut controller = LessonController::new(name.to_owned(), tutor);
-    controller.wrong = wrong;
-    let mut lab = Lab::new(session, home::short(name).to_owned());
+    controller.file_error = wrong;
+    let mut lab = Lab::new(session, home::file_stem(name).to_owned());
     lab.guide = Some(Box::new(controller));
     lab.reset_view();
     state.enter(lab);
@@ -51,7 +51,7 @@ pub fn open(state: &mut State, name: &str) {
 pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
     let Some(lesson) = state.shown_lab().and_then(|lab| lab.guide.as_ref()) else { return false };
     let code = key.into().code;
-    if let LessonStep::End(End { incident: Some(name), .. }) = lesson.tutor().beat()
+    if let LessonStep::End(End { incident: Some(name), .. }) = lesson.tutor().current_step()
         && code == Code::Char('i')
         && lesson.leads()
     {
@@ -59,7 +59,7 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
         state.open_or_report(start);
         return true;
     }
-    match (lesson.asks(code), code) {
+    match (lesson.input_for_key(code), code) {
         (Some(input), _) => step(state, input),
         (None, _) if !lesson.leads() => return false,
         (None, Code::Char(lesson::glossary::KEY)) => {
@@ -98,7 +98,7 @@ pub fn step(state: &mut State, input: Input) {
     let Some(lab) = state.shown_lab() else { return };
     let Some(lesson) = &lab.guide else { return };
     if input == Input::Next && lesson.tutor().is_reviewed() && lesson.review.is_some() {
-        return screens::review::go_on(state);
+        return screens::review::finish_question(state);
     }
     if let Some(next) = lesson.next_lesson().filter(|_| input == Input::Next) {
         let next = next.to_owned();
@@ -106,7 +106,7 @@ pub fn step(state: &mut State, input: Input) {
     }
     let refused = lab.step_lesson(input);
     let is_over = lab.guide.as_ref().is_some_and(|lesson| lesson.tutor().is_over());
-    keep(state);
+    save_progress(state);
     if is_over {
         // Clear the home screen's cached list, so that it is rebuilt with this lesson marked as
         // done.
@@ -119,7 +119,7 @@ pub fn step(state: &mut State, input: Input) {
 }
 
 /// Saves the learner's progress.
-fn keep(state: &mut State) {
+fn save_progress(state: &mut State) {
     let Some(lab) = state.lab.as_deref_mut() else { return };
     let lesson = lab.guide.as_ref().filter(|controller| controller.review.is_none());
     let progress = lesson.map(|controller| controller.tutor().progress(lab.session()));
@@ -132,16 +132,16 @@ fn keep(state: &mut State) {
 }
 
 /// Reloads the open lesson after its file has changed, if it is one of the user's own lessons.
-pub(crate) fn read_again(state: &mut State) {
+pub(crate) fn reload(state: &mut State) {
     let Some(lab) = &mut state.lab else { return };
     let Some(controller) = &mut lab.guide else { return };
     let Some(own) = state.own.iter().find(|own| own.name() == controller.name) else { return };
-    controller.wrong.clone_from(&own.wrong);
+    controller.file_error.clone_from(&own.wrong);
     let changed = own.lesson.as_ref().filter(|lesson| *lesson != controller.tutor().lesson());
     match changed.cloned() {
         Some(lesson) => {
             lab.revise_lesson(lesson);
-            keep(state);
+            save_progress(state);
         }
         None => lab.refresh(),
     }

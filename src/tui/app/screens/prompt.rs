@@ -68,11 +68,11 @@ pub(crate) fn key(state: &mut State, key: Key) {
             variant(state, digit, key.code);
         }
         Prompt::Text { ask, input, wrong } => match key.code {
-            Code::Esc if *ask == Ask::Reason => give(state, Ask::Reason, ""),
+            Code::Esc if *ask == Ask::Reason => submit(state, Ask::Reason, ""),
             Code::Esc => state.over = None,
             Code::Enter => {
                 let (ask, answer) = (*ask, input.value().trim().to_owned());
-                give(state, ask, &answer);
+                submit(state, ask, &answer);
             }
             _ => {
                 let full = input.value().chars().count() >= ANSWER_MAX;
@@ -117,7 +117,7 @@ fn variant(state: &mut State, digit: char, code: Code) {
     }
 }
 
-fn give(state: &mut State, asked: Ask, answer: &str) {
+fn submit(state: &mut State, asked: Ask, answer: &str) {
     let done = match asked {
         Ask::Reason => {
             state.over = None;
@@ -132,10 +132,10 @@ fn give(state: &mut State, asked: Ask, answer: &str) {
                 go_to(lab, Instant(span.0));
             }
         }),
-        Ask::Hands => screens::talk::count(state, answer),
+        Ask::Hands => screens::talk::record_votes(state, answer),
         Ask::Seed => match answer.parse::<u64>() {
             Ok(seed) => {
-                begin_again(state, Some(seed));
+                restart(state, Some(seed));
                 Ok(())
             }
             Err(_) => Err(format!("`{answer}` is not a seed. Enter a whole number, such as 7.")),
@@ -143,8 +143,8 @@ fn give(state: &mut State, asked: Ask, answer: &str) {
     };
     match (done, &mut state.over) {
         (Ok(()), _) => state.over = None,
-        (Err(said), Some(Overlay::Prompt(Prompt::Text { wrong, .. }))) => *wrong = Some(said),
-        (Err(said), _) => state.say(said),
+        (Err(message), Some(Overlay::Prompt(Prompt::Text { wrong, .. }))) => *wrong = Some(message),
+        (Err(message), _) => state.say(message),
     }
 }
 
@@ -155,7 +155,7 @@ fn go_to(lab: &mut Lab, at: Instant) {
 
 /// Asks for confirmation if `action` would discard unsaved user commands or end a talk. Returns
 /// whether a prompt was opened.
-pub(crate) fn would_lose(state: &mut State, action: Action) -> bool {
+pub(crate) fn confirm_if_unsaved(state: &mut State, action: Action) -> bool {
     let loses = |lab: &Lab| lab.guide.is_none() && lab.session().acts().len() > lab.kept;
     let ends_talk = state.show.is_some() && action == Action::Quit;
     let asks = ends_talk || state.lab.as_deref().is_some_and(loses);
@@ -166,7 +166,7 @@ pub(crate) fn would_lose(state: &mut State, action: Action) -> bool {
 }
 
 /// Restarts the open run with `seed`, or with its current seed if `None`.
-pub(crate) fn begin_again(state: &mut State, seed: Option<u64>) {
+pub(crate) fn restart(state: &mut State, seed: Option<u64>) {
     let Some(lab) = &state.lab else { return };
     let (scenario, name) = (lab.session().scenario().clone(), lab.name.clone());
     let seed = seed.unwrap_or(lab.session().seed());

@@ -53,7 +53,7 @@ fn next(state: &mut State, mut review: Review) {
 }
 
 /// Records the result of the current question and moves to the next.
-pub(crate) fn go_on(state: &mut State) {
+pub(crate) fn finish_question(state: &mut State) {
     let Some(lesson) = state.shown_lab().and_then(|lab| lab.guide.as_mut()) else { return };
     let Some((card, mut review)) = lesson.review.take() else { return };
     let is_right = lesson.is_right(&card.beat);

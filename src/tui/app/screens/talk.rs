@@ -24,10 +24,10 @@ pub(crate) fn perform(state: &mut State, action: TalkAction) {
     let is_asking = is_asking(state);
     let Some(show) = &mut state.show else { return };
     match action {
-        TalkAction::Next => on(state),
+        TalkAction::Next => advance(state),
         TalkAction::Previous => back(state),
         TalkAction::Blank => show.is_blank = true,
-        TalkAction::Replay => again(state),
+        TalkAction::Replay => replay_step(state),
         TalkAction::Resume => resume(state),
         TalkAction::Vote if is_asking => {
             state.over.get_or_insert(Overlay::Prompt(Prompt::text(Ask::Hands)));
@@ -83,7 +83,7 @@ fn submit_counts(state: &mut State) -> bool {
     let text = input.value().trim().to_owned();
     if !text.is_empty()
         && wrong.is_none()
-        && let Err(why) = count(state, &text)
+        && let Err(why) = record_votes(state, &text)
     {
         if let Some(Overlay::Prompt(Prompt::Text { wrong, .. })) = &mut state.over {
             *wrong = Some(format!("{why}. Press the key again to continue without this vote."));
@@ -110,7 +110,7 @@ pub(crate) fn is_playing_to_stop(state: &State) -> bool {
 
 /// Advances the talk to its next pause. If the run is still playing, skips to the end of that
 /// playback instead.
-fn on(state: &mut State) {
+fn advance(state: &mut State) {
     let is_playing_to_stop = is_playing_to_stop(state);
     let Some(show) = &state.show else { return };
     let (here, next) = (show.stop, show.talk.after(show.stop));
@@ -134,7 +134,7 @@ fn back(state: &mut State) {
 
 /// Replays the talk's current step. If the speaker has changed or left the scripted run, restores
 /// it at the current position instead.
-fn again(state: &mut State) {
+fn replay_step(state: &mut State) {
     let (Some(show), Some(lab)) = (&state.show, &state.lab) else { return };
     let (stop, is_there) = (show.stop, state.place == Place::Lab && show.has_put(lab));
     if is_there { play(state, stop) } else { stand(state, stop) }
@@ -145,7 +145,7 @@ pub fn stand(state: &mut State, stop: Stop) {
     let Some(show) = &mut state.show else { return };
     let session = show.run_at(stop);
     let from = session.clock();
-    put(state, stop, session, Cue { from, until: None });
+    show_run(state, stop, session, Cue { from, until: None });
 }
 
 /// Applies a talk step's commands and plays its run up to the given position.
@@ -156,8 +156,8 @@ fn play(state: &mut State, stop: Stop) {
         return stand(state, stop);
     }
     let mut session = show.run_at(begins);
-    let lived_through = session.acts().len();
-    for (at, command) in show.talk.done(stop).into_iter().skip(lived_through) {
+    let applied = session.acts().len();
+    for (at, command) in show.talk.done(stop).into_iter().skip(applied) {
         if at > session.clock().0 + 1 {
             // Animated playback requires all commands of a talk step to be applied at its start.
             // This command comes later, so jump straight to the step's end state.
@@ -166,28 +166,28 @@ fn play(state: &mut State, stop: Stop) {
         session.apply(command);
     }
     let from = session.clock();
-    put(state, stop, session, Cue { from, until: Some(until) });
+    show_run(state, stop, session, Cue { from, until: Some(until) });
 }
 
-fn put(state: &mut State, stop: Stop, session: Session, cue: Cue) {
+fn show_run(state: &mut State, stop: Stop, session: Session, cue: Cue) {
     let Some(show) = &mut state.show else { return };
     let lab = show.go_to(stop, session, cue);
     let kept = show.kept();
     state.enter(lab);
     state.toast = None;
-    keep(state, &kept);
+    save_progress(state, &kept);
 }
 
 /// Saves the talk's progress, for the speaker notes window and for resuming after the process is
 /// killed.
-fn keep(state: &mut State, kept: &Kept) {
+fn save_progress(state: &mut State, kept: &Kept) {
     if let Err(why) = (state.options.keep_talk)(kept) {
         state.say(why);
     }
 }
 
 /// Pauses the run once playback has reached the talk's current position.
-pub(crate) fn arrive(state: &mut State) {
+pub(crate) fn pause_if_reached(state: &mut State) {
     let (Some(show), Some(lab)) = (&mut state.show, &mut state.lab) else { return };
     let Some(Cue { until: Some(until), .. }) = lab.cue else { return };
     if lab.session().clock() < until || lab.session().in_past() {
@@ -206,7 +206,7 @@ pub(crate) fn arrive(state: &mut State) {
 ///
 /// # Errors
 /// Returns a message for the user if `text` is invalid.
-pub(crate) fn count(state: &mut State, text: &str) -> Result<(), String> {
+pub(crate) fn record_votes(state: &mut State, text: &str) -> Result<(), String> {
     let Some(show) = &mut state.show else { return Ok(()) };
     show.count_votes(text)?;
     let (kept, is_first) = (show.kept(), !show.votes().is_some_and(Votes::are_both_in));
@@ -216,19 +216,19 @@ pub(crate) fn count(state: &mut State, text: &str) -> Result<(), String> {
             "The first vote is recorded and hidden. Discuss with a neighbour, then vote again.",
         );
     }
-    keep(state, &kept);
+    save_progress(state, &kept);
     Ok(())
 }
 
 /// Executes a pending command from the speaker notes window. Returns whether there was one.
 #[cfg(feature = "terminal")]
-pub(crate) fn hear(state: &mut State) -> bool {
+pub(crate) fn run_notes_command(state: &mut State) -> bool {
     let Some(asked) = (state.options.asked)() else { return false };
     let Some(show) = &state.show else { return false };
     match crate::tui::talk::presenter_commands::parse(&asked) {
         Some(action) => perform(state, action),
         None if show.answers() > 0 => {
-            if let Err(wrong) = count(state, &asked) {
+            if let Err(wrong) = record_votes(state, &asked) {
                 state.say(wrong);
             }
         }
@@ -241,5 +241,5 @@ pub(crate) fn hear(state: &mut State) -> bool {
 pub(crate) fn leave(state: &mut State) {
     let Some(show) = state.show.take() else { return };
     let kept = Kept { is_over: true, ..show.kept() };
-    keep(state, &kept);
+    save_progress(state, &kept);
 }

@@ -69,7 +69,7 @@ fn applies(state: &State, key: Key, action: TalkAction) -> bool {
         let edits = matches!(key.code, Code::Enter | Code::Esc | Code::Backspace);
         return !edits && !matches!(key.code, Code::Char('0'..='9' | ' ' | ','));
     }
-    if state.is_typed_into() || matches!(state.over, Some(Overlay::Prompt(_))) {
+    if state.has_text_input() || matches!(state.over, Some(Overlay::Prompt(_))) {
         let is_remote = matches!(key.code, Code::PageDown | Code::PageUp | Code::F(_));
         return is_remote && action != TalkAction::Vote;
     }

@@ -24,6 +24,6 @@ pub fn read(state: &mut State) -> bool {
     }
     // Make the home screen and the palette rebuild their lists.
     state.home.listed = None;
-    screens::lesson::read_again(state);
+    screens::lesson::reload(state);
     true
 }

@@ -34,7 +34,7 @@ const TABLE_MAX: u16 = 21;
 const PANEL_MIN: u16 = 12;
 /// Minimum panel width for listing a failure class's fault variants with their descriptions,
 /// instead of by name only.
-const VARIANTS_FROM: u16 = 60;
+const VARIANT_LIST_WIDTH_MIN: u16 = 60;
 /// A note on the cases in which the textbook hierarchy of failure classes, where each includes the
 /// next, does not hold.
 const EXCEPTIONS: &str = "Exceptions: a restart that loses state is not an omission, and timing \
@@ -289,7 +289,7 @@ fn describe<'a>(context: &Context<'a>, profile: &Profile, prose: &mut Prose<'a>,
             (StyleRole::Muted, variant.summary),
         );
     }
-    if area.width >= VARIANTS_FROM && prose.height() + list.height() <= area.height {
+    if area.width >= VARIANT_LIST_WIDTH_MIN && prose.height() + list.height() <= area.height {
         return prose.append(list);
     }
     let titles: Vec<&str> = variants.iter().map(|variant| variant.title()).collect();

@@ -33,7 +33,7 @@ pub(super) struct File<'a> {
 
 impl File<'_> {
     /// Creates an error at byte offset `at`.
-    pub(super) fn wrong(&self, at: usize, message: String, expected: &str) -> KeysError {
+    pub(super) fn error_at(&self, at: usize, message: String, expected: &str) -> KeysError {
         let before = &self.text[..at];
         let line = before.matches('\n').count() + 1;
         let column = before.rsplit('\n').next().unwrap_or("").chars().count() + 1;
@@ -53,9 +53,9 @@ impl File<'_> {
 
     /// Parses the file and returns its valid key bindings. Appends an error to `errors` for each
     /// invalid one.
-    pub(super) fn changes(&self, wrong: &mut Vec<KeysError>) -> Vec<Change> {
+    pub(super) fn changes(&self, errors: &mut Vec<KeysError>) -> Vec<Change> {
         let lines = self.lines().unwrap_or_else(|error| {
-            wrong.push(error);
+            errors.push(error);
             Vec::new()
         });
         let mut changes: Vec<Change> = Vec::new();
@@ -63,19 +63,19 @@ impl File<'_> {
         for (name, keys) in &lines {
             let at = self.find(&mut place, name);
             match self.action(at, name) {
-                Err(error) => wrong.push(error),
+                Err(error) => errors.push(error),
                 Ok(entry) if changes.iter().any(|change| change.entry.id == entry.id) => {
-                    wrong.push(self.wrong(
+                    errors.push(self.error_at(
                         at,
                         format!("`{name}` is named twice"),
                         "each action once",
                     ));
                 }
                 Ok(entry) => {
-                    let before = wrong.len();
-                    let keys = self.keys(&mut place, keys, wrong);
+                    let before = errors.len();
+                    let keys = self.keys(&mut place, keys, errors);
                     // An empty list unbinds the action, but a list of only invalid keys does not.
-                    if !keys.is_empty() || wrong.len() == before {
+                    if !keys.is_empty() || errors.len() == before {
                         changes.push(Change { entry, keys });
                     }
                 }
@@ -87,14 +87,14 @@ impl File<'_> {
     fn lines(&self) -> Result<Vec<(String, Value)>, KeysError> {
         if self.text.len() > KEYMAP_MAX_BYTES {
             let message = format!("this keymap has {} bytes", self.text.len());
-            return Err(self.wrong(0, message, "at most 65,536"));
+            return Err(self.error_at(0, message, "at most 65,536"));
         }
         if source_map::tokens(self.text).next().is_none() {
             return Ok(Vec::new());
         }
         let Lines(lines) = ron::from_str(self.text).map_err(|error| {
             let (line, column) = (error.span.start.line, error.span.start.col);
-            KeysError { line, column, ..self.wrong(0, error.code.to_string(), EXAMPLE) }
+            KeysError { line, column, ..self.error_at(0, error.code.to_string(), EXAMPLE) }
         })?;
         Ok(lines)
     }
@@ -105,7 +105,7 @@ impl File<'_> {
             let meant = did_you_mean(name, &names).map(|meant| format!("; {meant}"));
             let expected = "the name of an action, as listed in the help";
             let expected = format!("{expected}{}", meant.unwrap_or_default());
-            self.wrong(at, format!("`{name}` is not an action"), &expected)
+            self.error_at(at, format!("`{name}` is not an action"), &expected)
         })
     }
 
@@ -114,7 +114,7 @@ impl File<'_> {
         &self,
         from: &mut usize,
         keys: &Value,
-        wrong: &mut Vec<KeysError>,
+        errors: &mut Vec<KeysError>,
     ) -> Vec<(Key, usize)> {
         let keys = match keys {
             Value::Seq(keys) => keys.as_slice(),
@@ -123,18 +123,22 @@ impl File<'_> {
         let mut found = Vec::new();
         for key in keys {
             let Value::String(text) = key else {
-                wrong.push(self.wrong(*from, "a key must be in quotes".to_owned(), EXAMPLE));
+                errors.push(self.error_at(*from, "a key must be in quotes".to_owned(), EXAMPLE));
                 continue;
             };
             let at = self.find(from, text);
             match parse(text) {
                 Some(Key { code: Code::Char('c'), held: Held::CONTROL }) => {
-                    wrong.push(self.wrong(at, "`ctrl-c` always quits".to_owned(), "another key"));
+                    errors.push(self.error_at(
+                        at,
+                        "`ctrl-c` always quits".to_owned(),
+                        "another key",
+                    ));
                 }
                 Some(key) => found.push((key, at)),
                 None => {
                     let expected = "a key such as \"a\", \"space\", \"f1\" or \"ctrl-p\"";
-                    wrong.push(self.wrong(at, format!("`{text}` is not a key"), expected));
+                    errors.push(self.error_at(at, format!("`{text}` is not a key"), expected));
                 }
             }
         }

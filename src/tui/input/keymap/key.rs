@@ -15,7 +15,7 @@ const FUNCTION_KEYS: u8 = 24;
 
 /// Normalises a key, because terminals report Shift differently. Shift with a character becomes the
 /// upper-case character without the modifier.
-pub(super) fn plain(key: Key) -> Key {
+pub(super) fn normalize(key: Key) -> Key {
     match key.code {
         Code::Char('\r' | '\n') => Key { code: Code::Enter, ..key },
         Code::Char(c) => {
@@ -57,7 +57,7 @@ pub fn parse(text: &str) -> Option<Key> {
             named(&name)?
         }
     };
-    Some(plain(Key { code, held }))
+    Some(normalize(Key { code, held }))
 }
 
 /// Returns the key with a lower-case name such as `esc`, `pageup` or `f5`.
@@ -87,7 +87,7 @@ fn named(name: &str) -> Option<Code> {
 }
 
 /// Formats a key for display: `Space`, `Ctrl-p`, `Shift-Tab`, `←`.
-pub(super) fn written(Key { code, held }: Key) -> String {
+pub(super) fn display_name(Key { code, held }: Key) -> String {
     let name = match code {
         Code::Char(' ') => "Space".to_owned(),
         Code::Char(c) => c.to_string(),
@@ -154,7 +154,7 @@ mod tests {
     fn displayed_key_names_round_trip() {
         let keymap = Keymap::default();
         for key in ACTIONS.iter().flat_map(|entry| keymap.keys(entry.action)) {
-            assert_eq!(parse(&key).map(written), Some(key));
+            assert_eq!(parse(&key).map(display_name), Some(key));
         }
     }
 

@@ -13,13 +13,13 @@ use std::fmt;
 
 use file::{Change, File};
 pub use key::parse;
-use key::{plain, written};
+use key::{display_name, normalize};
 
 use super::{Code, Held, Key};
 use crate::tui::input::action::{ACTIONS, Action, TalkAction};
 
 /// The default keymap.
-const STANDARD: &str = include_str!("../../../../assets/keys.ron");
+const DEFAULT_KEYMAP: &str = include_str!("../../../../assets/keys.ron");
 /// Maximum size of a keymap file: many times what it takes to bind every action.
 pub const KEYMAP_MAX_BYTES: usize = 64 * 1024;
 
@@ -45,7 +45,7 @@ pub struct Keymap {
     bindings: Vec<(Key, Action)>,
     /// Index of the non-US keyboard layout whose digit row last matched the user's input. It is
     /// tried first, because layouts put the same character on different digit keys.
-    row: usize,
+    digit_layout: usize,
 }
 
 /// An error in a keymap file, with its position.
@@ -74,8 +74,8 @@ impl std::error::Error for KeysError {}
 
 impl Default for Keymap {
     fn default() -> Keymap {
-        let mut keymap = Keymap { bindings: Vec::new(), row: 0 };
-        keymap.change("assets/keys.ron", STANDARD).expect("a test reads the standard keymap");
+        let mut keymap = Keymap { bindings: Vec::new(), digit_layout: 0 };
+        keymap.change("assets/keys.ron", DEFAULT_KEYMAP).expect("a test reads the standard keymap");
         keymap
     }
 }
@@ -93,8 +93,8 @@ impl Keymap {
     /// keys are all invalid keeps its current keys.
     pub fn take(&mut self, file: &str, text: &str) -> Vec<KeysError> {
         let file = File { name: file, text: text.trim_start_matches('\u{feff}') };
-        let mut wrong = Vec::new();
-        let mut changes = file.changes(&mut wrong);
+        let mut errors = Vec::new();
+        let mut changes = file.changes(&mut errors);
         // If the file uses a key that a later release gave a default binding, drop that default
         // instead of reporting a conflict.
         self.bindings.retain(|&(key, action)| {
@@ -108,16 +108,16 @@ impl Keymap {
         while let Some((place, key, other)) = self.clash(&changes) {
             let change = &mut changes[place];
             let (twice, at) = change.keys.remove(key);
-            let (twice, name) = (written(twice), change.entry.id);
+            let (twice, name) = (display_name(twice), change.entry.id);
             let message = format!("the key `{twice}` is bound to `{other}` and to `{name}`");
-            wrong.push(file.wrong(at, message, "one action per key"));
+            errors.push(file.error_at(at, message, "one action per key"));
             if change.keys.is_empty() {
                 changes.remove(place);
             }
         }
         self.bindings.retain(|(_, action)| is_kept(*action, &changes));
         self.bindings.extend(changes.iter().flat_map(Change::bindings));
-        wrong
+        errors
     }
 
     /// Finds a key that `changes` would bind twice. Returns its position as indices into `changes`
@@ -145,7 +145,7 @@ impl Keymap {
     /// Returns the talk action bound to a key. Shift is ignored on keys other than characters
     /// unless the combination has its own binding, because some remotes send Shift-F5 for F5.
     pub(crate) fn talk_action(&self, key: impl Into<Key>) -> Option<TalkAction> {
-        let key = plain(key.into());
+        let key = normalize(key.into());
         let unshifted = Key { held: key.held.without_shift(), ..key };
         self.actions(key).chain(self.actions(unshifted)).find_map(|action| match action {
             Action::Talk(action) => Some(action),
@@ -159,20 +159,20 @@ impl Keymap {
     }
 
     fn actions(&self, key: Key) -> impl Iterator<Item = Action> {
-        let key = plain(key);
+        let key = normalize(key);
         self.bindings.iter().filter(move |(bound, _)| *bound == key).map(|(_, action)| *action)
     }
 
     /// Returns the digit on the key that produced `written`, for layouts whose digit row produces
     /// other characters.
     pub fn digit(&mut self, written: char) -> Option<char> {
-        key::digit(written, &mut self.row)
+        key::digit(written, &mut self.digit_layout)
     }
 
     /// Returns the display names of an action's keys.
     pub fn keys(&self, action: Action) -> Vec<String> {
         let keys = self.bindings.iter().filter(|(_, bound)| *bound == action);
-        keys.map(|(key, _)| written(*key)).collect()
+        keys.map(|(key, _)| display_name(*key)).collect()
     }
 
     /// Returns the display name of an action's first key, or an empty string if it is unbound.
@@ -186,7 +186,7 @@ impl Keymap {
         first.map_or_else(String::new, |(key, _)| match (key.code, key.held) {
             (Code::PageDown, Held::NONE) => "PgDn".to_owned(),
             (Code::PageUp, Held::NONE) => "PgUp".to_owned(),
-            _ => written(*key),
+            _ => display_name(*key),
         })
     }
 

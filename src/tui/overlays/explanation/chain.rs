@@ -9,7 +9,7 @@ use crate::faults::FaultSpec;
 use crate::lab::text::descriptions;
 use crate::lab::{Fault, FaultStatus};
 use crate::oracles::display_names::FailureClass;
-use crate::oracles::finding::{against_slo, exact, over};
+use crate::oracles::finding::{against_slo, exact, format_over_bound};
 use crate::oracles::{Finding, Severity, Signal, display_names};
 use crate::sim::{Instant, Span};
 use crate::tui::lab::Lab;
@@ -57,7 +57,7 @@ fn fault(lab: &Lab, chain: Option<&Chain>) -> Content {
     let event = |fault: &&Fault| {
         let known = lab.faults.iter().find(|(known, _)| known.id == fault.id);
         let stage = known.map_or(FaultStatus::Active, |(_, stage)| *stage);
-        let what = descriptions::at_stage(lab.session(), fault, stage);
+        let what = descriptions::with_status(lab.session(), fault, stage);
         let class = if shown.len() > 1 { format!(" ({})", class(fault)) } else { String::new() };
         (Some(began(lab, fault)), format!("{}: {what}{class}", fault.id))
     };
@@ -87,7 +87,7 @@ fn error(lab: &Lab, chain: Option<&Chain>) -> Content {
     let (session, active) = (lab.session(), lab.session().active_findings());
     let run =
         RunView { session, scene: &lab.scene, standing: &active, faults: &lab.faults, chains: &[] };
-    let shown = ShownError::of(&run);
+    let shown = ShownError::from_run(&run);
     let Some(chain) = chain else {
         return match shown {
             Some(shown) => (shown.name.to_owned(), vec![(None, shown.text)]),
@@ -161,7 +161,7 @@ fn failure(lab: &Lab, chain: Option<&Chain>) -> Content {
     if let Some(waited) = waited.filter(|waited| *waited > Span(slo.0 / 4)) {
         let text = format!(
             "A request has been waiting for {}. A response after more than {} is a timing failure.",
-            over(waited, slo),
+            format_over_bound(waited, slo),
             exact(slo)
         );
         return ("none so far".to_owned(), vec![(None, text)]);
@@ -174,7 +174,7 @@ fn failure(lab: &Lab, chain: Option<&Chain>) -> Content {
 
 /// Names a failure by its class and the violation: `timing failure: slow request`.
 fn failure_name(finding: &Finding) -> String {
-    let names = display_names::of(finding.property);
+    let names = display_names::for_property(finding.property);
     format!("{}: {}", names.class.map_or("liveness failure", FailureClass::title), names.violation)
 }
 

@@ -48,7 +48,7 @@ impl Square {
 /// gossip update.
 #[derive(Debug)]
 pub struct Squares {
-    equals: bool,
+    is_leaderless: bool,
     /// Version of the newest update, if the protocol is gossip.
     newest: Option<u64>,
     leader: Option<Address>,
@@ -67,7 +67,7 @@ impl Squares {
             _ => None,
         });
         Squares {
-            equals: are_equals(nodes),
+            is_leaderless: are_equals(nodes),
             newest: gossips.then(|| up().map(|node| node.glance.epoch).max().unwrap_or(0)),
             leader: summary.leaders().first().map(|node| node.address),
             suspected: suspected.collect(),
@@ -99,7 +99,7 @@ impl Squares {
             (ProcessState::Up, None) if self.suspected.contains(&node.address) => {
                 Square::new(3, '?', "falsely suspected")
             }
-            (ProcessState::Up, None) if self.equals => Square::new(1, '■', "running"),
+            (ProcessState::Up, None) if self.is_leaderless => Square::new(1, '■', "running"),
             (ProcessState::Up, None) if Some(node.address) == self.leader => {
                 Square::new(0, '●', "leader")
             }
@@ -147,13 +147,13 @@ pub(super) fn draw(
     let squares = Squares::of(summary);
     let ((wide, high), frames) = lay_out(&groups, area);
     for (group, frame) in groups.iter().zip(frames) {
-        canvas.wall(frame, BorderStyle::Round, StyleRole::Border);
+        canvas.draw_box(frame, BorderStyle::Round, StyleRole::Border);
         if !group.name.is_empty() {
             canvas.put(frame.x + 2, frame.y, &format!(" zone {} ", group.name), StyleRole::Title);
         }
-        let a_row = ((frame.width - 4) / wide).max(1);
+        let per_row = ((frame.width - 4) / wide).max(1);
         for (place, node) in (0..).zip(&group.nodes) {
-            let (row, column) = (place / a_row, place % a_row);
+            let (row, column) = (place / per_row, place % per_row);
             let at = Rect {
                 x: frame.x + 2 + column * wide,
                 y: frame.y + 1 + row * high,
@@ -165,11 +165,11 @@ pub(super) fn draw(
             }
             let node = &scene.nodes[*node];
             let square = squares.square(node);
-            let is_aim = target == Some(node.address);
-            let style = if is_aim { StyleRole::Selection } else { square.ink() };
+            let is_target = target == Some(node.address);
+            let style = if is_target { StyleRole::Selection } else { square.ink() };
             let x = canvas.glyph(at.x, at.y, square.glyph, style);
             if wide >= SIZES[0].0 {
-                let style = if is_aim { StyleRole::Selection } else { StyleRole::Muted };
+                let style = if is_target { StyleRole::Selection } else { StyleRole::Muted };
                 canvas.put(x, at.y, &node.address.to_string(), style);
             }
             hits.push(Hit { area: at, pane: Pane::Grid, target: Selection::Member(node.address) });
@@ -189,9 +189,9 @@ fn lay_out(groups: &[Group], area: Rect) -> ((u16, u16), Vec<Rect>) {
             if width < 8 {
                 continue;
             }
-            let a_row = ((width - 4) / wide).max(1);
+            let per_row = ((width - 4) / wide).max(1);
             let high = |group: &Group| {
-                (group.nodes.len() as u16).div_ceil(a_row).saturating_sub(1) * pitch + 3
+                (group.nodes.len() as u16).div_ceil(per_row).saturating_sub(1) * pitch + 3
             };
             let mut frames = Vec::new();
             let mut y = area.y;

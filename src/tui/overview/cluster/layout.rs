@@ -28,7 +28,7 @@ pub(super) struct Zone {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Plan {
+pub(super) struct ClusterLayout {
     /// The frames drawn around availability zones. Empty if the cluster has no zones or the frames
     /// do not fit.
     pub zones: Vec<Zone>,
@@ -45,10 +45,10 @@ struct Column {
     group: usize,
 }
 
-impl Plan {
+impl ClusterLayout {
     /// Lays out one box per node in `area`. Returns `None` if there are too many nodes or the boxes
     /// do not fit.
-    pub(super) fn fit(places: &[Place], nodes: usize, area: Rect) -> Option<Plan> {
+    pub(super) fn fit(places: &[Place], nodes: usize, area: Rect) -> Option<ClusterLayout> {
         if nodes == 0 || nodes > BOXES_MAX {
             return None;
         }
@@ -111,7 +111,7 @@ fn plain_columns(nodes: usize) -> Vec<Column> {
 
 /// Computes the position of each node box in `area`, with a frame around each zone unless `zones`
 /// is empty. Returns `None` if the boxes do not fit.
-fn place(columns: &[Column], zones: &[String], nodes: usize, area: Rect) -> Option<Plan> {
+fn place(columns: &[Column], zones: &[String], nodes: usize, area: Rect) -> Option<ClusterLayout> {
     let (count, frame) = (columns.len() as u16, u16::from(!zones.is_empty()));
     let (width, height) = (area.width.checked_sub(2 * frame)?, area.height.checked_sub(2 * frame)?);
     let with_gap = |gap: u16| width.saturating_sub((count - 1) * (gap + 2 * frame)) / count;
@@ -144,7 +144,7 @@ fn place(columns: &[Column], zones: &[String], nodes: usize, area: Rect) -> Opti
         name: format!("zone {name}"),
         at: Rect::new(at.x - 1, at.y - 1, at.width + 2, at.height + 2),
     });
-    Some(Plan { zones: zones.collect(), boxes, band: top + high..top + high + band })
+    Some(ClusterLayout { zones: zones.collect(), boxes, band: top + high..top + high + band })
 }
 
 #[cfg(test)]
@@ -163,7 +163,7 @@ mod tests {
             for nodes in 1..=BOXES_MAX {
                 for (width, height) in [(38, 8), (58, 13), (85, 15), (160, 40)] {
                     let area = Rect::new(1, 4, width, height);
-                    let Some(plan) = Plan::fit(&places(nodes, &zones), nodes, area) else {
+                    let Some(plan) = ClusterLayout::fit(&places(nodes, &zones), nodes, area) else {
                         assert!(nodes > 6, "{nodes} in {zones:?} at {area}");
                         continue;
                     };
@@ -180,7 +180,7 @@ mod tests {
 
     #[test]
     fn the_smallest_of_three_zones_is_in_the_middle() {
-        let plan = Plan::fit(&places(5, &["a", "b", "c"]), 5, Rect::new(0, 0, 85, 15));
+        let plan = ClusterLayout::fit(&places(5, &["a", "b", "c"]), 5, Rect::new(0, 0, 85, 15));
         let plan = plan.expect("there is room");
         let names: Vec<&str> = plan.zones.iter().map(|zone| zone.name.as_str()).collect();
         assert_eq!(names, ["zone a", "zone c", "zone b"]);
@@ -189,6 +189,6 @@ mod tests {
 
     #[test]
     fn many_nodes_get_no_boxes() {
-        assert_eq!(Plan::fit(&[], 10, Rect::new(0, 0, 200, 60)), None);
+        assert_eq!(ClusterLayout::fit(&[], 10, Rect::new(0, 0, 200, 60)), None);
     }
 }

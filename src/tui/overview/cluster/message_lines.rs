@@ -6,8 +6,8 @@
 use ratatui::layout::{Position, Rect};
 use unicode_width::UnicodeWidthStr;
 
-use super::layout::Plan;
-use super::messages::{Message, WAY};
+use super::layout::ClusterLayout;
+use super::messages::{Message, PROGRESS_MAX};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -29,14 +29,14 @@ type Step = (Position, u8);
 
 /// Tracks which screen cells are occupied by boxes, labels and lines, so that new message lines can
 /// avoid them.
-struct Grid {
+struct OccupancyGrid {
     area: Rect,
     cells: Vec<u8>,
 }
 
-impl Grid {
-    fn new(plan: &Plan, area: Rect) -> Grid {
-        let mut grid = Grid { area, cells: vec![0; area.area() as usize] };
+impl OccupancyGrid {
+    fn new(plan: &ClusterLayout, area: Rect) -> OccupancyGrid {
+        let mut grid = OccupancyGrid { area, cells: vec![0; area.area() as usize] };
         for zone in &plan.zones {
             let at = zone.at;
             for y in [at.y, at.bottom() - 1] {
@@ -77,8 +77,8 @@ impl Grid {
     }
 }
 
-pub(super) fn draw(plan: &Plan, messages: &[Message], canvas: &mut Canvas<'_>) {
-    let mut grid = Grid::new(plan, canvas.area);
+pub(super) fn draw(plan: &ClusterLayout, messages: &[Message], canvas: &mut Canvas<'_>) {
+    let mut grid = OccupancyGrid::new(plan, canvas.area);
     for message in messages {
         // Compute the candidate paths from the lower-numbered node in either case, so that a reply
         // is drawn along the same path as its request.
@@ -90,8 +90,8 @@ pub(super) fn draw(plan: &Plan, messages: &[Message], canvas: &mut Canvas<'_>) {
         if message.from > message.to {
             candidates.iter_mut().for_each(|corners| corners.reverse());
         }
-        let mut tries = message.labels.iter().flat_map(|label| [(label, false), (label, true)]);
-        let found = tries.find_map(|(label, may_cross)| {
+        let mut attempts = message.labels.iter().flat_map(|label| [(label, false), (label, true)]);
+        let found = attempts.find_map(|(label, may_cross)| {
             candidates.iter().find_map(|corners| {
                 let path = steps(corners, plan.boxes[message.from.index()]);
                 let label = grid.allows(&path, may_cross).then_some(label)?;
@@ -105,7 +105,7 @@ pub(super) fn draw(plan: &Plan, messages: &[Message], canvas: &mut Canvas<'_>) {
                 at.x,
                 at.y,
                 &text,
-                if message.travels { StyleRole::Title } else { StyleRole::Muted },
+                if message.is_in_flight { StyleRole::Title } else { StyleRole::Muted },
             );
             if let Some(cross) = text.chars().position(|glyph| glyph == '╳') {
                 canvas.glyph(at.x + cross as u16, at.y, '╳', StyleRole::Active);
@@ -117,7 +117,7 @@ pub(super) fn draw(plan: &Plan, messages: &[Message], canvas: &mut Canvas<'_>) {
 
 /// Lists the possible routes for a line between two node boxes, sorted by number of bends and then
 /// by length.
-fn candidates(plan: &Plan, from: Rect, to: Rect) -> Vec<Corners> {
+fn candidates(plan: &ClusterLayout, from: Rect, to: Rect) -> Vec<Corners> {
     let at = Position::new;
     let ports = |of: Rect| [of.x + 1, of.x + 4, of.right() - 5, of.right() - 2];
     let rows = |of: Rect| of.y + 1..of.bottom() - 1;
@@ -176,7 +176,12 @@ fn steps(corners: &Corners, sender: Rect) -> Vec<Step> {
 
 /// Returns the cells before and after the cell at index `step` of a path. At either end of the
 /// path, the missing neighbour is a cell of the sender's or receiver's box.
-fn neighbours(path: &[Step], step: usize, message: &Message, plan: &Plan) -> [Position; 2] {
+fn neighbours(
+    path: &[Step],
+    step: usize,
+    message: &Message,
+    plan: &ClusterLayout,
+) -> [Position; 2] {
     let at = path[step].0;
     let inside = |node: crate::sim::Address| {
         let of = plan.boxes[node.index()];
@@ -198,13 +203,13 @@ fn arrow(from: Position, to: Position) -> char {
 /// Chooses where to draw a message's label: the free position on its path that best matches how far
 /// the message has travelled.
 fn place_label(
-    grid: &Grid,
+    grid: &OccupancyGrid,
     path: &[Step],
     message: &Message,
     label: &str,
-    plan: &Plan,
+    plan: &ClusterLayout,
 ) -> Option<(Rect, String)> {
-    let wanted = ((path.len() as u64 - 1) * message.progress / WAY) as usize;
+    let wanted = ((path.len() as u64 - 1) * message.progress / PROGRESS_MAX) as usize;
     let mut steps: Vec<usize> = (0..path.len()).collect();
     steps.sort_by_key(|step| step.abs_diff(wanted));
     let width = label.width() as u16 + 1 + u16::from(message.lost);
@@ -237,8 +242,8 @@ fn line(
     path: &[Step],
     message: &Message,
     label: Rect,
-    plan: &Plan,
-    grid: &mut Grid,
+    plan: &ClusterLayout,
+    grid: &mut OccupancyGrid,
     canvas: &mut Canvas<'_>,
 ) {
     // The label contains an arrowhead, so omit the one at the end of the line if the label is

@@ -18,7 +18,7 @@ const MESSAGES_MAX: usize = 12;
 /// If both the node count and the message count exceed this, only the leader's messages are shown.
 const ALL_TO_ALL_MAX: usize = 5;
 /// The length of a message's whole path, in the units of [`Message::progress`].
-pub(super) const WAY: u64 = 1_000;
+pub(super) const PROGRESS_MAX: u64 = 1_000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Message {
@@ -26,14 +26,14 @@ pub(super) struct Message {
     pub to: Address,
     /// The name of the message, and a short form of it for tight spaces.
     pub labels: [String; 2],
-    /// How far the message has travelled, from 0 at the sender to [`WAY`] at the receiver.
+    /// How far the message has travelled, from 0 at the sender to [`PROGRESS_MAX`] at the receiver.
     pub progress: u64,
     pub lost: bool,
     /// Whether the message is still in flight.
-    pub travels: bool,
+    pub is_in_flight: bool,
     /// Display priority: (is a control message, rank of its message class, is in flight or lost,
     /// send time). The highest values are kept.
-    weight: (bool, u8, bool, Instant),
+    priority: (bool, u8, bool, Instant),
 }
 
 /// Lists the messages that are in flight, or that arrived or were lost within the duration `glow`.
@@ -56,7 +56,7 @@ pub(super) fn gather(
         }
         let message = message(session, scene.now, &path);
         let key = (path.from, path.to);
-        if newest.get(&key).is_none_or(|known| known.weight <= message.weight) {
+        if newest.get(&key).is_none_or(|existing| existing.priority <= message.priority) {
             newest.insert(key, message);
         }
     }
@@ -64,14 +64,15 @@ pub(super) fn gather(
     // replaces its request on screen.
     let is_newer = |message: &&Message| {
         let opposite = newest.get(&(message.to, message.from));
-        opposite.is_none_or(|other| (other.weight.3, other.from) < (message.weight.3, message.from))
+        opposite
+            .is_none_or(|other| (other.priority.3, other.from) < (message.priority.3, message.from))
     };
     let mut all: Vec<Message> = newest.values().filter(is_newer).cloned().collect();
     let is_crowded = scene.nodes.len().min(all.len()) > ALL_TO_ALL_MAX;
     if let Some(leader) = leader.filter(|_| is_crowded) {
         all.retain(|message| message.from == leader || message.to == leader);
     }
-    all.sort_by_key(|message| std::cmp::Reverse(message.weight));
+    all.sort_by_key(|message| std::cmp::Reverse(message.priority));
     all.truncate(MESSAGES_MAX);
     // A fixed order keeps each link's line in the same place from frame to frame.
     all.sort_by_key(|message| (message.from.min(message.to), message.from.max(message.to)));
@@ -79,19 +80,19 @@ pub(super) fn gather(
 }
 
 fn message(session: &Session, now: Instant, path: &MessagePath) -> Message {
-    let (progress, lost, travels) = match path.end {
+    let (progress, lost, is_in_flight) = match path.end {
         End::Open { due: Some(due) } => {
             let whole = due.since(path.sent_at).0.max(1);
-            (now.since(path.sent_at).0.saturating_mul(WAY) / whole, false, true)
+            (now.since(path.sent_at).0.saturating_mul(PROGRESS_MAX) / whole, false, true)
         }
-        End::Open { due: None } | End::Arrived { .. } => (WAY, false, false),
+        End::Open { due: None } | End::Arrived { .. } => (PROGRESS_MAX, false, false),
         End::Lost { place, .. } => match place {
             Spot::Sender => (0, true, false),
-            Spot::Link => (WAY / 2, true, false),
-            Spot::Receiver => (WAY, true, false),
+            Spot::Link => (PROGRESS_MAX / 2, true, false),
+            Spot::Receiver => (PROGRESS_MAX, true, false),
         },
     };
-    let steers = match path.detail.kind.nature {
+    let class_rank = match path.detail.kind.nature {
         MessageClass::Control => 3,
         MessageClass::Request => 2,
         MessageClass::Reply => 1,
@@ -99,9 +100,9 @@ fn message(session: &Session, now: Instant, path: &MessagePath) -> Message {
     };
     let cause = cause(session, path);
     let labels = [message_label::word, message_label::short].map(|name| name(&path.detail, cause));
-    let weight = (steers == 3, steers, travels || lost, path.sent_at);
+    let priority = (class_rank == 3, class_rank, is_in_flight || lost, path.sent_at);
     let MessagePath { from, to, .. } = *path;
-    Message { from, to, labels, progress: progress.min(WAY), lost, travels, weight }
+    Message { from, to, labels, progress: progress.min(PROGRESS_MAX), lost, is_in_flight, priority }
 }
 
 /// Returns the message whose delivery caused the message in `path` to be sent, if any.

@@ -11,7 +11,7 @@ mod messages;
 pub mod node;
 pub(crate) mod partition;
 
-use layout::{BOX_WIDTH, BOXES_MAX, Plan};
+use layout::{BOX_WIDTH, BOXES_MAX, ClusterLayout};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -25,20 +25,20 @@ use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Returns the minimum height of the cluster view: one row per node, or a few rows of squares.
-pub(super) fn least_rows(nodes: usize) -> u16 {
+pub(super) fn min_height(nodes: usize) -> u16 {
     if nodes <= BOXES_MAX { nodes as u16 } else { 6 }
 }
 
 /// Returns whether the run is a cluster (not a service graph) with few enough nodes to list one per
 /// row.
 pub(super) fn has_list(run: &RunView<'_>) -> bool {
-    !super::is_system(run) && run.scene.nodes.len() <= BOXES_MAX
+    !super::is_service_graph(run) && run.scene.nodes.len() <= BOXES_MAX
 }
 
 /// Returns whether node boxes would be too small in `area`, so that a list with one row per node
 /// would show more detail.
 pub(super) fn needs_list(run: &RunView<'_>, area: Rect) -> bool {
-    let plan = Plan::fit(&run.scene.places, run.scene.nodes.len(), area);
+    let plan = ClusterLayout::fit(&run.scene.places, run.scene.nodes.len(), area);
     !plan.is_some_and(|plan| plan.boxes[0].width >= BOX_WIDTH.1 && plan.boxes[0].height > 3)
 }
 
@@ -80,7 +80,7 @@ pub(super) fn draw_list(
 /// Returns whether `area` is large enough to draw each node as a box instead of a single glyph.
 pub(super) fn has_boxes(summary: &RunSummary<'_>, area: Rect) -> bool {
     let scene = summary.moment.scene;
-    Plan::fit(&scene.places, scene.nodes.len(), area).is_some()
+    ClusterLayout::fit(&scene.places, scene.nodes.len(), area).is_some()
 }
 
 pub(super) fn draw(
@@ -93,11 +93,11 @@ pub(super) fn draw(
 ) {
     let scene = summary.moment.scene;
     let mut canvas = Canvas { buf, theme: options.theme, area };
-    let Some(plan) = Plan::fit(&scene.places, scene.nodes.len(), area) else {
+    let Some(plan) = ClusterLayout::fit(&scene.places, scene.nodes.len(), area) else {
         return dense_grid::draw(summary, target, area, &mut canvas, hits);
     };
     for zone in &plan.zones {
-        canvas.wall(zone.at, BorderStyle::Round, StyleRole::Border);
+        canvas.draw_box(zone.at, BorderStyle::Round, StyleRole::Border);
         let label = Rect::new(zone.at.x + 2, zone.at.y, zone.at.width - 4, 1);
         canvas.line(label, &[(StyleRole::Title, format!(" {} ", zone.name))]);
     }

@@ -72,15 +72,15 @@ fn append_right(line: &mut Line, text: &str, room: usize, style: StyleRole) -> b
 /// Draws node boxes, and holds the cluster-wide state that they all need for one rendered frame.
 #[derive(Debug)]
 pub(super) struct Painter<'a> {
-    account: &'a RunSummary<'a>,
+    summary: &'a RunSummary<'a>,
     /// The node that the user has selected as the target of the next fault.
-    aim: Option<Address>,
+    target: Option<Address>,
     /// The leader of the highest term.
     leader: Option<&'a NodeSnapshot>,
     longest_log: u64,
     /// Whether a lesson question is open. A paused node's role is then hidden, as it might reveal
     /// the answer.
-    asks: bool,
+    is_question_open: bool,
 }
 
 impl<'a> Painter<'a> {
@@ -93,23 +93,23 @@ impl<'a> Painter<'a> {
         Painter {
             leader: summary.rightful(),
             longest_log: lengths.max().unwrap_or(0),
-            account: summary,
-            aim: target,
-            asks: options.asks,
+            summary: summary,
+            target: target,
+            is_question_open: options.asks,
         }
     }
 
     /// Returns the newest unhealed fault that affects `node`. An overload fault counts as affecting
     /// the leader and any node with queued messages.
     fn fault(&self, node: &NodeSnapshot) -> Option<&'a FaultSpec> {
-        let session = self.account.moment.session;
+        let session = self.summary.moment.session;
         let affects = |(fault, stage): &&(Fault, FaultStatus)| {
-            let is_loaded = Symptom::of(&fault.spec) == Symptom::ExtraLoad
+            let is_loaded = Symptom::from_fault(&fault.spec) == Symptom::ExtraLoad
                 && (node.inbox > 1 || self.is_leader(node));
             let targets = session.targets_of(fault.id).unwrap_or_default();
             *stage != FaultStatus::Healed && (is_loaded || targets.contains(&node.address))
         };
-        self.account.moment.faults.iter().rfind(affects).map(|(fault, _)| &fault.spec)
+        self.summary.moment.faults.iter().rfind(affects).map(|(fault, _)| &fault.spec)
     }
 
     fn is_leader(&self, node: &NodeSnapshot) -> bool {
@@ -120,7 +120,7 @@ impl<'a> Painter<'a> {
     /// to shortest.
     fn role(&self, node: &NodeSnapshot) -> (BorderStyle, StyleRole, Vec<String>) {
         let role = node.glance.role;
-        let word = self.account.moment.words().role(role);
+        let word = self.summary.moment.words().role(role);
         let short = match role {
             Role::PreCandidate => "pre-cand.",
             Role::Coordinator => "coord.",
@@ -128,7 +128,7 @@ impl<'a> Painter<'a> {
             role => role.word(),
         };
         let mut wordings = vec![word.to_owned(), short.to_owned()];
-        let (wall, style) = match node.life {
+        let (border, style) = match node.life {
             ProcessState::Down => {
                 return (BorderStyle::Dashed, StyleRole::Active, vec!["CRASHED".to_owned()]);
             }
@@ -149,13 +149,13 @@ impl<'a> Painter<'a> {
             }
             ProcessState::Up => (BorderStyle::Plain, StyleRole::Muted),
         };
-        (wall, style, wordings)
+        (border, style, wordings)
     }
 
     /// Returns a line that shows a node's newest log entries: `■` is committed, `□` is uncommitted,
     /// and `·` is an entry that only other nodes have.
     fn log(&self, node: &NodeSnapshot, room: usize) -> Option<Line> {
-        let (terms, status) = (self.account.moment.words(), node.glance);
+        let (terms, status) = (self.summary.moment.words(), node.glance);
         if terms.length.is_empty() {
             return None;
         }
@@ -193,7 +193,7 @@ impl<'a> Painter<'a> {
 
     /// Returns a progress bar for a node's main timer, which fills up as the timer nears expiry.
     fn timer(&self, node: &NodeSnapshot, room: usize) -> Option<Line> {
-        let timers = self.account.moment.session.timers(node.address);
+        let timers = self.summary.moment.session.timers(node.address);
         let detecting = DETECTING_TIMERS.iter().find_map(|(name, label)| {
             Some((timers.iter().find(|timer| timer.name == *name)?, *label))
         });
@@ -202,7 +202,7 @@ impl<'a> Painter<'a> {
             [timer_title(timer.name), label].into_iter().find(|name| name.width() + 9 <= room);
         let name = name.or_else(|| Some(label).filter(|label| label.width() + 4 <= room))?;
         let cells = (room - name.width() - 1) as u64;
-        let (elapsed, whole) = (self.account.ago(timer.started), timer.due.since(timer.started));
+        let (elapsed, whole) = (self.summary.ago(timer.started), timer.due.since(timer.started));
         let full = (elapsed.0 * cells / whole.0.max(1)).min(cells);
         let is_close = label == "timeout" && full * 3 >= cells * 2;
         Some(vec![
@@ -213,7 +213,7 @@ impl<'a> Painter<'a> {
     }
 
     fn votes(&self, node: &NodeSnapshot, room: usize) -> Option<Line> {
-        let Votes { have, need, all, .. } = quorum_counts::votes_for(self.account, node)?;
+        let Votes { have, need, all, .. } = quorum_counts::votes_for(self.summary, node)?;
         let mut line = vec![
             (StyleRole::Muted, "votes ".to_owned()),
             (StyleRole::Leader, "■".repeat(have)),
@@ -230,14 +230,14 @@ impl<'a> Painter<'a> {
         let mut notes = Vec::new();
         let mut note =
             |wordings: &[&str], style: StyleRole| notes.extend(fitting(wordings, room, style));
-        let (role, terms) = (node.glance.role, self.account.moment.words());
-        if let Some(versions) = &self.account.stories
+        let (role, terms) = (node.glance.role, self.summary.moment.words());
+        if let Some(versions) = &self.summary.stories
             && let Some(version) = versions.version(node.address)
         {
             let entry = format!("entry {}", versions.number);
             let wordings = [format!("{entry}: value {version}"), format!("{entry} = {version}")];
             let received = format!("was sent value {version}");
-            let wordings = if self.account.is_forked() {
+            let wordings = if self.summary.is_forked() {
                 wordings
             } else {
                 [received, format!("got value {version}")]
@@ -246,7 +246,7 @@ impl<'a> Painter<'a> {
             note(&[&wordings[0], &wordings[1], &format!("value {version}")], style);
         }
         let is_own = |subject| subject == Subject::Node(node.address);
-        let mut findings = self.account.moment.standing.iter();
+        let mut findings = self.summary.moment.standing.iter();
         if node.life == ProcessState::Up
             && findings.any(|it| it.property == "in doubt" && is_own(it.subject))
         {
@@ -255,7 +255,9 @@ impl<'a> Painter<'a> {
         if node.inbox >= BACKLOG {
             note(&[&format!("queue {}", node.inbox)], StyleRole::Error);
         }
-        if self.fault(node).map(Symptom::of) == Some(Symptom::PendingWrites) && node.unsynced > 0 {
+        if self.fault(node).map(Symptom::from_fault) == Some(Symptom::PendingWrites)
+            && node.unsynced > 0
+        {
             let writes = counted(node.unsynced, "write");
             note(
                 &[&format!("{writes} pending"), &format!("{} pending", node.unsynced)],
@@ -267,10 +269,14 @@ impl<'a> Painter<'a> {
             (ProcessState::Down, ..) => {
                 note(&[&format!("was {}", terms.role(role))], StyleRole::Muted);
             }
-            (ProcessState::Paused, ..) if role.leads() && !self.asks && !self.is_leader(node) => {
+            (ProcessState::Paused, ..)
+                if role.leads() && !self.is_question_open && !self.is_leader(node) =>
+            {
                 note(&[&format!("stale {}", terms.role(role))], StyleRole::Error);
             }
-            (ProcessState::Paused, ..) if !self.asks => note(&[terms.role(role)], StyleRole::Muted),
+            (ProcessState::Paused, ..) if !self.is_question_open => {
+                note(&[terms.role(role)], StyleRole::Muted)
+            }
             (ProcessState::Up, Some(old), Some(leader))
                 if old != leader.address && role == Role::Follower =>
             {
@@ -321,7 +327,7 @@ impl<'a> Painter<'a> {
     pub fn row(&self, node: &NodeSnapshot, zone: &str, room: usize, names_fault: bool) -> Line {
         let (_, style, roles) = self.role(node);
         let name =
-            if self.aim == Some(node.address) { StyleRole::Selection } else { StyleRole::Title };
+            if self.target == Some(node.address) { StyleRole::Selection } else { StyleRole::Title };
         let mut line = vec![(name, node.address.to_string()), (StyleRole::Text, " ".to_owned())];
         let roles: Vec<&str> = roles.iter().map(String::as_str).collect();
         let style = if style == StyleRole::Muted { StyleRole::Text } else { style };
@@ -333,14 +339,14 @@ impl<'a> Painter<'a> {
             fitting(&wordings, room.saturating_sub(width(&line) + 2), StyleRole::Active)
         });
         let muted = |text: String| (!text.is_empty()).then(|| vec![(StyleRole::Muted, text)]);
-        let terms = self.account.moment.words();
+        let terms = self.summary.moment.words();
         let zone = muted(if zone.is_empty() { String::new() } else { format!("zone {zone}") });
         let log = (terms.length == "log").then(|| format!("log {}", node.glance.length));
         let (epoch, log) = (muted(terms.epoch(node.glance.epoch)), log.and_then(muted));
         // If the term and the log length do not both fit, drop the term while the cluster is still
         // in its first term.
         let both: usize = epoch.iter().chain(&log).map(|part| width(part) + 2).sum();
-        let is_first_term = self.account.moment.scene.nodes.iter().all(|it| it.glance.epoch <= 1);
+        let is_first_term = self.summary.moment.scene.nodes.iter().all(|it| it.glance.epoch <= 1);
         let omits_epoch = log.is_some() && is_first_term && width(&line) + both > room;
         let state = [epoch.filter(|_| !omits_epoch), log];
         // The zone, term and log length are sorted before faults and notes, so that they line up in
@@ -363,19 +369,19 @@ impl<'a> Painter<'a> {
     /// Draws a node's box. Pass an empty `zone` if a surrounding frame already names the zone.
     pub fn draw(&self, node: &NodeSnapshot, zone: &str, at: Rect, canvas: &mut Canvas<'_>) {
         let (room, rows) = (usize::from(at.width - 2), usize::from(at.height - 2));
-        let (wall, style, roles) = self.role(node);
-        canvas.wall(at, wall, style);
+        let (border, style, roles) = self.role(node);
+        canvas.draw_box(at, border, style);
         let variant = self.top_border(node, zone, at, canvas);
         let name = node.address.to_string();
         let text = if style == StyleRole::Muted { StyleRole::Text } else { style };
-        let name_ink = match (self.aim == Some(node.address), style) {
+        let name_style = match (self.target == Some(node.address), style) {
             (true, _) => StyleRole::Selection,
             (false, StyleRole::Muted) => StyleRole::Title,
             (false, style) => style,
         };
         let roles: Vec<&str> = roles.iter().map(String::as_str).collect();
-        let epoch = self.account.moment.words().epoch(node.glance.epoch);
-        let mut title = vec![(name_ink, name.clone()), (text, " ".to_owned())];
+        let epoch = self.summary.moment.words().epoch(node.glance.epoch);
+        let mut title = vec![(name_style, name.clone()), (text, " ".to_owned())];
         if let Some(role) = fitting(&roles, room - width(&title), text) {
             title.extend(role);
             let is_shown = room >= WIDE && append_right(&mut title, &epoch, room, StyleRole::Muted);
@@ -384,7 +390,7 @@ impl<'a> Painter<'a> {
             }
         } else {
             title = fitting(&roles, room, text).unwrap_or_default();
-            border_label(&name, at, at.bottom() - 1, name_ink, canvas);
+            border_label(&name, at, at.bottom() - 1, name_style, canvas);
         }
         let running = || self.votes(node, room).or_else(|| self.timer(node, room));
         let running = (node.life == ProcessState::Up).then(running).flatten();

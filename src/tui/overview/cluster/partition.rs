@@ -27,7 +27,7 @@ struct Partition {
 }
 
 impl Partition {
-    fn of(run: &RunView<'_>) -> Option<Partition> {
+    fn detect(run: &RunView<'_>) -> Option<Partition> {
         let links = run.scene.links.iter();
         let links = links.filter(|link| link.cut && link.from.is_node() && link.to.is_node());
         let cut: BTreeSet<(Address, Address)> = links.map(|link| (link.from, link.to)).collect();
@@ -79,13 +79,13 @@ impl Partition {
 
 /// Counts the sides of the partition. Returns 0 if there is none.
 pub(in crate::tui::overview) fn sides(run: &RunView<'_>) -> usize {
-    Partition::of(run).map_or(0, |partition| partition.sides.len())
+    Partition::detect(run).map_or(0, |partition| partition.sides.len())
 }
 
 /// Returns the minimum height of the partition diagram, or `None` if the network is not
 /// partitioned.
-pub(in crate::tui::overview) fn least_rows(run: &RunView<'_>) -> Option<u16> {
-    let largest = Partition::of(run)?.sides.iter().map(Vec::len).max()?;
+pub(in crate::tui::overview) fn min_height(run: &RunView<'_>) -> Option<u16> {
+    let largest = Partition::detect(run)?.sides.iter().map(Vec::len).max()?;
     Some(largest.clamp(2, 4) as u16 + 3)
 }
 
@@ -97,7 +97,7 @@ pub(in crate::tui::overview) fn draw(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    let Some(partition) = Partition::of(summary.moment) else { return };
+    let Some(partition) = Partition::detect(summary.moment) else { return };
     let (nodes, count) = (&summary.moment.scene.nodes, partition.sides.len() as u16);
     let gap = if area.width >= 36 * count { 9 } else { 3 };
     let width = (area.width.saturating_sub((count - 1) * gap) / count).min(2 * BOX.0 + 4);
@@ -111,7 +111,7 @@ pub(in crate::tui::overview) fn draw(
         (Canvas { buf, theme: options.theme, area }, Painter::new(summary, options, target));
     for (index, side) in partition.sides.iter().enumerate() {
         let frame = Rect::new(left + index as u16 * (width + gap), area.y, width, height);
-        canvas.wall(frame, BorderStyle::Round, StyleRole::Muted);
+        canvas.draw_box(frame, BorderStyle::Round, StyleRole::Muted);
         let size = format!("{} of {}", side.len(), nodes.len());
         let share = if side.len() * 2 > nodes.len() { "majority" } else { "minority" };
         let wordings = [format!(" {share}: {size} "), format!(" {share} "), format!(" {size} ")];
@@ -120,7 +120,7 @@ pub(in crate::tui::overview) fn draw(
         // whether it has a quorum, so omit "majority" and "minority".
         let is_bridged = count > 2 && !partition.is_cut(0, 1);
         let wordings = &wordings[if is_bridged || side.len() * 2 == nodes.len() { 2 } else { 0 }..];
-        canvas.longest(Rect { y: frame.y, ..inside }, wordings, StyleRole::Title);
+        canvas.put_first_fit(Rect { y: frame.y, ..inside }, wordings, StyleRole::Title);
         if side.len() > usize::from(inside.height) {
             for (at, line) in
                 inside.rows().zip(wrapped(&names(side, side.len()), inside.width.into()))
@@ -159,7 +159,7 @@ pub(in crate::tui::overview) fn draw(
         }
     }
     let below = Rect { x: left, y: area.y + height, width: area.right() - left, height: 1 };
-    canvas.longest(below, &partition.caption(), StyleRole::Active);
+    canvas.put_first_fit(below, &partition.caption(), StyleRole::Active);
 }
 
 /// Draws one direction of a link, with a cross if it is cut.

@@ -56,12 +56,12 @@ pub(crate) fn draw(
     let active = faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed);
     let active: Vec<char> = active.map(|(fault, _)| faults::class(&fault.spec).digit).collect();
     for Item { digit, key, title, column, row } in lay_out(keymap, area.width) {
-        let inks = if active.contains(&digit) {
+        let styles = if active.contains(&digit) {
             [StyleRole::Selection; 2]
         } else {
             [StyleRole::Title, StyleRole::Text]
         };
-        let x = canvas.put(area.x + column, area.y + row, &key, inks[0]);
-        canvas.put(x, area.y + row, &format!(" {title}"), inks[1]);
+        let x = canvas.put(area.x + column, area.y + row, &key, styles[0]);
+        canvas.put(x, area.y + row, &format!(" {title}"), styles[1]);
     }
 }

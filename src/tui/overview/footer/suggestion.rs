@@ -11,7 +11,7 @@ use crate::tui::overview::summary::error_and_failure::Symptom;
 
 /// The suggested faults in order, as (digit of the failure class, prompt). A `#` in the prompt is
 /// replaced with the fault's target.
-const TRIALS: [(char, &str); 9] = [
+const PROMPTS: [(char, &str); 9] = [
     ('1', "Crash #. Which node notices first?"),
     ('8', "Partition #. Does it notice?"),
     ('2', "Crash and restart #. What is its role afterwards?"),
@@ -24,7 +24,7 @@ const TRIALS: [(char, &str); 9] = [
 ];
 
 /// Suggested faults for a service graph, in the same format as `PROMPTS`.
-const SERVICE_TRIALS: [(char, &str); 9] = [
+const SERVICE_PROMPTS: [(char, &str); 9] = [
     ('4', "Slow # down. Which service is affected first?"),
     ('2', "Crash and restart #. Does the system recover by itself?"),
     ('1', "Crash #. For how long does it still get requests?"),
@@ -50,14 +50,14 @@ pub struct Next {
 /// Chooses the next suggestion. `key` returns the name of the key bound to an action.
 pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Action) -> String) -> Next {
     let next = |action: Action, asks: String, hint: String| Next { key: key(action), asks, hint };
-    let is_system = summary.moment.session.scenario().services().is_some();
-    let chained = !summary.moment.chains.is_empty();
-    let stands = summary.fault.as_ref().filter(|broken| broken.stage != FaultStatus::Healed);
+    let is_service_graph = summary.moment.session.scenario().services().is_some();
+    let is_explained = !summary.moment.chains.is_empty();
+    let active_fault = summary.fault.as_ref().filter(|broken| broken.stage != FaultStatus::Healed);
     let leaders = summary.leaders();
     let failed = summary.broken.is_some() || summary.calls.unanswered + summary.calls.late > 0;
     let down = summary.moment.scene.nodes.len() - summary.up();
     let tolerated = usize::from(summary.moment.session.scenario().bound().down);
-    if tolerated > 0 && down > tolerated && stands.is_some() {
+    if tolerated > 0 && down > tolerated && active_fault.is_some() {
         let hint = "Nothing commits without a quorum.".to_owned();
         return next(
             Action::Heal,
@@ -76,15 +76,17 @@ pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Action) ->
         return next(Action::Why, asks, String::new());
     }
     let is_broken = summary.moment.standing.iter().any(|finding| finding.violates_guarantee());
-    if (failed || is_broken) && !chained {
+    if (failed || is_broken) && !is_explained {
         let what = if failed { "What caused this failure?" } else { "What caused this violation?" };
         let hint = "A rerun without the fault checks it.".to_owned();
         return next(Action::Why, what.to_owned(), hint);
     }
-    if let Some(broken) = stands {
+    if let Some(broken) = active_fault {
         let targets = summary.moment.session.targets_of(broken.fault.id).unwrap_or_default();
         let asks = match targets {
-            [one] if is_system => format!("Heal {one}. Do its callers recover by themselves?"),
+            [one] if is_service_graph => {
+                format!("Heal {one}. Do its callers recover by themselves?")
+            }
             [one] if is_unreachable(summary, *one) => {
                 format!("Heal {one}. What role does it take?")
             }
@@ -97,8 +99,8 @@ pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Action) ->
         let mut faults = summary.moment.faults.iter();
         faults.any(|(fault, _)| faults::class(&fault.spec).digit == digit)
     };
-    let trials = if is_system { SERVICE_TRIALS } else { TRIALS };
-    let Some((digit, asks)) = trials.into_iter().find(|(digit, _)| !tried(*digit)) else {
+    let prompts = if is_service_graph { SERVICE_PROMPTS } else { PROMPTS };
+    let Some((digit, asks)) = prompts.into_iter().find(|(digit, _)| !tried(*digit)) else {
         let asks = "You have tried every class. Which protocol tolerates which?".to_owned();
         return next(Action::Table, asks, String::new());
     };
@@ -125,7 +127,7 @@ fn is_unreachable(summary: &RunSummary<'_>, who: Address) -> bool {
     let cut = summary
         .fault
         .as_ref()
-        .is_some_and(|broken| Symptom::of(&broken.fault.spec) == Symptom::LostBothWays);
+        .is_some_and(|broken| Symptom::from_fault(&broken.fault.spec) == Symptom::LostBothWays);
     cut || node.is_some_and(|node| node.life != ProcessState::Up)
 }
 
@@ -145,8 +147,8 @@ mod tests {
     #[test]
     fn each_class_is_asked_about_once() {
         for class in FAULTS {
-            for trials in [TRIALS, SERVICE_TRIALS] {
-                let times = trials.iter().filter(|(digit, _)| *digit == class.digit).count();
+            for prompts in [PROMPTS, SERVICE_PROMPTS] {
+                let times = prompts.iter().filter(|(digit, _)| *digit == class.digit).count();
                 assert_eq!(times, 1, "{}", class.name);
             }
         }

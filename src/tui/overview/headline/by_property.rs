@@ -23,9 +23,10 @@ pub static MILD: &[Kind] = &ranked::<{ count(Ongoing) }>(Ongoing);
 pub static BELIEFS: &[Kind] = &ranked::<{ count(Detector) }>(Detector);
 
 /// Properties whose violation is permanent: healing the fault does not undo the damage.
-pub(crate) const LOST: [&str; 4] = ["durable", "no lost update", "no lost write", "AC1 agreement"];
+pub(crate) const PERMANENT: [&str; 4] =
+    ["durable", "no lost update", "no lost write", "AC1 agreement"];
 /// Properties that are violated when nodes store different entries at the same log index.
-pub(crate) const FORKS: [&str; 5] =
+pub(crate) const LOG_DIVERGENCE: [&str; 5] =
     ["agreement", "state machine safety", "one certificate a number", "IC1", "log matching"];
 /// Properties measured over a service's recent responses. They can hold again after a violation,
 /// and their oracles report when they do.
@@ -65,7 +66,7 @@ const fn ranked<const N: usize>(group: HeadlineGroup) -> [Kind; N] {
             && it.rank as usize == rank
         {
             kinds[filled] =
-                Kind { property: property.kind.property, word: it.word, means: it.means };
+                Kind { property: property.kind.property, word: it.text, means: it.explanation };
             filled += 1;
         }
         step += 1;

@@ -10,7 +10,7 @@ pub(crate) mod former_names;
 mod services;
 
 pub use by_property::{BELIEFS, BROKEN, Kind, MILD, TOLD_OTHERWISE};
-use by_property::{FORKS, LOST};
+use by_property::{LOG_DIVERGENCE, PERMANENT};
 
 use super::cluster::dense_grid::Squares;
 use super::summary::error_and_failure::{BACKLOG, Diagnosis, Error, Failure, Symptom, backlog};
@@ -27,18 +27,18 @@ use crate::lab::{FaultStatus, MilestoneEvent};
 use crate::oracles::finding::counted;
 use crate::oracles::{Finding, Severity};
 use crate::sim::{Instant, NodeSnapshot, ProcessState, Role, Span};
-use crate::tui::widgets::event_text::{are_equals, awaits_leader, exact, over, span};
+use crate::tui::widgets::event_text::{are_equals, awaits_leader, exact, format_over_bound, span};
 use crate::tui::widgets::text::capitalised;
 use crate::tui::widgets::theme::StyleRole;
 
 /// How long after the last slow or failed request a run is reported as recovered, unless other
 /// signs of failure remain.
-const SETTLED: Span = Span::secs(1);
+const RECOVERY_DELAY: Span = Span::secs(1);
 /// Time allowed for clients to find the new leader after a failover or repair. Requests that start
 /// within it do not count as an ongoing failure.
-const GRACE: Span = Span::millis(300);
+const FAILOVER_GRACE: Span = Span::millis(300);
 /// How long a cluster has to serve clients under a fault before the fault counts as tolerated.
-const PROVEN: Span = Span::millis(500);
+const TOLERATED_AFTER: Span = Span::millis(500);
 
 /// The headline of a run with no active fault and no failure.
 pub(super) const HEALTHY: &str = "HEALTHY";
@@ -73,26 +73,26 @@ impl Headline {
 
     /// Computes the headline of a run.
     pub fn read(summary: &RunSummary<'_>) -> Headline {
-        Headline::of(summary, &Diagnosis::of(summary))
+        Headline::from_diagnosis(summary, &Diagnosis::from_summary(summary))
     }
 
-    pub(super) fn of(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Headline {
-        let equals = are_equals(&summary.moment.scene.nodes);
+    pub(super) fn from_diagnosis(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Headline {
+        let is_leaderless = are_equals(&summary.moment.scene.nodes);
         violated(summary, diagnosis)
             .or_else(|| quorum_lost(summary))
             .or_else(|| overloaded(summary, diagnosis))
-            .or_else(|| if equals { None } else { leadership(summary) })
-            .or_else(|| current(summary, MILD))
+            .or_else(|| if is_leaderless { None } else { leadership(summary) })
+            .or_else(|| ongoing_violation(summary, MILD))
             .or_else(|| failing(summary, diagnosis))
-            .or_else(|| if equals { current(summary, BELIEFS) } else { None })
+            .or_else(|| if is_leaderless { ongoing_violation(summary, BELIEFS) } else { None })
             .or_else(|| injected(summary, diagnosis))
-            .or_else(|| rumour(summary, diagnosis))
+            .or_else(|| gossip_progress(summary, diagnosis))
             .unwrap_or_else(|| working(summary, diagnosis))
     }
 }
 
 fn active<'a>(summary: &'a RunSummary<'_>) -> Option<&'a ShownFault<'a>> {
-    summary.fault.as_ref().filter(|broken| broken.stage != FaultStatus::Healed)
+    summary.fault.as_ref().filter(|shown_fault| shown_fault.stage != FaultStatus::Healed)
 }
 
 /// Returns the headline for the most serious safety violation in the current diagnosis, if there is
@@ -102,13 +102,15 @@ fn violated(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headl
     // responses end then. Permanent damage, such as a lost write, is still reported.
     let is_over = |finding: &Finding| {
         let is_healed = summary.fault.is_some() && active(summary).is_none();
-        is_healed && !LOST.contains(&finding.property) && summary.ago(finding.at) > SETTLED
+        is_healed
+            && !PERMANENT.contains(&finding.property)
+            && summary.ago(finding.at) > RECOVERY_DELAY
     };
     let failure = summary.broken.filter(|finding| !is_over(finding));
     let since = summary.violations_since();
     let is_shown = |finding: &&Finding| {
         finding.grade == Severity::Breach
-            && (finding.at >= since || LOST.contains(&finding.property))
+            && (finding.at >= since || PERMANENT.contains(&finding.property))
     };
     let breaches = summary.moment.standing.iter().copied().filter(is_shown);
     let findings: Vec<&Finding> =
@@ -123,7 +125,7 @@ fn violated(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headl
     };
     let style =
         if finding.grade == Severity::Failure { StyleRole::Failure } else { StyleRole::Error };
-    let versions = summary.stories.as_ref().filter(|_| FORKS.contains(&kind.property));
+    let versions = summary.stories.as_ref().filter(|_| LOG_DIVERGENCE.contains(&kind.property));
     if let Some(versions) = versions {
         let byzantine_nodes = descriptions::names(&versions.liars, 2);
         let first =
@@ -143,7 +145,7 @@ fn violated(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headl
 
 /// Returns the headline for the first property in `kinds` that has an ongoing finding. `kinds` is
 /// ordered from most to least serious.
-fn current(summary: &RunSummary<'_>, kinds: &[Kind]) -> Option<Headline> {
+fn ongoing_violation(summary: &RunSummary<'_>, kinds: &[Kind]) -> Option<Headline> {
     let session = summary.moment.session;
     // Any fault that health checks miss can produce a gray failure finding. Ignore that finding if
     // the active fault is of another class, so that the headline does not name the wrong class.
@@ -191,29 +193,34 @@ pub(super) fn sentence(text: &str) -> String {
 
 /// Describes what the newest fault did, and how long ago.
 fn cause(summary: &RunSummary<'_>) -> Option<String> {
-    let broken = summary.fault.as_ref()?;
-    let class = faults::class(&broken.fault.spec).title();
-    Some(sentence(&match (broken.stage, broken.healed) {
+    let shown_fault = summary.fault.as_ref()?;
+    let class = faults::class(&shown_fault.fault.spec).title();
+    Some(sentence(&match (shown_fault.stage, shown_fault.healed) {
         (FaultStatus::Healed, _)
-            if matches!(broken.fault.spec, FaultSpec::CrashRecovery { .. }) =>
+            if matches!(shown_fault.fault.spec, FaultSpec::CrashRecovery { .. }) =>
         {
-            format!("{}, then restarted", broken.did)
+            format!("{}, then restarted", shown_fault.did)
         }
         (FaultStatus::Healed, Some(at)) => format!("the {class} fault ended {}", ago(summary, at)),
         (FaultStatus::Healed, None) => format!("the {class} fault has ended"),
         // The description of a `Kill` fault includes the node's current state, so do not append how
         // long ago it happened.
-        (FaultStatus::Active, _) if matches!(broken.fault.spec, FaultSpec::Kill { .. }) => {
-            broken.did.clone()
+        (FaultStatus::Active, _) if matches!(shown_fault.fault.spec, FaultSpec::Kill { .. }) => {
+            shown_fault.did.clone()
         }
-        (FaultStatus::Active, _) if descriptions::is_sudden(&broken.fault.spec) => {
+        (FaultStatus::Active, _) if descriptions::is_sudden(&shown_fault.fault.spec) => {
             // Report when the fault took effect. That is later than its injection time if it had to
             // wait for a target, such as a leader.
             let session = summary.moment.session;
-            let acted = session.activation_of(broken.fault.id).and_then(|id| session.record(id));
-            format!("{} {}", broken.did, ago(summary, acted.map_or(broken.at, |record| record.at)))
+            let acted =
+                session.activation_of(shown_fault.fault.id).and_then(|id| session.record(id));
+            format!(
+                "{} {}",
+                shown_fault.did,
+                ago(summary, acted.map_or(shown_fault.at, |record| record.at))
+            )
         }
-        _ => broken.did.clone(),
+        _ => shown_fault.did.clone(),
     }))
 }
 
@@ -274,7 +281,8 @@ fn leaderless(summary: &RunSummary<'_>) -> Headline {
 
 /// Returns the "OVERLOAD" headline if an active load fault has caused a node's queue to build up.
 fn overloaded(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headline> {
-    active(summary).filter(|broken| Symptom::of(&broken.fault.spec) == Symptom::ExtraLoad)?;
+    active(summary)
+        .filter(|shown_fault| Symptom::from_fault(&shown_fault.fault.spec) == Symptom::ExtraLoad)?;
     let Some(Error::Backlog { node, .. }) = diagnosis.error else { return None };
     let style = if diagnosis.failure.is_some() { StyleRole::Failure } else { StyleRole::Error };
     let nodes = summary.moment.scene.nodes.iter();
@@ -288,10 +296,10 @@ fn overloaded(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Hea
 /// Returns a headline if more nodes have crashed than the protocol tolerates.
 fn quorum_lost(summary: &RunSummary<'_>) -> Option<Headline> {
     let deciders = summary.moment.session.scenario().deciders(&summary.moment.scene.nodes);
-    let (all, spare) = (deciders.nodes.len(), deciders.spare);
+    let (all, tolerated) = (deciders.nodes.len(), deciders.spare);
     let up = deciders.nodes.iter().filter(|node| node.life != ProcessState::Down).count();
-    (all - up > spare && spare > 0).then(|| {
-        let counted = format!("{up} of {all} running, {} needed.", all - spare);
+    (all - up > tolerated && tolerated > 0).then(|| {
+        let counted = format!("{up} of {all} running, {} needed.", all - tolerated);
         let first = cause(summary).unwrap_or_else(|| "Too many nodes have crashed.".to_owned());
         let word =
             if quorum_counts::has_quorum(summary.moment) { "NO QUORUM" } else { "NODES DOWN" };
@@ -309,13 +317,16 @@ fn failing(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headli
     let first = cause(summary).unwrap_or_else(|| "No fault has been injected.".to_owned());
     // Ignore requests that began before a failover or a repair, or so soon after it that their
     // client still tried the old leader. They do not reflect the current state.
-    let repaired = summary.fault.as_ref().and_then(|broken| broken.healed);
+    let repaired = summary.fault.as_ref().and_then(|shown_fault| shown_fault.healed);
     let repaired = repaired.max(summary.leads.filter(|_| summary.fault.is_some()).map(|led| led.0));
-    let is_news = |latency: Span| repaired.is_none_or(|at| latency + GRACE <= summary.ago(at));
+    let began_after_repair =
+        |latency: Span| repaired.is_none_or(|at| latency + FAILOVER_GRACE <= summary.ago(at));
     let last = session.requests().last_bad(session.next_record()).filter(|last| {
         let persists = repaired.is_none() && active(summary).is_some_and(keeps_harming);
-        let is_recent = persists || summary.ago(last.at) <= SETTLED;
-        last.at >= summary.since() && is_recent && is_news(summary.ago(last.at) + last.latency)
+        let is_recent = persists || summary.ago(last.at) <= RECOVERY_DELAY;
+        last.at >= summary.since()
+            && is_recent
+            && began_after_repair(summary.ago(last.at) + last.latency)
     });
     let slo = diagnosis.slo.unwrap_or(Span::LONGEST);
     let overdue = summary.calls.waiting.filter(|(_, waited)| *waited > slo);
@@ -324,11 +335,11 @@ fn failing(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headli
     let silence = response.map_or(summary.ago(Instant::ZERO), |last| summary.ago(last.at));
     let (word, second) = match overdue {
         Some(_) if silence > slo && repaired.is_none_or(|at| summary.ago(at) > slo) => {
-            ("UNAVAILABLE", format!("No response for {}.", over(silence, slo)))
+            ("UNAVAILABLE", format!("No response for {}.", format_over_bound(silence, slo)))
         }
         _ if last.is_some() && counts.failed > 0 => {
             let all = counted(counts.total(), "request");
-            ("DEGRADED", format!("{} of {all} {}.", counts.failed, summary.gave_up()))
+            ("DEGRADED", format!("{} of {all} {}.", counts.failed, summary.timeout_label()))
         }
         _ if last.is_some() => {
             let all = counted(counts.total(), "response");
@@ -336,7 +347,7 @@ fn failing(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headli
         }
         Some(_) => {
             let is_draining =
-                repaired.is_some_and(|at| !has_overdue_since(summary, at + GRACE, slo));
+                repaired.is_some_and(|at| !has_overdue_since(summary, at + FAILOVER_GRACE, slo));
             let word = if is_draining { "RECOVERING" } else { "DEGRADED" };
             (
                 word,
@@ -365,43 +376,45 @@ fn has_overdue_since(summary: &RunSummary<'_>, since: Instant, slo: Span) -> boo
 
 /// Returns whether a fault causes harm for as long as it is active. A crash or a pause does not,
 /// because the cluster adapts to it once.
-fn keeps_harming(broken: &ShownFault<'_>) -> bool {
-    !matches!(Symptom::of(&broken.fault.spec), Symptom::NodesDown | Symptom::Paused)
+fn keeps_harming(shown_fault: &ShownFault<'_>) -> bool {
+    !matches!(Symptom::from_fault(&shown_fault.fault.spec), Symptom::NodesDown | Symptom::Paused)
 }
 
 /// Returns a headline that names a newly injected fault, such as "CRASHED". Returns `None` once a
 /// failover or a client-visible failure has occurred, or the fault has been tolerated for long
 /// enough.
 fn injected(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headline> {
-    let broken = active(summary)?;
-    let is_proven = summary.ago(broken.at) > PROVEN && summary.calls.ended > 0;
+    let shown_fault = active(summary)?;
+    let is_proven = summary.ago(shown_fault.at) > TOLERATED_AFTER && summary.calls.ended > 0;
     let is_growing = matches!(diagnosis.error, Some(Error::Backlog { .. }));
     if is_proven && !is_growing || summary.leads.is_some() || diagnosis.failure.is_some() {
         return None;
     }
-    let spec = &broken.fault.spec;
-    let targets = summary.moment.session.targets_of(broken.fault.id).unwrap_or_default();
+    let spec = &shown_fault.fault.spec;
+    let targets = summary.moment.session.targets_of(shown_fault.fault.id).unwrap_or_default();
     let hits_leader = summary.leaders().first().is_some_and(|node| targets.contains(&node.address));
-    let is_silent = matches!(Symptom::of(spec), Symptom::Paused | Symptom::LostBothWays);
+    let is_silent = matches!(Symptom::from_fault(spec), Symptom::Paused | Symptom::LostBothWays);
     let second = match (summary.noticed, quorum_counts::next_to_ask(summary)) {
-        _ if !targets.iter().any(|target| target.is_node()) => service(summary, diagnosis),
-        (Some((at, who, _)), _) => format!("{who} noticed after {}.", span(at.since(broken.at))),
+        _ if !targets.iter().any(|target| target.is_node()) => client_impact(summary, diagnosis),
+        (Some((at, who, _)), _) => {
+            format!("{who} noticed after {}.", span(at.since(shown_fault.at)))
+        }
         (None, Some((who, left))) if hits_leader && is_silent => {
             format!("{who}'s election timeout ends in {}.", span(left))
         }
-        (None, _) if summary.flow.is_some() => service(summary, diagnosis),
+        (None, _) if summary.flow.is_some() => client_impact(summary, diagnosis),
         (None, _) => "No node has noticed.".to_owned(),
     };
     Some(Headline::new(descriptions::loud(spec), StyleRole::Active, cause(summary)?, second))
 }
 
 /// For a gossip protocol, returns a headline that says how many nodes have the newest update.
-fn rumour(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headline> {
+fn gossip_progress(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headline> {
     let nodes = &summary.moment.scene.nodes;
     let informed = Squares::of(summary).informed(nodes)?;
     let word = if informed < summary.up() { "SPREADING" } else { "CONVERGED" };
     let first = format!("The newest update is on {informed} of {} nodes.", nodes.len());
-    let second = cause(summary).unwrap_or_else(|| service(summary, diagnosis));
+    let second = cause(summary).unwrap_or_else(|| client_impact(summary, diagnosis));
     Some(Headline::new(word, StyleRole::Leader, first, second))
 }
 
@@ -424,11 +437,15 @@ fn working(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Headline {
     let role = |node: &NodeSnapshot| summary.moment.words().role(node.glance.role);
     let (first, second) = match (failover, cause(summary), leader) {
         (Some((((at, first), fault), leader)), ..) => {
-            let took = format!("Failover took {}.", span(at.since(fault.at)));
-            let second = if first == leader.address { took } else { service(summary, diagnosis) };
+            let failover_text = format!("Failover took {}.", span(at.since(fault.at)));
+            let second = if first == leader.address {
+                failover_text
+            } else {
+                client_impact(summary, diagnosis)
+            };
             (format!("{} is the new {}.", leader.address, role(leader)), second)
         }
-        (None, Some(cause), _) => (cause, service(summary, diagnosis)),
+        (None, Some(cause), _) => (cause, client_impact(summary, diagnosis)),
         (None, None, Some(leader)) => {
             let follows =
                 |node: &&NodeSnapshot| matches!(node.glance.role, Role::Follower | Role::Backup);
@@ -441,18 +458,18 @@ fn working(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Headline {
                 role(leader),
                 others.unwrap_or_default()
             );
-            (first, service(summary, diagnosis))
+            (first, client_impact(summary, diagnosis))
         }
         (None, None, None) => {
             let noun = if summary.flow.is_some() { "instance" } else { "node" };
-            (format!("{} running.", counted(summary.up(), noun)), service(summary, diagnosis))
+            (format!("{} running.", counted(summary.up(), noun)), client_impact(summary, diagnosis))
         }
     };
     Headline::new(word, StyleRole::Leader, first, second)
 }
 
 /// Returns a sentence about client latency or recovery, for use when no request is overdue.
-fn service(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> String {
+fn client_impact(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> String {
     match (diagnosis.failure, diagnosis.slo) {
         _ if summary.moment.scene.clients == 0 => "This run has no clients.".to_owned(),
         (Some(Failure::Violation(_)), _) if summary.flow.is_none() => {
@@ -461,7 +478,7 @@ fn service(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> String {
         (Some(_), _) => "Service is back to normal.".to_owned(),
         _ if diagnosis.counts.total() == 0 => "No request has finished yet.".to_owned(),
         (None, Some(slo)) => format!("Latency is within the {} SLO.", exact(slo)),
-        (None, None) => format!("No request has {}.", summary.gave_up()),
+        (None, None) => format!("No request has {}.", summary.timeout_label()),
     }
 }
 

@@ -1,7 +1,7 @@
 //! The headline of a service graph whose requests fail or slow down. It follows the service levels,
 //! so that it agrees with their table and with `faultlab run`.
 
-use super::{Headline, SETTLED, active, cause, sentence};
+use super::{Headline, RECOVERY_DELAY, active, cause, sentence};
 use crate::lab::service_levels::Group;
 use crate::lab::text::service_levels as text;
 use crate::oracles::finding::{counted, in_millis};
@@ -20,7 +20,7 @@ pub(super) fn failing(
     // Treat a recent bad request as a sign of ongoing failure only if no requests failed before the
     // fault. Otherwise it may be the normal background error rate.
     let is_unusual = levels.measured.overall().before.failed() == 0;
-    let is_recent = |at| summary.fault.is_none() || is_unusual && summary.ago(at) <= SETTLED;
+    let is_recent = |at| summary.fault.is_none() || is_unusual && summary.ago(at) <= RECOVERY_DELAY;
     let fails_now = last.is_some_and(|last| last.at >= summary.since() && is_recent(last.at));
     let failed = || {
         let all = counted(diagnosis.counts.total(), "request");

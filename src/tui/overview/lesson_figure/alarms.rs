@@ -77,11 +77,11 @@ pub(super) fn draw(
             vec![format!("MONITOR: █ alarm for {}", names(nodes, 3)), "MONITOR: █ alarm".to_owned()]
         }
     };
-    canvas.longest(area, &monitor, StyleRole::Text);
+    canvas.put_first_fit(area, &monitor, StyleRole::Text);
     let has = |is_slow: bool| bad.iter().any(|it| (it.status == Status::Slow) == is_slow);
     let marks = [has(true).then_some("▲ slow"), has(false).then_some("✗ failed")];
     let marks = marks.into_iter().flatten().collect::<Vec<_>>().join(" ");
     let marks = if marks.is_empty() { "none slow" } else { &marks };
     let clients = [format!("REQUESTS: {marks}"), marks.to_owned()];
-    canvas.longest(Rect { y: area.y + 2, ..area }, &clients, StyleRole::Text);
+    canvas.put_first_fit(Rect { y: area.y + 2, ..area }, &clients, StyleRole::Text);
 }

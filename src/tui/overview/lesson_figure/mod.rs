@@ -13,7 +13,7 @@ use unicode_width::UnicodeWidthStr;
 use super::headline::{HEALTHY, Headline};
 use super::summary::RunSummary;
 use super::summary::error_and_failure::{BACKLOG, Diagnosis};
-use super::{Rows, chain_strip, cluster, headline, latency_chart, local_view, show};
+use super::{Rows, chain_strip, cluster, draw_topology, headline, latency_chart, local_view};
 use crate::lab::session::request_log::Status;
 use crate::lessons::format::pictures_and_measures::Picture;
 use crate::lessons::tutor::pictures_and_measures::Reading;
@@ -43,7 +43,7 @@ const GUTTER: u16 = 3;
 /// One panel of a figure, which shows a single simulation run.
 pub(crate) struct Panel<'a> {
     pub name: &'a str,
-    pub moment: RunView<'a>,
+    pub run: RunView<'a>,
     pub readings: Vec<Reading>,
 }
 
@@ -53,7 +53,7 @@ pub(crate) struct Figure<'a> {
     /// The start and end of the time axis in the figure's charts.
     pub period: (Instant, Instant),
     /// The target of the next fault, if the learner may inject one.
-    pub aim: Option<Address>,
+    pub target: Option<Address>,
     /// If set, the figure shows only what these nodes, clients or monitors can observe.
     pub observers: Option<Vec<Address>>,
     /// Whether to hide the fault → error → failure chain, because it would give away the answer to
@@ -70,7 +70,7 @@ impl Figure<'_> {
         self.picture == Picture::Chain && !self.hides_chain && self.observers.is_none()
     }
 
-    fn has_verdict(&self, options: &ViewOptions<'_>) -> bool {
+    fn has_headline(&self, options: &ViewOptions<'_>) -> bool {
         !options.asks && self.observers.is_none() && self.picture != Picture::Symptoms
     }
 
@@ -80,8 +80,8 @@ impl Figure<'_> {
     fn is_before_any_failure(&self) -> bool {
         let is_quiet = |panel: &Panel<'_>| {
             !panel.readings.is_empty()
-                && !panel.moment.session.faults().is_empty()
-                && Headline::read(&RunSummary::read(&panel.moment)).word == HEALTHY
+                && !panel.run.session.faults().is_empty()
+                && Headline::read(&RunSummary::read(&panel.run)).word == HEALTHY
         };
         self.panels.len() > 1 && self.panels.iter().all(is_quiet)
     }
@@ -95,12 +95,12 @@ impl Figure<'_> {
     }
 
     fn has_title(&self, options: &ViewOptions<'_>) -> bool {
-        self.panels.len() > 1 || self.observers.is_some() || self.has_verdict(options)
+        self.panels.len() > 1 || self.observers.is_some() || self.has_headline(options)
     }
 
     fn axes(&self) -> latency_chart::Axes {
         let (start, end) = self.period;
-        let requests = self.panels.iter().map(|panel| panel.moment.session).flat_map(|session| {
+        let requests = self.panels.iter().map(|panel| panel.run.session).flat_map(|session| {
             session.requests().newest(session.next_record()).take_while(|it| it.at >= start)
         });
         let responses = requests.filter(|request| request.status != Status::Failed);
@@ -113,25 +113,25 @@ impl Figure<'_> {
 
     /// Returns the minimum height at which a panel's diagram is legible.
     fn picture_min(&self, run: &RunView<'_>) -> u16 {
-        let nodes = cluster::least_rows(run.scene.nodes.len());
+        let nodes = cluster::min_height(run.scene.nodes.len());
         match self.picture {
             _ if self.observers.is_some() => nodes + 1,
             Picture::Latency => CHART_MIN,
             Picture::Alarms => alarms::HEIGHT,
             Picture::Symptoms => alarms::HEIGHT + CHART_MIN,
             Picture::Messages => DIAGRAM_MIN,
-            _ if super::is_system(run) => GRAPH_MIN,
-            Picture::Network => super::cluster::partition::least_rows(run).unwrap_or(nodes),
+            _ if super::is_service_graph(run) => GRAPH_MIN,
+            Picture::Network => super::cluster::partition::min_height(run).unwrap_or(nodes),
             _ => nodes,
         }
     }
 
     /// Returns the minimum height of the whole figure.
-    pub fn least_height(&self, options: &ViewOptions<'_>, width: u16) -> u16 {
+    pub fn min_height(&self, options: &ViewOptions<'_>, width: u16) -> u16 {
         let width = self.panel_width(width);
         let readings =
             self.panels.iter().map(|it| measured_values::height(&it.readings, width, false));
-        let pictures = self.panels.iter().map(|panel| self.picture_min(&panel.moment));
+        let pictures = self.panels.iter().map(|panel| self.picture_min(&panel.run));
         let chain = if self.has_chain() { chain_strip::HEIGHT } else { 0 };
         let fixed = 1 + u16::from(self.has_title(options)) + chain;
         fixed + readings.max().unwrap_or(0) + pictures.max().unwrap_or(0)
@@ -144,9 +144,9 @@ impl Figure<'_> {
         buf: &mut Buffer,
         hits: &mut Vec<Hit>,
     ) {
-        let mut rows = Rows { left: area };
+        let mut rows = Rows { remaining: area };
         self.caption(options, rows.top(1), buf);
-        let spare = area.height.saturating_sub(self.least_height(options, area.width));
+        let spare = area.height.saturating_sub(self.min_height(options, area.width));
         let width = self.panel_width(area.width);
         let height = |panel: &Panel<'_>, big| measured_values::height(&panel.readings, width, big);
         let fits = |panel: &Panel<'_>| {
@@ -156,13 +156,13 @@ impl Figure<'_> {
         let big = self.panels.iter().all(fits);
         let readings = self.panels.iter().map(|panel| height(panel, big)).max().unwrap_or(0);
         for (index, panel) in (0..).zip(&self.panels) {
-            let at = Rect { x: area.x + index * (width + GUTTER), width, ..rows.left };
+            let at = Rect { x: area.x + index * (width + GUTTER), width, ..rows.remaining };
             let mut canvas = Canvas { buf, theme: options.theme, area };
             for y in (at.y..at.bottom()).filter(|_| index > 0) {
                 canvas.glyph(at.x - 2, y, '│', StyleRole::Border);
             }
-            let mut rows = Rows { left: at };
-            let summary = RunSummary::read(&panel.moment);
+            let mut rows = Rows { remaining: at };
+            let summary = RunSummary::read(&panel.run);
             if self.has_title(options) {
                 self.title(panel, &summary, spare, options, &mut rows, buf);
             }
@@ -177,21 +177,21 @@ impl Figure<'_> {
         let Some(first) = self.panels.first() else { return };
         let mut canvas = Canvas { buf, theme: options.theme, area };
         canvas.put(area.x, area.y, &"─".repeat(area.width.into()), StyleRole::Border);
-        let name = cluster_title(&first.moment);
-        if self.panels.iter().all(|panel| cluster_title(&panel.moment) == name) {
-            let has_logs = first.moment.words().length == "log" && first.readings.is_empty();
+        let name = cluster_title(&first.run);
+        if self.panels.iter().all(|panel| cluster_title(&panel.run) == name) {
+            let has_logs = first.run.words().length == "log" && first.readings.is_empty();
             let has_boxes = matches!(self.picture, Picture::Cluster | Picture::Chain)
                 && self.observers.is_none();
             let legend = (has_logs && has_boxes)
                 .then(|| format!("{name}; log entries: ■ committed □ not yet · missing "));
             let wordings: Vec<String> = legend.into_iter().chain([name + " "]).collect();
-            canvas.longest(
+            canvas.put_first_fit(
                 Rect { width: area.width.saturating_sub(CLOCK), ..area },
                 &wordings,
                 StyleRole::Muted,
             );
         }
-        let now = instant(first.moment.scene.now);
+        let now = instant(first.run.scene.now);
         let is_narrowed = self.period.0 > Instant::ZERO && !first.readings.is_empty();
         let counted = format!(" counted from {} to t = {now}", instant(self.period.0));
         let clock = if is_narrowed && area.width >= 70 { counted } else { format!(" t = {now}") };
@@ -213,13 +213,13 @@ impl Figure<'_> {
         rows: &mut Rows,
         buf: &mut Buffer,
     ) {
-        let verdict = self.has_verdict(options).then(|| Headline::read(summary));
+        let verdict = self.has_headline(options).then(|| Headline::read(summary));
         let verdict = verdict.filter(|_| !self.is_before_any_failure());
         let is_alone = self.panels.len() == 1 && self.observers.is_none();
         let is_roomy = is_alone
             && spare >= BOXES.0
             && panel.readings.is_empty()
-            && !self.shows_several(&panel.moment);
+            && !self.shows_several(&panel.run);
         if let Some(verdict) = verdict.as_ref().filter(|_| is_roomy) {
             return headline(verdict, Size::Small, options, rows.top(Size::Small.rows()), buf);
         }
@@ -230,20 +230,20 @@ impl Figure<'_> {
         let Some(Headline { word, ink, says }) = verdict else { return };
         let rest = |x: u16| Rect { x, width: at.right().saturating_sub(x), ..at };
         let after = x + word.width() as u16 + 2;
-        canvas.longest(rest(x), &[word], ink);
+        canvas.put_first_fit(rest(x), &[word], ink);
         if is_alone {
             // Do not append the headline's second sentence if the panel shows measurements, because
             // the two may count requests over different periods and appear to disagree.
             let both = panel.readings.is_empty().then(|| says.join(" "));
             // Skip the headline's first sentence if the diagram shows backlogged queues or a
             // three-way partition, because the sentence would name only one queue or cut link.
-            let skipped = usize::from(self.shows_several(&panel.moment));
+            let skipped = usize::from(self.shows_several(&panel.run));
             let wordings: Vec<String> = both
                 .filter(|_| skipped == 0)
                 .into_iter()
                 .chain(says.into_iter().skip(skipped))
                 .collect();
-            canvas.longest(rest(after), &wordings, StyleRole::Text);
+            canvas.put_first_fit(rest(after), &wordings, StyleRole::Text);
         }
     }
 
@@ -256,36 +256,36 @@ impl Figure<'_> {
         buf: &mut Buffer,
         hits: &mut Vec<Hit>,
     ) {
-        let (run, diagnosis) = (&panel.moment, Diagnosis::of(summary));
+        let (run, diagnosis) = (&panel.run, Diagnosis::from_summary(summary));
         if let Some(observers) = &self.observers {
-            return local_view::draw(run, observers, options, rows.left, buf, hits);
+            return local_view::draw(run, observers, options, rows.remaining, buf, hits);
         }
-        let nodes = cluster::least_rows(run.scene.nodes.len());
+        let nodes = cluster::min_height(run.scene.nodes.len());
         let has_chain = self.has_chain();
         let mut height =
-            rows.left.height.saturating_sub(if has_chain { chain_strip::HEIGHT } else { 0 });
+            rows.remaining.height.saturating_sub(if has_chain { chain_strip::HEIGHT } else { 0 });
         let plot = |summary: &RunSummary<'_>, area: Rect, buf: &mut Buffer| {
             let area = Rect { height: area.height.min(CHART_MAX), ..area };
             latency_chart::draw_period(summary, &diagnosis, Some(self.axes()), options, area, buf);
         };
-        let gutter = latency_chart::gutter(rows.left.width, diagnosis.slo.is_some());
+        let gutter = latency_chart::gutter(rows.remaining.width, diagnosis.slo.is_some());
         match self.picture {
-            Picture::Messages if rows.left.width < DIAGRAM_WIDTH_MIN => {}
+            Picture::Messages if rows.remaining.width < DIAGRAM_WIDTH_MIN => {}
             Picture::Messages => {
-                return sequence_diagram::draw(run, options, None, rows.left, buf, hits);
+                return sequence_diagram::draw(run, options, None, rows.remaining, buf, hits);
             }
             Picture::Symptoms => {
                 let blind = RunView { faults: &[], ..*run };
                 alarms::draw(run, self.period, gutter, options, rows.top(alarms::HEIGHT), buf);
-                return plot(&RunSummary::read(&blind), rows.left, buf);
+                return plot(&RunSummary::read(&blind), rows.remaining, buf);
             }
             Picture::Alarms => {
                 alarms::draw(run, self.period, gutter, options, rows.top(alarms::HEIGHT), buf);
                 rows.top(1);
-                height = rows.left.height;
+                height = rows.remaining.height;
             }
             Picture::Queues => {
-                queues::draw(summary, self.aim, options, rows.top(nodes), buf, hits);
+                queues::draw(summary, self.target, options, rows.top(nodes), buf, hits);
                 rows.top(1);
                 height = 0;
             }
@@ -294,12 +294,12 @@ impl Figure<'_> {
                     if height >= CHART_MIN + nodes + 2 { height - nodes - 1 } else { height };
                 plot(summary, rows.top(chart.min(CHART_MAX)), buf);
                 rows.top(1);
-                height = rows.left.height;
+                height = rows.remaining.height;
             }
             _ => {}
         }
         let at = rows.top(height.min(BOXES.1));
-        if at.height >= nodes || super::is_system(run) {
+        if at.height >= nodes || super::is_service_graph(run) {
             self.nodes(summary, options, at, buf, hits);
         }
         if has_chain {
@@ -307,9 +307,9 @@ impl Figure<'_> {
             chain_strip::draw(summary, &diagnosis, &verdict, options, at, buf, hits);
         }
         let is_plotted = self.picture == Picture::Latency || run.scene.clients == 0;
-        if rows.left.height > CHART_MIN + 2 && !is_plotted {
+        if rows.remaining.height > CHART_MIN + 2 && !is_plotted {
             rows.top(1);
-            plot(summary, rows.left, buf);
+            plot(summary, rows.remaining, buf);
         }
     }
 
@@ -321,19 +321,19 @@ impl Figure<'_> {
         buf: &mut Buffer,
         hits: &mut Vec<Hit>,
     ) {
-        let is_split = super::cluster::partition::least_rows(summary.moment).is_some();
+        let is_split = super::cluster::partition::min_height(summary.moment).is_some();
         if self.picture == Picture::Network && is_split {
-            super::cluster::partition::draw(summary, options, self.aim, area, buf, hits);
-        } else if self.panels.iter().any(|it| cluster::needs_list(&it.moment, area))
+            super::cluster::partition::draw(summary, options, self.target, area, buf, hits);
+        } else if self.panels.iter().any(|it| cluster::needs_list(&it.run, area))
             && cluster::has_list(summary.moment)
         {
-            cluster::draw_list(summary, options, self.aim, area, buf, hits);
+            cluster::draw_list(summary, options, self.target, area, buf, hits);
         } else {
-            let mut rows = Rows { left: area };
+            let mut rows = Rows { remaining: area };
             if !cluster::has_list(summary.moment) && summary.flow.is_none() {
                 cluster::draw_legend(summary, options, rows.bottom(2), buf);
             }
-            show(summary, options, self.aim, rows.left, buf, hits);
+            draw_topology(summary, options, self.target, rows.remaining, buf, hits);
         }
     }
 }

@@ -3,7 +3,7 @@
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::condition::{Condition, Edge};
+use super::condition::{Edge, GraphState};
 use super::layout::Route;
 use super::service_box::{percent, rate};
 use crate::lab::text::service_events::failure;
@@ -15,7 +15,7 @@ use crate::tui::widgets::theme::StyleRole;
 pub(super) fn label(edge: &Edge, is_troubled: bool, route: &Route, canvas: &mut Canvas<'_>) {
     let calls = rate(edge.calls.per_second(edge.calls.counts.sent));
     let calls = (StyleRole::Muted, vec![format!("{calls} req/s"), format!("{calls}/s")]);
-    let mut troubles = if is_troubled { troubles(edge) } else { Vec::new() }.into_iter();
+    let mut troubles = if is_troubled { problem_labels(edge) } else { Vec::new() }.into_iter();
     let at = route.label;
     let line = at.y + at.height.saturating_sub(1) / 2;
     let mut put = |y: u16, (style, wordings): (StyleRole, Vec<String>)| {
@@ -36,7 +36,7 @@ pub(super) fn label(edge: &Edge, is_troubled: bool, route: &Route, canvas: &mut 
 
 /// Lists the reasons why calls on an edge fail or wait. Each reason has alternative texts, longest
 /// first.
-fn troubles(edge: &Edge) -> Vec<Vec<String>> {
+fn problem_labels(edge: &Edge) -> Vec<Vec<String>> {
     let counts = &edge.calls.counts;
     let finished = f64::from(counts.succeeded + counts.failures());
     let reasons = counts.reasons().into_iter().map(|(why, count)| {
@@ -62,15 +62,15 @@ fn troubles(edge: &Edge) -> Vec<Vec<String>> {
 
 /// Draws a row that lists the edges with failing or stalled calls, nearest to the root cause first.
 /// This shows their reasons even if an edge is hidden or has no room for a label.
-pub(super) fn list(condition: &Condition, area: Rect, canvas: &mut Canvas<'_>) {
-    let Condition { services, edges } = condition;
-    let mut troubled: Vec<&Edge> = edges.iter().filter(|it| it.is_troubled(services)).collect();
+pub(super) fn list(graph_state: &GraphState, area: Rect, canvas: &mut Canvas<'_>) {
+    let GraphState { services, edges } = graph_state;
+    let mut troubled: Vec<&Edge> = edges.iter().filter(|it| it.is_degraded(services)).collect();
     let passes_on = |edge: &Edge| {
-        edges.iter().any(|next| next.caller == edge.callee && next.is_troubled(services))
+        edges.iter().any(|next| next.caller == edge.callee && next.is_degraded(services))
     };
-    troubled.sort_by_key(|edge| (!services[edge.callee].is_origin, passes_on(edge)));
+    troubled.sort_by_key(|edge| (!services[edge.callee].is_root_cause, passes_on(edge)));
     let entry = |edge: &Edge, reasons: usize| {
-        let troubles = troubles(edge).into_iter().take(reasons);
+        let troubles = problem_labels(edge).into_iter().take(reasons);
         let troubles: Vec<String> = troubles.map(|wordings| wordings[0].replace('✗', "")).collect();
         let (caller, callee) = (&services[edge.caller].name, &services[edge.callee].name);
         format!("✗ {caller} → {callee}: {}", troubles.join(", "))
@@ -85,5 +85,5 @@ pub(super) fn list(condition: &Condition, area: Rect, canvas: &mut Canvas<'_>) {
         let shortest = (count == 1).then(|| [join(1) + &more, join(1)]);
         std::iter::once(join(3) + &more).chain(shortest.into_iter().flatten())
     });
-    canvas.longest(area, &wordings.collect::<Vec<_>>(), StyleRole::Failure);
+    canvas.put_first_fit(area, &wordings.collect::<Vec<_>>(), StyleRole::Failure);
 }

@@ -29,7 +29,7 @@ pub(super) enum InstanceStatus {
 
 #[derive(Clone, Debug)]
 pub(super) struct Instance {
-    pub who: Address,
+    pub address: Address,
     pub status: InstanceStatus,
     pub utilisation: Utilisation,
 }
@@ -53,7 +53,7 @@ impl Edge {
     }
 
     /// Returns whether calls fail, wait for a connection, or hang at a faulty service.
-    pub fn is_troubled(&self, services: &[Service]) -> bool {
+    pub fn is_degraded(&self, services: &[Service]) -> bool {
         let hangs = self.calls.stalled > 0 && services[self.callee].is_suspect();
         self.is_failing() || self.waiting > 0 || hangs
     }
@@ -101,36 +101,37 @@ pub(super) struct Service {
     pub fault: Option<&'static str>,
     /// Whether this service is a root cause of the failures, rather than a victim of a failing
     /// dependency.
-    pub is_origin: bool,
+    pub is_root_cause: bool,
 }
 
 impl Service {
     fn read(summary: &RunSummary<'_>, flow: &Flow, index: usize) -> Service {
         let (part, session) = (&flow.layout.parts[index], summary.moment.session);
         let out = out_of_rotation(summary, flow, index);
-        let instance = |who: Address| {
-            let node = summary.moment.scene.nodes.get(who.index()).filter(|_| who.is_node());
-            let status = match (node.map(|node| node.life), flow.instance(who).phase) {
+        let instance = |address: Address| {
+            let node =
+                summary.moment.scene.nodes.get(address.index()).filter(|_| address.is_node());
+            let status = match (node.map(|node| node.life), flow.instance(address).phase) {
                 (Some(ProcessState::Down), _) => InstanceStatus::Crashed,
                 (_, Phase::Standby) => InstanceStatus::Standby,
                 (Some(ProcessState::Paused), _) => InstanceStatus::Paused,
                 (_, Phase::Starting) => InstanceStatus::Starting,
-                _ if out.contains(&who) => InstanceStatus::Unhealthy,
+                _ if out.contains(&address) => InstanceStatus::Unhealthy,
                 _ => InstanceStatus::Ready,
             };
             // A crashed or standby instance still reports its last utilisation, so show zero
             // instead.
             let is_idle = matches!(status, InstanceStatus::Crashed | InstanceStatus::Standby);
-            let utilisation = session.pressure(who).filter(|_| !is_idle).unwrap_or_default();
-            Instance { who, status, utilisation }
+            let utilisation = session.pressure(address).filter(|_| !is_idle).unwrap_or_default();
+            Instance { address, status, utilisation }
         };
         let is_here = |(fault, stage): &&(Fault, FaultStatus)| {
             let targets = session.targets_of(fault.id).unwrap_or_default();
-            *stage != FaultStatus::Healed && part.copies().any(|who| targets.contains(&who))
+            *stage != FaultStatus::Healed && part.copies().any(|address| targets.contains(&address))
         };
         let fault = summary.moment.faults.iter().rfind(is_here);
         let own = flow.requests.get(&index).cloned().unwrap_or_default();
-        let lives = || part.copies().map(|who| flow.instance(who));
+        let instance_states = || part.copies().map(|address| flow.instance(address));
         Service {
             name: part.name.clone(),
             instances: part.copies().map(instance).collect(),
@@ -138,10 +139,14 @@ impl Service {
             rate: own.per_second(own.counts.sent),
             stalled: own.stalled,
             counts: own.counts,
-            restarts: lives().map(|process_state| process_state.restarts).sum(),
-            backlog: part.spec.message_queue.as_ref().map(|_| lives().map(|it| it.backlog).sum()),
+            restarts: instance_states().map(|process_state| process_state.restarts).sum(),
+            backlog: part
+                .spec
+                .message_queue
+                .as_ref()
+                .map(|_| instance_states().map(|it| it.backlog).sum()),
             fault: fault.map(|(fault, _)| descriptions::mark(&fault.spec)),
-            is_origin: false,
+            is_root_cause: false,
         }
     }
 
@@ -150,7 +155,7 @@ impl Service {
     }
 
     /// Returns the desired number of instances: all except those on standby.
-    pub fn wanted(&self) -> usize {
+    pub fn desired_instances(&self) -> usize {
         self.instances.len() - self.count(InstanceStatus::Standby)
     }
 
@@ -198,14 +203,14 @@ impl Service {
 
 /// The state of a whole service graph.
 #[derive(Clone, Debug)]
-pub(super) struct Condition {
+pub(super) struct GraphState {
     /// The services, in the order in which the scenario file declares them.
     pub services: Vec<Service>,
     pub edges: Vec<Edge>,
 }
 
-impl Condition {
-    pub fn read(summary: &RunSummary<'_>, flow: &Flow) -> Condition {
+impl GraphState {
+    pub fn read(summary: &RunSummary<'_>, flow: &Flow) -> GraphState {
         let parts = &flow.layout.parts;
         let mut services: Vec<Service> =
             (0..parts.len()).map(|index| Service::read(summary, flow, index)).collect();
@@ -234,15 +239,16 @@ impl Condition {
                     || edges.iter().any(|edge| edge.caller == index && edge.is_failing());
             let leads_here =
                 |edge: &&Edge| edge.callee == index || parts[edge.callee].reaches[index];
-            let hurts = edges.iter().filter(leads_here).any(|edge| edge.is_troubled(&services));
+            let harms_callers =
+                edges.iter().filter(leads_here).any(|edge| edge.is_degraded(&services));
             let service = &mut services[index];
-            service.is_origin = match service.fault {
+            service.is_root_cause = match service.fault {
                 _ if service.is_traffic_source => false,
-                Some(_) => service.is_impaired() || hurts,
+                Some(_) => service.is_impaired() || harms_callers,
                 None => service.is_impaired() && !is_explained,
             };
         }
-        Condition { services, edges }
+        GraphState { services, edges }
     }
 }
 
@@ -266,9 +272,9 @@ fn out_of_rotation(summary: &RunSummary<'_>, flow: &Flow, index: usize) -> BTree
     // No calling service tracks the health of instances that clients call directly, so take their
     // status from the simulator's record of health check results.
     let views = session.panel().truth().views();
-    let is_out = |copy: &Address| {
-        views.of(*copy).any(|(_, active)| matches!(active.cell, Cell::Alarm | Cell::Detected))
+    let is_out = |address: &Address| {
+        views.of(*address).any(|(_, active)| matches!(active.cell, Cell::Alarm | Cell::Detected))
     };
-    out.extend(part.copies().filter(|copy| copy.is_node()).filter(is_out));
+    out.extend(part.copies().filter(|address| address.is_node()).filter(is_out));
     out
 }

@@ -17,18 +17,18 @@ pub(super) struct Net {
 
 /// An item in a column of the graph layout: a node, or a line that passes through the column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Slot {
+pub(super) enum ColumnItem {
     Node(usize),
     /// A row reserved for a line that passes through the column. Holds the line's index in
     /// `Layers::nets`.
-    Pass(usize),
+    PassThrough(usize),
 }
 
 /// A graph in columns, with callers to the left of their dependencies.
 #[derive(Clone, Debug)]
 pub(super) struct Layers {
     /// The nodes and pass-through lines in each column, from top to bottom.
-    pub columns: Vec<Vec<Slot>>,
+    pub columns: Vec<Vec<ColumnItem>>,
     /// The column index of each graph node.
     pub column_of: Vec<usize>,
     pub nets: Vec<Net>,
@@ -62,7 +62,7 @@ impl Layers {
         for node in nodes {
             let has = |net: &Net, edge: usize| net.branches.iter().any(|it| it.0 == ranked[edge]);
             let net = node.edge_index.and_then(|edge| nets.iter().position(|net| has(net, edge)));
-            let slot = net.map_or(Slot::Node(node.id), Slot::Pass);
+            let slot = net.map_or(ColumnItem::Node(node.id), ColumnItem::PassThrough);
             if !columns[node.level].contains(&slot) {
                 columns[node.level].push(slot);
             }
@@ -76,10 +76,10 @@ impl Layers {
     }
 
     /// Returns the indices of the lines that enter a node or pass-through row from the left.
-    pub fn entering(&self, slot: Slot) -> Vec<usize> {
+    pub fn entering(&self, slot: ColumnItem) -> Vec<usize> {
         let node = match slot {
-            Slot::Pass(net) => return vec![net],
-            Slot::Node(node) => node,
+            ColumnItem::PassThrough(net) => return vec![net],
+            ColumnItem::Node(node) => node,
         };
         let ends_here = |net: &usize| self.nets[*net].branches.iter().any(|(_, end)| *end == node);
         (0..self.nets.len()).filter(ends_here).filter(|net| !self.is_loop(*net)).collect()
@@ -87,10 +87,10 @@ impl Layers {
 
     /// Returns the indices of the lines that leave a node or pass-through row to the right. A
     /// self-loop is listed twice, because both of its ends are on that side.
-    pub fn leaving(&self, slot: Slot) -> Vec<usize> {
+    pub fn leaving(&self, slot: ColumnItem) -> Vec<usize> {
         let node = match slot {
-            Slot::Pass(net) => return vec![net],
-            Slot::Node(node) => node,
+            ColumnItem::PassThrough(net) => return vec![net],
+            ColumnItem::Node(node) => node,
         };
         let nets = (0..self.nets.len()).filter(|net| self.nets[*net].node == node);
         nets.flat_map(|net| vec![net; 1 + usize::from(self.is_loop(net))]).collect()

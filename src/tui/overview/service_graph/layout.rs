@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use ratatui::layout::{Rect, Size};
 
-use super::layers::{Layers, Slot};
+use super::layers::{ColumnItem, Layers};
 
 /// Maximum width to which a column of services grows if there is spare room. `LABEL_WIDTH` is the
 /// same limit for the edge labels between two columns.
@@ -43,7 +43,7 @@ struct Segment {
     left: Vec<u16>,
     /// Where this line segment ends in the column on its right, as (node or pass-through, screen
     /// row).
-    right: Vec<(Slot, u16)>,
+    right: Vec<(ColumnItem, u16)>,
     /// The position of this segment's vertical run within the gap, counted from 1 at the left. It
     /// is 0 for a straight horizontal segment.
     track: u16,
@@ -85,9 +85,9 @@ pub(super) fn place(
     // holds only self-loops.
     let mut gaps = vec![Gap::new()];
     for column in &layers.columns {
-        let height = |slot: &Slot| match *slot {
-            Slot::Pass(_) => 1,
-            Slot::Node(node) => {
+        let height = |slot: &ColumnItem| match *slot {
+            ColumnItem::PassThrough(_) => 1,
+            ColumnItem::Node(node) => {
                 let ports = layers.entering(*slot).len().max(layers.leaving(*slot).len());
                 sizes[node].height.max(ports as u16)
             }
@@ -98,7 +98,7 @@ pub(super) fn place(
         *gap = routed;
         let mut next = Gap::new();
         for ((slot, y), height) in column.iter().zip(tops).zip(heights) {
-            if let Slot::Node(node) = *slot {
+            if let ColumnItem::Node(node) = *slot {
                 nodes[node] = Rect { x: 0, y, width: sizes[node].width, height };
             }
             for (net, row) in ports(layers.leaving(*slot), y, height) {
@@ -131,10 +131,10 @@ fn ports(nets: Vec<usize>, top: u16, height: u16) -> impl Iterator<Item = (usize
 /// from the left. Returns each item's top row and the routed lines.
 fn arrange(
     layers: &Layers,
-    column: &[Slot],
+    column: &[ColumnItem],
     heights: &[u16],
     gap: &Gap,
-    least_spacing: u16,
+    min_spacing: u16,
     area: Rect,
 ) -> Option<(Vec<u16>, Gap)> {
     let entering = column.iter().map(|slot| {
@@ -150,11 +150,12 @@ fn arrange(
             - i32::from((height - 1) / 2)
     });
     let wanted: Vec<i32> = wanted.collect();
-    let spacings = (least_spacing..=SPACING_MAX).rev();
+    let spacings = (min_spacing..=SPACING_MAX).rev();
     // Two lines that swap rows between columns cannot be routed without overlapping, so also try
     // shifting the column up or down by one or two rows.
-    let mut tries = spacings.flat_map(|spacing| [0, 1, -1, 2, -2].map(|shift| (spacing, shift)));
-    tries.find_map(|(spacing, shift)| {
+    let mut candidates =
+        spacings.flat_map(|spacing| [0, 1, -1, 2, -2].map(|shift| (spacing, shift)));
+    candidates.find_map(|(spacing, shift)| {
         let wanted: Vec<i32> = wanted.iter().map(|row| row + shift).collect();
         let tops = stack(column, &wanted, heights, spacing, area)?;
         let mut gap = gap.clone();
@@ -172,7 +173,7 @@ fn arrange(
 /// its row in `wanted` as possible without overlap. This is isotonic regression, solved with the
 /// pool-adjacent-violators algorithm.
 fn stack(
-    column: &[Slot],
+    column: &[ColumnItem],
     wanted: &[i32],
     heights: &[u16],
     spacing: u16,
@@ -190,7 +191,7 @@ fn stack(
     for ((slot, wanted), offset) in column.iter().zip(wanted).zip(&offsets) {
         // Weight lines that pass through this column above service boxes, because shifting such a
         // line adds two bends.
-        let weight = if matches!(slot, Slot::Pass(_)) { 16 } else { 1 };
+        let weight = if matches!(slot, ColumnItem::PassThrough(_)) { 16 } else { 1 };
         let mut pool = (weight * (wanted - i32::from(area.y + offset)), weight, 1);
         while let Some(above) = pools.pop_if(|above| above.0 * pool.1 > pool.0 * above.1) {
             pool = (pool.0 + above.0, pool.1 + above.1, pool.2 + above.2);
@@ -299,7 +300,8 @@ fn route(
     }
     for column in first..last {
         let segment = &gaps[column + 1][&net];
-        let slot = if column + 1 == last { Slot::Node(end) } else { Slot::Pass(net) };
+        let slot =
+            if column + 1 == last { ColumnItem::Node(end) } else { ColumnItem::PassThrough(net) };
         let (_, row) = segment.right.iter().find(|(entry, _)| *entry == slot)?;
         let turn = columns.track(column, segment.track);
         path.extend([(turn, y), (turn, *row)]);
@@ -312,7 +314,7 @@ fn route(
         path.reverse();
     }
     let x = columns.track(last - 1, tracks(&gaps[last])) + 1;
-    let is_alone = layers.entering(Slot::Node(end)).len() == 1;
+    let is_alone = layers.entering(ColumnItem::Node(end)).len() == 1;
     let (y, height) = if is_alone { (nodes[end].y, nodes[end].height) } else { (y, 1) };
     Some(Route { edge, net, path, label: Rect { x, y, width: tip - x, height } })
 }

@@ -15,7 +15,7 @@ mod lines;
 mod service_box;
 mod view;
 
-use condition::Condition;
+use condition::GraphState;
 use lines::Emphasis;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -32,7 +32,7 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum graph height at which the bottom row is reserved for a list of failing or stalled calls
 /// between services.
-const LIST_FROM: u16 = 6;
+const EDGE_LIST_MIN_HEIGHT: u16 = 6;
 
 /// Returns the instance to centre on when the whole graph does not fit: the selected instance, or
 /// else the target of the newest fault, or else the target of the next fault.
@@ -52,9 +52,9 @@ pub(crate) fn focus(
 /// Returns the index of the first (area, box height) candidate in which the whole service graph
 /// fits.
 pub(super) fn first_fit(summary: &RunSummary<'_>, areas: &[(Rect, u16)]) -> Option<usize> {
-    let condition = Condition::read(summary, summary.flow.as_ref()?);
+    let graph_state = GraphState::read(summary, summary.flow.as_ref()?);
     let largest = areas.iter().map(|(area, _)| *area).reduce(Rect::union)?;
-    let graph = Subgraph::whole(&condition, largest)?;
+    let graph = Subgraph::whole(&graph_state, largest)?;
     areas.iter().position(|(area, height)| {
         graph.boxes_of(*height, Rect { height: area.height.saturating_sub(1), ..*area }).is_some()
     })
@@ -74,19 +74,23 @@ pub(super) fn draw(
         return;
     }
     let mut canvas = Canvas { buf, theme: options.theme, area };
-    let (condition, mut rows) = (Condition::read(summary, flow), Rows { left: area });
-    if area.height >= LIST_FROM {
-        call_edge::list(&condition, rows.bottom(1), &mut canvas);
+    let (graph_state, mut rows) = (GraphState::read(summary, flow), Rows { remaining: area });
+    if area.height >= EDGE_LIST_MIN_HEIGHT {
+        call_edge::list(&graph_state, rows.bottom(1), &mut canvas);
     }
     let chosen = if let Selection::Member(who) = options.target { Some(who) } else { target };
     let selected = target.and(chosen).and_then(|who| flow.part(who));
-    let view = View::whole(&condition, rows.left).or_else(|| {
+    let view = View::whole(&graph_state, rows.remaining).or_else(|| {
         let focus = focus(summary.moment.session, summary.moment.faults, options.target, target);
         let focus = flow.part(focus.unwrap_or(Address::Node(1)))?;
-        let caption = rows.top(u16::from(rows.left.height > 1));
-        let view = View::around(&condition, focus, rows.left)?;
+        let caption = rows.top(u16::from(rows.remaining.height > 1));
+        let view = View::around(&graph_state, focus, rows.remaining)?;
         if !caption.is_empty() {
-            canvas.longest(caption, &captions(&condition, focus, &view, target), StyleRole::Muted);
+            canvas.put_first_fit(
+                caption,
+                &captions(&graph_state, focus, &view, target),
+                StyleRole::Muted,
+            );
         }
         Some(view)
     });
@@ -94,9 +98,9 @@ pub(super) fn draw(
     for (node, index) in view.nodes.iter_mut().zip(&view.services) {
         node.is_selected = selected == Some(*index);
     }
-    paint(&condition, &view, selected, &mut canvas);
+    paint(&graph_state, &view, selected, &mut canvas);
     for (node, at) in view.nodes.iter().zip(&view.placement.nodes) {
-        let instances = || node.service.instances.iter().map(|instance| instance.who);
+        let instances = || node.service.instances.iter().map(|instance| instance.address);
         let who = instances().find(|who| Some(*who) == chosen).or(instances().next());
         let hit = |who| Hit { area: *at, pane: Pane::Grid, target: Selection::Member(who) };
         hits.extend(who.map(hit));
@@ -106,13 +110,13 @@ pub(super) fn draw(
 /// Returns captions, longest first, that say how much of the graph is hidden when only part of it
 /// fits.
 fn captions(
-    condition: &Condition,
+    graph_state: &GraphState,
     focus: usize,
     view: &View<'_>,
     target: Option<Address>,
 ) -> Vec<String> {
     let (name, hidden) =
-        (&condition.services[focus].name, condition.services.len() - view.nodes.len());
+        (&graph_state.services[focus].name, graph_state.services.len() - view.nodes.len());
     let keys = if target.is_some() { " Arrow keys move." } else { "" };
     let (more, legend) = (format!("{hidden} more out of view."), "+N: edges not drawn.");
     let more = if hidden > 0 { more } else { "Only its own edges.".to_owned() };
@@ -124,11 +128,16 @@ fn captions(
     ]
 }
 
-fn paint(condition: &Condition, view: &View<'_>, selected: Option<usize>, canvas: &mut Canvas<'_>) {
+fn paint(
+    graph_state: &GraphState,
+    view: &View<'_>,
+    selected: Option<usize>,
+    canvas: &mut Canvas<'_>,
+) {
     let routes = view.placement.routes.iter().map(|route| {
-        let edge = &condition.edges[view.edges[route.edge]];
+        let edge = &graph_state.edges[view.edges[route.edge]];
         let emphasis = match () {
-            () if edge.is_troubled(&condition.services) => Emphasis::Failing,
+            () if edge.is_degraded(&graph_state.services) => Emphasis::Failing,
             () if [Some(edge.caller), Some(edge.callee)].contains(&selected) => Emphasis::Selected,
             () => Emphasis::Normal,
         };
@@ -144,7 +153,7 @@ fn paint(condition: &Condition, view: &View<'_>, selected: Option<usize>, canvas
         canvas.glyph(*x, *y, *glyph, style(*emphasis));
     }
     for (route, emphasis) in routes {
-        let edge = &condition.edges[view.edges[route.edge]];
+        let edge = &graph_state.edges[view.edges[route.edge]];
         call_edge::label(edge, emphasis == Emphasis::Failing, route, canvas);
     }
     for (node, at) in view.nodes.iter().zip(&view.placement.nodes) {

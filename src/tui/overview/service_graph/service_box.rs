@@ -43,7 +43,7 @@ impl InstanceStatus {
         }
     }
 
-    const fn word(self) -> &'static str {
+    const fn label(self) -> &'static str {
         match self {
             InstanceStatus::Ready => "ready",
             InstanceStatus::Unhealthy => "unhealthy",
@@ -118,17 +118,19 @@ impl Node<'_> {
 }
 
 fn draw_box(service: &Service, at: Rect, canvas: &mut Canvas<'_>) {
-    let (wall, style) = match () {
+    let (border, style) = match () {
         () if service.is_down() => (BorderStyle::Dashed, StyleRole::Active),
-        () if service.is_origin && service.is_failing() => (BorderStyle::Thick, StyleRole::Failure),
-        () if service.is_origin => (BorderStyle::Thick, StyleRole::Error),
+        () if service.is_root_cause && service.is_failing() => {
+            (BorderStyle::Thick, StyleRole::Failure)
+        }
+        () if service.is_root_cause => (BorderStyle::Thick, StyleRole::Error),
         () if service.is_traffic_source => (BorderStyle::Round, StyleRole::Border),
         () => (BorderStyle::Plain, StyleRole::Border),
     };
-    canvas.wall(at, wall, style);
+    canvas.draw_box(at, border, style);
     let inside = at.inner(Margin::new(1, 1));
     for (row, (style, wordings)) in inside.rows().zip(lines(service)) {
-        canvas.longest(row, &wordings, style);
+        canvas.put_first_fit(row, &wordings, style);
     }
     if let Some(fault) = service.fault {
         let label = first_fit([&format!(" {fault} "), fault, " fault "], inside.width.into());
@@ -144,14 +146,18 @@ fn draw_box(service: &Service, at: Rect, canvas: &mut Canvas<'_>) {
 /// Draws a square for each instance, or a count if there are too many, at the right of `at`.
 fn draw_squares(service: &Service, at: Rect, canvas: &mut Canvas<'_>) {
     let (ready, all) = (service.count(InstanceStatus::Ready), service.instances.len());
-    let count = format!("{ready}/{}", service.wanted());
+    let count = format!("{ready}/{}", service.desired_instances());
     if all > 1 && all <= SQUARES_MAX && all < at.width.into() {
         for (x, instance) in (at.right() - all as u16..).zip(&service.instances) {
             let (style, square) = instance.status.square();
             canvas.put(x, at.y, square, style);
         }
     } else if all > 1 && count.len() < at.width.into() {
-        let style = if ready == service.wanted() { StyleRole::Healthy } else { StyleRole::Error };
+        let style = if ready == service.desired_instances() {
+            StyleRole::Healthy
+        } else {
+            StyleRole::Error
+        };
         canvas.put(at.right() - count.len() as u16, at.y, &count, style);
     }
 }
@@ -167,10 +173,10 @@ pub(super) fn full_height(service: &Service) -> u16 {
 fn status(service: &Service) -> Line {
     let lost = NOT_READY.into_iter().find(|status| service.count(*status) > 0);
     let failed = service.counts.failed_percent().map(percent);
-    let is_blamed = service.is_origin || service.is_traffic_source;
+    let is_blamed = service.is_root_cause || service.is_traffic_source;
     match (lost.filter(|_| service.is_down()), failed, service.backlog) {
         (Some(lost), ..) => {
-            let word = lost.word();
+            let word = lost.label();
             (StyleRole::Failure, vec![format!("✗ {word}"), word.to_owned(), "✗ down".to_owned()])
         }
         (_, Some(bad), _) if service.is_failing() => (
@@ -186,7 +192,7 @@ fn status(service: &Service) -> Line {
         (_, Some(bad), _) => {
             // Mention unavailable instances beside the error rate, even if no request fails.
             let with_lost = lost.into_iter().flat_map(|lost| {
-                let lost = format!("{} {}", service.count(lost), lost.word());
+                let lost = format!("{} {}", service.count(lost), lost.label());
                 [format!("{bad} errors, {lost}"), format!("{bad} err, {lost}")]
             });
             let plain = [format!("{bad} errors"), format!("{bad} err"), bad.clone()];
@@ -212,10 +218,11 @@ fn lines(service: &Service) -> Vec<Line> {
     }
     let count = |status: InstanceStatus| {
         let (count, (style, square)) = (service.count(status), status.square());
-        (style, vec![format!("{count} {}", status.word()), format!("{count} {square}")])
+        (style, vec![format!("{count} {}", status.label()), format!("{count} {square}")])
     };
     lines.extend(
-        lost.filter(|it| !service.is_down() || service.count(*it) < service.wanted()).map(count),
+        lost.filter(|it| !service.is_down() || service.count(*it) < service.desired_instances())
+            .map(count),
     );
     if service.restarts > 0 {
         lines.push((StyleRole::Error, vec![counted(service.restarts, "restart")]));
@@ -241,7 +248,7 @@ fn instance_line((instance, number): (&Instance, usize)) -> Line {
     if instance.status != InstanceStatus::Ready {
         return (
             instance.status.square().0,
-            vec![format!("{name} {}", instance.status.word()), name],
+            vec![format!("{name} {}", instance.status.label()), name],
         );
     }
     let used = &instance.utilisation;

@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 use ratatui::layout::{Rect, Size};
 
-use super::condition::Condition;
+use super::condition::GraphState;
 use super::layers::Layers;
 use super::layout::{Placement, place};
 use super::service_box::{Node, Shape, full_height};
@@ -18,7 +18,7 @@ const CELLS_MIN: usize = 24;
 
 /// The subset of services and edges chosen for display, assigned to columns.
 pub(super) struct Subgraph<'a> {
-    condition: &'a Condition,
+    condition: &'a GraphState,
     /// For each node of the subgraph, its index in `GraphState::services`.
     pub services: Vec<usize>,
     /// For each edge of the subgraph, its index in `GraphState::edges`.
@@ -37,7 +37,7 @@ pub(super) struct View<'a> {
 impl<'a> Subgraph<'a> {
     /// Builds the subgraph of the services in `shown` and the edges between them. If `hub` is set,
     /// keeps only the edges to or from that service.
-    fn new(condition: &'a Condition, shown: &BTreeSet<usize>, hub: Option<usize>) -> Subgraph<'a> {
+    fn new(condition: &'a GraphState, shown: &BTreeSet<usize>, hub: Option<usize>) -> Subgraph<'a> {
         let mut services: Vec<usize> = shown.iter().copied().collect();
         // Sort traffic sources first. Cycle breaking keeps earlier services on the left, so traffic
         // flows from left to right.
@@ -53,7 +53,7 @@ impl<'a> Subgraph<'a> {
 
     /// Builds the subgraph of all services. Returns `None` if there are clearly too many for
     /// `area`.
-    pub fn whole(condition: &'a Condition, area: Rect) -> Option<Subgraph<'a>> {
+    pub fn whole(condition: &'a GraphState, area: Rect) -> Option<Subgraph<'a>> {
         let all: BTreeSet<usize> = (0..condition.services.len()).collect();
         may_fit(&all, area).then(|| Subgraph::new(condition, &all, None))
     }
@@ -92,7 +92,7 @@ fn may_fit(services: &BTreeSet<usize>, area: Rect) -> bool {
 /// Returns the services connected to `focus`, most relevant first: its transitive callers and
 /// dependencies by distance, then the rest. Also returns the number of services within one hop,
 /// including `focus`.
-fn by_relevance(condition: &Condition, focus: usize) -> (Vec<usize>, usize) {
+fn by_relevance(condition: &GraphState, focus: usize) -> (Vec<usize>, usize) {
     let up = || condition.edges.iter().map(|edge| (edge.callee, edge.caller));
     let down = || condition.edges.iter().map(|edge| (edge.caller, edge.callee));
     let distances = |steps: Vec<(usize, usize)>| {
@@ -117,7 +117,7 @@ fn by_relevance(condition: &Condition, focus: usize) -> (Vec<usize>, usize) {
 }
 
 impl<'a> View<'a> {
-    pub fn whole(condition: &'a Condition, area: Rect) -> Option<View<'a>> {
+    pub fn whole(condition: &'a GraphState, area: Rect) -> Option<View<'a>> {
         let graph = Subgraph::whole(condition, area)?;
         // Reject the borderless two-row layout if a service needs extra rows for its edges, because
         // an edge that ends below the text would appear to point at nothing.
@@ -126,7 +126,7 @@ impl<'a> View<'a> {
     }
 
     /// Lays out as many of the services nearest to `focus` as fit in `area`.
-    pub fn around(condition: &'a Condition, focus: usize, area: Rect) -> Option<View<'a>> {
+    pub fn around(condition: &'a GraphState, focus: usize, area: Rect) -> Option<View<'a>> {
         let (order, neighbours) = by_relevance(condition, focus);
         let graph = |count: usize| {
             let shown = order[..count].iter().copied().collect();
@@ -142,9 +142,9 @@ impl<'a> View<'a> {
 
     /// Lays out the service `hub` with only its direct callers and dependencies. If they do not all
     /// fit, those with failing or stalled calls take priority.
-    fn star(condition: &'a Condition, hub: usize, area: Rect) -> Option<View<'a>> {
+    fn star(condition: &'a GraphState, hub: usize, area: Rect) -> Option<View<'a>> {
         let mut edges: Vec<_> = condition.edges.iter().collect();
-        edges.sort_by_key(|edge| !edge.is_troubled(&condition.services));
+        edges.sort_by_key(|edge| !edge.is_degraded(&condition.services));
         let callers = edges.iter().filter(|edge| edge.callee == hub).map(|edge| edge.caller);
         let callees = edges.iter().filter(|edge| edge.caller == hub).map(|edge| edge.callee);
         let most = callers.clone().count().max(callees.clone().count()).min(area.height.into());

@@ -27,7 +27,7 @@ pub(super) fn draw(levels: &ServiceLevels, until: Span, area: Rect, canvas: &mut
     let bar = (columns / seconds.div_ceil(step)).max(1);
     let first = now.div_ceil(step).saturating_sub(columns) * step;
     let series = levels.series(Group::All, Instant(first * second), Span::secs(step));
-    let mut rows = Rows { left: area };
+    let mut rows = Rows { remaining: area };
     let axis = rows.bottom(1);
     let errors = |it: &Stats| (it.failed() * 100).div_ceil(it.requests.max(1));
     let errors: Vec<_> = series.iter().map(|it| (it.requests > 0).then(|| errors(it))).collect();
@@ -37,9 +37,9 @@ pub(super) fn draw(levels: &ServiceLevels, until: Span, area: Rect, canvas: &mut
         ("errors", format!("{}%", peak(&errors)), &errors, StyleRole::Failure),
         ("p99", in_millis(Span(peak(&p99))), &p99, StyleRole::Text),
     ];
-    let height = rows.left.height / 2;
+    let height = rows.remaining.height / 2;
     for (name, top, values, style) in plots {
-        let at = rows.top(if name == "p99" { rows.left.height } else { height });
+        let at = rows.top(if name == "p99" { rows.remaining.height } else { height });
         let x = canvas.put(at.x, at.y, name, StyleRole::Title);
         canvas.put(x + 1, at.y, &format!("max {top}"), StyleRole::Muted);
         let plot = Rect { x: at.x + GUTTER, width: columns as u16, ..at }.intersection(area);

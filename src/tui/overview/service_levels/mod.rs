@@ -23,13 +23,13 @@ use crate::tui::widgets::theme::StyleRole;
 const CHART_MIN: u16 = 3;
 const CHART_ROWS: u16 = 5;
 /// Minimum panel width for drawing the chart beside the table instead of below it.
-const BESIDE_FROM: u16 = 170;
+const SIDE_BY_SIDE_MIN_WIDTH: u16 = 170;
 
 /// Returns the preferred height of the service level panel: the table, the SLO status and the
 /// chart.
 pub(super) fn height(levels: &Levels, width: u16) -> u16 {
     let text = table::height(levels) + u16::from(!levels.judgements.is_empty());
-    if width >= BESIDE_FROM { text.max(2 * CHART_ROWS - 1) } else { text + CHART_ROWS }
+    if width >= SIDE_BY_SIDE_MIN_WIDTH { text.max(2 * CHART_ROWS - 1) } else { text + CHART_ROWS }
 }
 
 /// Draws the service level panel: the table, the status of each SLO and the chart.
@@ -41,16 +41,17 @@ pub(super) fn draw(
     buf: &mut Buffer,
 ) {
     let mut canvas = Canvas { buf, theme: options.theme, area };
-    let mut rows = Rows { left: area };
-    let is_beside = area.width >= BESIDE_FROM && area.height <= height(levels, area.width);
+    let mut rows = Rows { remaining: area };
+    let is_beside =
+        area.width >= SIDE_BY_SIDE_MIN_WIDTH && area.height <= height(levels, area.width);
     let (chart_min, slo_min) =
         (if is_beside { 0 } else { CHART_MIN }, levels.judgements.len().min(1));
     if is_beside {
-        rows.left.width = area.width * 11 / 20;
+        rows.remaining.width = area.width * 11 / 20;
     }
     let room = area.height.saturating_sub(chart_min + slo_min as u16);
     table::draw(levels, rows.top(table::height(levels).min(room)), &mut canvas);
-    let spare = rows.left.height.saturating_sub(if is_beside { 0 } else { CHART_ROWS });
+    let spare = rows.remaining.height.saturating_sub(if is_beside { 0 } else { CHART_ROWS });
     if levels.judgements.len() <= spare.into() {
         for judgement in &levels.judgements {
             let (style, word) = match judgement.status {
@@ -62,15 +63,15 @@ pub(super) fn draw(
             canvas.line(rows.top(1), &[(style, line)]);
         }
     } else if let Some((style, wordings)) = verdict(levels) {
-        canvas.longest(rows.top(1), &wordings, style);
+        canvas.put_first_fit(rows.top(1), &wordings, style);
     }
     if is_beside {
-        let x = rows.left.right() + 2;
-        rows.left = Rect { x, width: area.right() - x, ..area };
+        let x = rows.remaining.right() + 2;
+        rows.remaining = Rect { x, width: area.right() - x, ..area };
     }
-    rows.top(u16::from(rows.left.height > CHART_ROWS && !is_beside));
-    if rows.left.height >= CHART_MIN {
-        chart::draw(&levels.measured, until, rows.left, &mut canvas);
+    rows.top(u16::from(rows.remaining.height > CHART_ROWS && !is_beside));
+    if rows.remaining.height >= CHART_MIN {
+        chart::draw(&levels.measured, until, rows.remaining, &mut canvas);
     }
 }
 
@@ -106,14 +107,15 @@ pub(super) fn summary(
     }
     let level = levels.worst();
     let phases = [level.before, level.during, level.after];
-    let course = |value: fn(&Stats) -> Option<String>| {
-        let known = phases.iter().filter(|stats| stats.requests > 0);
-        known.map(|it| value(it).unwrap_or("none".into())).collect::<Vec<_>>().join(" → ")
+    let by_phase = |value: fn(&Stats) -> Option<String>| {
+        let with_requests = phases.iter().filter(|stats| stats.requests > 0);
+        with_requests.map(|it| value(it).unwrap_or("none".into())).collect::<Vec<_>>().join(" → ")
     };
     let name = text::requests(level);
-    let success = format!("{name}: success {}", course(|it| it.success_rate().map(text::percent)));
-    let p50 = format!("p50 {}", course(|it| it.p50.map(in_millis)));
-    let p99 = format!("p99 {}", course(|it| it.p99.map(in_millis)));
+    let success =
+        format!("{name}: success {}", by_phase(|it| it.success_rate().map(text::percent)));
+    let p50 = format!("p50 {}", by_phase(|it| it.p50.map(in_millis)));
+    let p99 = format!("p99 {}", by_phase(|it| it.p99.map(in_millis)));
     let recovery = match levels.measured.faults[..] {
         [] => String::new(),
         _ => format!(", {}", text::recovery(level.recovery)),
@@ -125,6 +127,6 @@ pub(super) fn summary(
         success,
     ];
     if level.whole_run.requests > 0 {
-        canvas.longest(left, &wordings, StyleRole::Text);
+        canvas.put_first_fit(left, &wordings, StyleRole::Text);
     }
 }

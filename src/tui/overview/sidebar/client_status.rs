@@ -13,7 +13,7 @@ use crate::sim::{Address, Op, Outcome, ProcessState, Span};
 use crate::tui::overview::summary::{RunSummary, SHORT};
 use crate::tui::views::context::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_text::{over, span};
+use crate::tui::widgets::event_text::{format_over_bound, span};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Maximum number of clients in the one-row status bar. Each needs `COLUMNS_MIN` columns.
@@ -24,14 +24,14 @@ const COLUMNS_MIN: u16 = 24;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ClientStatus {
     pub client: Address,
-    pub ink: StyleRole,
+    pub style: StyleRole,
     pub text: String,
     /// A shorter form of `text`.
     pub brief: String,
 }
 
 /// Lists the status of the clients and then of the monitors.
-pub(crate) fn told(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
+pub(crate) fn clients_and_monitors(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
     [clients(summary), monitors(summary)].concat()
 }
 
@@ -52,7 +52,7 @@ pub(crate) fn clients(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
                 Some(_) => brief.clone(),
                 None => format!("{brief}, up to {}", span(waited)),
             };
-            return ClientStatus { client, ink: StyleRole::Text, text, brief };
+            return ClientStatus { client, style: StyleRole::Text, text, brief };
         }
         let (request, (style, brief)) = match (oldest, history.recent().rev().find(own)) {
             (Some(open), last) if waited > SHORT || last.is_none() => {
@@ -60,7 +60,7 @@ pub(crate) fn clients(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
                 let style = if late { StyleRole::Failure } else { StyleRole::Text };
                 (Some(open), (style, format!("waiting {waited}")))
             }
-            (_, Some(last)) => (Some(last), finished(last, slo, summary.gave_up())),
+            (_, Some(last)) => (Some(last), finished(last, slo, summary.timeout_label())),
             (_, None) => (None, (StyleRole::Muted, "no request yet".to_owned())),
         };
         let text = match request.filter(|_| summary.flow.is_none()).map(|request| request.op) {
@@ -68,7 +68,7 @@ pub(crate) fn clients(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
             Some(Op::Read { key }) => format!("read k{key}   {brief}"),
             None => brief.clone(),
         };
-        ClientStatus { client, ink: style, text, brief }
+        ClientStatus { client, style: style, text, brief }
     };
     (1..=summary.moment.scene.clients).map(Address::Client).map(status).collect()
 }
@@ -76,7 +76,7 @@ pub(crate) fn clients(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
 /// Formats a latency, and returns whether it misses the SLO.
 fn duration(latency: Span, slo: Option<Span>) -> (bool, String) {
     match slo.filter(|slo| latency > *slo) {
-        Some(slo) => (true, over(latency, slo)),
+        Some(slo) => (true, format_over_bound(latency, slo)),
         None => (false, span(latency)),
     }
 }
@@ -116,7 +116,7 @@ pub(crate) fn monitors(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
                 (StyleRole::Active, format!("reports {} unhealthy", names(nodes, 2)), brief)
             }
         };
-        ClientStatus { client: monitor, ink: style, text, brief }
+        ClientStatus { client: monitor, style: style, text, brief }
     };
     (1..=summary.moment.scene.monitors).map(Address::Monitor).map(status).collect()
 }
@@ -142,21 +142,21 @@ pub(crate) fn row(
     hits: &mut Vec<Hit>,
 ) {
     let mut canvas = Canvas { buf, theme: options.theme, area };
-    let mut told = told(summary);
+    let mut told = clients_and_monitors(summary);
     if told.is_empty() {
         return;
     }
-    let abreast = (area.width / COLUMNS_MIN).clamp(1, PER_ROW_MAX);
-    let (column, room) = (area.width / abreast, usize::from(abreast));
+    let per_row = (area.width / COLUMNS_MIN).clamp(1, PER_ROW_MAX);
+    let (column, room) = (area.width / per_row, usize::from(per_row));
     // If space is short, omit the monitors unless one reports an unhealthy node or a client is
     // failing.
-    let all_well =
-        told.iter().all(|told| !matches!(told.ink, StyleRole::Failure | StyleRole::Active));
-    if told.len() > room && all_well {
+    let all_healthy =
+        told.iter().all(|told| !matches!(told.style, StyleRole::Failure | StyleRole::Active));
+    if told.len() > room && all_healthy {
         told.retain(|told| !matches!(told.client, Address::Monitor(_)));
     }
     if told.len() > room {
-        told.sort_by_key(|told| match (told.client, told.ink) {
+        told.sort_by_key(|told| match (told.client, told.style) {
             (Address::Monitor(_), _) => 0,
             (_, StyleRole::Failure) => 1,
             (_, StyleRole::Text) => 2,
@@ -174,8 +174,8 @@ pub(crate) fn row(
         };
         let room = usize::from(at.width).saturating_sub(name.width());
         let text = if told.text.width() <= room { told.text } else { told.brief };
-        let mut line = vec![(StyleRole::Title, name), (told.ink, text)];
-        if place + 1 == abreast && more > 0 {
+        let mut line = vec![(StyleRole::Title, name), (told.style, text)];
+        if place + 1 == per_row && more > 0 {
             let wide: usize = line.iter().map(|(_, text)| text.width()).sum();
             let others = format!(", {more} more");
             if wide + others.len() < usize::from(column) {

@@ -30,8 +30,8 @@ const CLIENTS_MAX: usize = 6;
 #[derive(Debug)]
 struct Row {
     prefix: (StyleRole, String),
-    ink: StyleRole,
-    forms: Vec<String>,
+    style: StyleRole,
+    texts: Vec<String>,
     target: Selection,
 }
 
@@ -39,8 +39,8 @@ impl Row {
     fn new(style: StyleRole, wordings: Vec<String>) -> Row {
         Row {
             prefix: (style, String::new()),
-            ink: style,
-            forms: wordings,
+            style: style,
+            texts: wordings,
             target: Selection::Nothing,
         }
     }
@@ -83,25 +83,25 @@ pub(super) fn draw(
         sections.push(health_checks(summary));
     }
     sections.retain(|rows| rows.len() > 1);
-    let mut rows = Rows { left: area };
+    let mut rows = Rows { remaining: area };
     let reserved = if contents.chart { CHART_ROWS.0 } else { 0 };
     for section in sections {
         let height = section.len() as u16;
-        if height + reserved <= rows.left.height {
+        if height + reserved <= rows.remaining.height {
             draw_rows(&section, options, rows.top(height), buf, hits);
-            rows.top(u16::from(rows.left.height > reserved));
+            rows.top(u16::from(rows.remaining.height > reserved));
         }
     }
     if contents.chart {
         latency_chart::draw(summary, diagnosis, options, rows.bottom(CHART_ROWS.1), buf);
         rows.bottom(1);
     }
-    if rows.left.height >= 3 && !options.asks {
-        let events = events(summary, usize::from(rows.left.height) - 1);
+    if rows.remaining.height >= 3 && !options.asks {
+        let events = events(summary, usize::from(rows.remaining.height) - 1);
         draw_rows(
             &events[..if events.len() > 1 { events.len() } else { 0 }],
             options,
-            rows.left,
+            rows.remaining,
             buf,
             hits,
         );
@@ -118,7 +118,7 @@ fn draw_rows(
     let mut canvas = Canvas { buf, theme: options.theme, area };
     for (at, row) in area.rows().zip(rows) {
         let x = canvas.put(at.x, at.y, &row.prefix.1, row.prefix.0);
-        canvas.longest(Rect { x, width: at.right() - x, ..at }, &row.forms, row.ink);
+        canvas.put_first_fit(Rect { x, width: at.right() - x, ..at }, &row.texts, row.style);
         if row.target != Selection::Nothing {
             hits.push(Hit { area: at, pane: Pane::Clients, target: row.target });
         }
@@ -169,7 +169,7 @@ fn requests(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Vec<Row> {
         let raised = summary.moment.session.signals().filter_map(Signal::raised);
         let same = raised.filter(|other| other.property == finding.property);
         let count = same.filter(|other| other.at >= summary.since()).count();
-        let violations = counted(count, display_names::of(finding.property).violation);
+        let violations = counted(count, display_names::for_property(finding.property).violation);
         rows.extend((count > 0).then(|| Row::new(StyleRole::Failure, vec![violations])));
     }
     if counts.rejected > 0 {
@@ -183,12 +183,12 @@ fn clients(summary: &RunSummary<'_>) -> Vec<Row> {
     let mut note = String::new();
     if clients.len() > CLIENTS_MAX {
         note = format!("{CLIENTS_MAX} of {}", clients.len());
-        clients.sort_by_key(|client| client.ink != StyleRole::Failure);
+        clients.sort_by_key(|client| client.style != StyleRole::Failure);
     }
-    let rows = clients.into_iter().take(CLIENTS_MAX).map(|told| Row {
-        prefix: (StyleRole::Title, format!("{} ", told.client)),
-        target: Selection::Member(told.client),
-        ..Row::new(told.ink, vec![told.text, told.brief])
+    let rows = clients.into_iter().take(CLIENTS_MAX).map(|status| Row {
+        prefix: (StyleRole::Title, format!("{} ", status.client)),
+        target: Selection::Member(status.client),
+        ..Row::new(status.style, vec![status.text, status.brief])
     });
     std::iter::once(Row::heading("CLIENTS", note)).chain(rows).collect()
 }
@@ -196,13 +196,15 @@ fn clients(summary: &RunSummary<'_>) -> Vec<Row> {
 /// Builds the "NOTICED BY" section: whether, and how soon, a peer node and a health monitor
 /// detected the newest fault.
 fn noticed(summary: &RunSummary<'_>) -> Vec<Row> {
-    let Some(broken) = &summary.fault else { return Vec::new() };
+    let Some(shown_fault) = &summary.fault else { return Vec::new() };
     let session = summary.moment.session;
     let next = session.next_record();
     let so_far = session.milestones().rev().skip_while(|milestone| milestone.record >= next);
     let (mut by_peer, mut by_monitor) = (None, None);
-    for milestone in so_far.take_while(|milestone| milestone.at >= broken.at).take(MILESTONES_MAX) {
-        let after = milestone.at.since(broken.at);
+    for milestone in
+        so_far.take_while(|milestone| milestone.at >= shown_fault.at).take(MILESTONES_MAX)
+    {
+        let after = milestone.at.since(shown_fault.at);
         match milestone.what {
             MilestoneEvent::Suspects(who, target) => {
                 by_peer = Some((who, format!("suspects {target}"), after));
@@ -244,13 +246,13 @@ fn noticed(summary: &RunSummary<'_>) -> Vec<Row> {
 fn health_checks(summary: &RunSummary<'_>) -> Vec<Row> {
     let monitors = client_status::monitors(summary);
     let is_alone = monitors.len() == 1;
-    let rows = monitors.into_iter().map(|told| Row {
+    let rows = monitors.into_iter().map(|status| Row {
         prefix: (
             StyleRole::Title,
-            if is_alone { String::new() } else { format!("{} ", told.client) },
+            if is_alone { String::new() } else { format!("{} ", status.client) },
         ),
-        target: Selection::Member(told.client),
-        ..Row::new(told.ink, vec![told.text, told.brief])
+        target: Selection::Member(status.client),
+        ..Row::new(status.style, vec![status.text, status.brief])
     });
     std::iter::once(Row::heading("HEALTH CHECK", String::new())).chain(rows).collect()
 }
@@ -259,10 +261,10 @@ fn events(summary: &RunSummary<'_>, most: usize) -> Vec<Row> {
     let rows = recent_events::recent(summary, most).into_iter().map(|event| {
         let times = event.times;
         let counted =
-            event.forms.iter().filter(|_| times > 1).map(|form| format!("{form} ×{times}"));
-        let wordings = counted.chain(event.forms.iter().cloned()).collect();
+            event.texts.iter().filter(|_| times > 1).map(|form| format!("{form} ×{times}"));
+        let wordings = counted.chain(event.texts.iter().cloned()).collect();
         let prefix = (StyleRole::Muted, format!("{} ", summary.when(event.at)));
-        Row { prefix, ..Row::new(event.ink, wordings) }
+        Row { prefix, ..Row::new(event.style, wordings) }
     });
     std::iter::once(Row::heading("EVENTS", String::new())).chain(rows).collect()
 }

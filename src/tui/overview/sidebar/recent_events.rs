@@ -15,9 +15,9 @@ const MILESTONES_MAX: usize = 256;
 pub(crate) struct Event {
     /// When the event first happened.
     pub at: Instant,
-    pub ink: StyleRole,
+    pub style: StyleRole,
     /// Alternative descriptions of the event, from longest to shortest.
-    pub forms: Vec<String>,
+    pub texts: Vec<String>,
     /// How many times the event happened.
     pub times: usize,
 }
@@ -40,7 +40,7 @@ pub(crate) fn recent(summary: &RunSummary<'_>, most: usize) -> Vec<Event> {
         if events.len() == most {
             break;
         }
-        events.push((finding, Event { at: milestone.at, ink: style, forms: wordings, times }));
+        events.push((finding, Event { at: milestone.at, style: style, texts: wordings, times }));
     }
     events.into_iter().rev().map(|(_, event)| event).collect()
 }
@@ -68,7 +68,7 @@ fn describe(summary: &RunSummary<'_>, milestone: &Milestone) -> Option<(StyleRol
             (
                 StyleRole::Active,
                 vec![
-                    format!("{id} {}", descriptions::at_stage(session, fault, *stage)),
+                    format!("{id} {}", descriptions::with_status(session, fault, *stage)),
                     format!("{id} {class}"),
                 ],
             )

@@ -119,7 +119,7 @@ pub(super) fn paragraph(style: StyleRole, text: &str, width: usize) -> Vec<super
 
 /// Draws a talk's caption at the top of the remaining rows.
 pub(crate) fn draw(card: &Card, options: &ViewOptions<'_>, rows: &mut Rows, buf: &mut Buffer) {
-    for row in card.rows(usize::from(rows.left.width)) {
+    for row in card.rows(usize::from(rows.remaining.width)) {
         draw_row(&row, options, rows.top(1), buf);
     }
 }

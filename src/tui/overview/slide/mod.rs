@@ -13,7 +13,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::footer::suggestion;
 use super::summary::RunSummary;
-use super::{Controls, Rows, ask, header, keys, show};
+use super::{Controls, Rows, draw_prompt, draw_topology, header, keys};
 use crate::talks::Votes;
 use crate::tui::views::context::{Hit, RunView, ViewOptions};
 use crate::tui::widgets::big_text;
@@ -60,10 +60,16 @@ pub fn draw(
     let area = area.intersection(buf.area);
     buf.set_style(area, options.ink(StyleRole::Text));
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
-    let mut rows = Rows { left: area };
+    let mut rows = Rows { remaining: area };
     keys(controls, options, rows.bottom(1), buf);
     if controls.said.is_some() {
-        ask(controls.said.as_deref(), &suggestion::Next::default(), options, rows.bottom(2), buf);
+        draw_prompt(
+            controls.said.as_deref(),
+            &suggestion::Next::default(),
+            options,
+            rows.bottom(2),
+            buf,
+        );
     }
     match page {
         Page::Title(title, words) => {
@@ -81,7 +87,7 @@ pub fn draw(
             text(card, options, &mut rows, buf);
             rows.top(1);
             rows.bottom(1);
-            show(&summary, options, None, rows.left, buf, hits);
+            draw_topology(&summary, options, None, rows.remaining, buf, hits);
         }
         Page::Votes(votes) => vote_chart::draw(card, votes, options, &mut rows, buf),
         Page::Table(runs, below) => {
@@ -98,8 +104,8 @@ pub fn draw(
 
 /// Draws the slide's statement or question, then a blank row and the answer options.
 fn text(card: &Card, options: &ViewOptions<'_>, rows: &mut Rows, buf: &mut Buffer) {
-    let lines = card.rows(usize::from(rows.left.width));
-    let first = lines.len() - card.answer_rows(usize::from(rows.left.width)).len();
+    let lines = card.rows(usize::from(rows.remaining.width));
+    let first = lines.len() - card.answer_rows(usize::from(rows.remaining.width)).len();
     for (number, line) in lines.iter().enumerate() {
         if number == first && number > 0 {
             rows.top(1);
@@ -110,15 +116,15 @@ fn text(card: &Card, options: &ViewOptions<'_>, rows: &mut Rows, buf: &mut Buffe
 
 /// Draws a title in the largest letters that leave room for the rest of the slide.
 fn big(title: &str, options: &ViewOptions<'_>, rows: &mut Rows, buf: &mut Buffer) {
-    let is_known = |c: char| c.is_ascii() || !c.is_alphabetic();
-    let is_big = !options.theme.ascii && title.chars().all(is_known);
+    let has_glyph = |c: char| c.is_ascii() || !c.is_alphabetic();
+    let is_big = !options.theme.ascii && title.chars().all(has_glyph);
     let sizes = [Size::Tall, Size::Small].into_iter().filter(|_| is_big);
-    let mut tries = sizes.map(|size| (size, wrap_title(title, size, rows.left.width)));
+    let mut candidates = sizes.map(|size| (size, wrap_title(title, size, rows.remaining.width)));
     let fits = |(size, lines): &(Size, Vec<String>)| {
-        let is_narrow = |line: &String| big_text::width(line, *size) <= rows.left.width;
+        let is_narrow = |line: &String| big_text::width(line, *size) <= rows.remaining.width;
         lines.len() as u16 * size.rows() <= TITLE_ROWS_MAX && lines.iter().all(is_narrow)
     };
-    let Some((size, lines)) = tries.find(fits) else {
+    let Some((size, lines)) = candidates.find(fits) else {
         draw_row(&[(StyleRole::Title, title.to_owned())], options, rows.top(1), buf);
         return;
     };
@@ -158,12 +164,17 @@ fn table(table: &[Row], options: &ViewOptions<'_>, rows: &mut Rows, buf: &mut Bu
             rows.top(1);
             continue;
         };
-        let mut x = rows.left.x;
+        let mut x = rows.remaining.x;
         for ((style, text), wide) in before.iter().zip(&wide) {
-            Canvas { buf, theme: options.theme, area: rows.left }.put(x, rows.left.y, text, *style);
+            Canvas { buf, theme: options.theme, area: rows.remaining }.put(
+                x,
+                rows.remaining.y,
+                text,
+                *style,
+            );
             x += wide + GAP;
         }
-        let room = usize::from(rows.left.right().saturating_sub(x));
+        let room = usize::from(rows.remaining.right().saturating_sub(x));
         for line in wrapped(&last.1, room) {
             let area = rows.top(1);
             Canvas { buf, theme: options.theme, area }.put(x, area.y, &line, last.0);

@@ -25,7 +25,7 @@ const FIRST: &str = "━";
 const LATEST: &str = "█";
 
 /// Formats an answer's votes for a caption: `████████·· 14% → 80%`.
-pub(crate) fn in_a_row(votes: &Votes, answer: usize) -> String {
+pub(crate) fn inline_bar(votes: &Votes, answer: usize) -> String {
     format!("{} {}", bar(LATEST, votes.latest(), answer, SHORT_BAR), votes.shares(answer))
 }
 
@@ -44,7 +44,7 @@ pub(super) fn draw(
     rows: &mut Rows,
     buf: &mut Buffer,
 ) {
-    let width = rows.left.width;
+    let width = rows.remaining.width;
     for row in paragraph(StyleRole::Title, &card.says, width.into()).iter().chain([&legend(votes)])
     {
         draw_row(row, options, rows.top(1), buf);
@@ -52,7 +52,7 @@ pub(super) fn draw(
     let answers = 0..card.answers.len();
     let titles: Vec<Vec<Row>> = answers.map(|answer| title(card, votes, answer, width)).collect();
     let text: usize = titles.iter().map(Vec::len).sum();
-    let each = rows.left.height.saturating_sub(text as u16) / titles.len().max(1) as u16;
+    let each = rows.remaining.height.saturating_sub(text as u16) / titles.len().max(1) as u16;
     let fits =
         |size: &Size| size.rows() <= each && margins(*size).iter().sum::<u16>() + BAR_MIN <= width;
     let size = [Size::Huge, Size::Tall, Size::Small].into_iter().find(fits);

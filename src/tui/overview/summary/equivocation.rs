@@ -34,23 +34,24 @@ impl Equivocation {
         let FaultSpec::Equivocate { .. } = broken.fault.spec else { return None };
         let byzantine_nodes = session.targets_of(broken.fault.id)?;
         let (from, next) = (session.activation_of(broken.fault.id)?, session.next_record());
-        let mut heard: BTreeMap<u64, BTreeMap<Address, Received<'_>>> = BTreeMap::new();
-        let mut parted: Option<u64> = None;
+        let mut received: BTreeMap<u64, BTreeMap<Address, Received<'_>>> = BTreeMap::new();
+        let mut first_conflict: Option<u64> = None;
         for id in (from.0..next.0).take(RECORDS_READ_MAX) {
             let Some(record) = session.record(EventId(id)) else { continue };
             let who = record.who.filter(|who| who.is_node() && !byzantine_nodes.contains(who));
-            let (Some(who), Some((number, what))) = (who, told(record)) else { continue };
-            let of_number = heard.entry(number).or_default();
-            of_number.entry(who).or_insert((what, record));
-            let differs = of_number.values().any(|(other, _)| *other != what);
-            let is_written = || of_number.values().all(|heard| write(session, *heard).is_some());
-            if parted.is_none() && differs && is_written() {
-                parted = Some(number);
+            let (Some(who), Some((number, fingerprint))) = (who, told(record)) else { continue };
+            let of_number = received.entry(number).or_default();
+            of_number.entry(who).or_insert((fingerprint, record));
+            let differs = of_number.values().any(|(other, _)| *other != fingerprint);
+            let is_written =
+                || of_number.values().all(|received| write(session, *received).is_some());
+            if first_conflict.is_none() && differs && is_written() {
+                first_conflict = Some(number);
             }
         }
-        let number = parted?;
-        let of_number = heard.remove(&number)?.into_iter();
-        let told = of_number.filter_map(|(who, heard)| Some((who, write(session, heard)?)));
+        let number = first_conflict?;
+        let of_number = received.remove(&number)?.into_iter();
+        let told = of_number.filter_map(|(who, received)| Some((who, write(session, received)?)));
         Some(Equivocation { number, liars: byzantine_nodes.to_vec(), told: told.collect() })
     }
 
@@ -86,11 +87,11 @@ fn field(summary: &MessageSummary, name: &str) -> Option<u64> {
 }
 
 /// Formats a received value, or returns `None` if it is not a write.
-fn write(session: &Session, (what, record): Received<'_>) -> Option<String> {
+fn write(session: &Session, (fingerprint, record): Received<'_>) -> Option<String> {
     let op = match &record.what {
         EventKind::Noted(_) => {
             let history = session.panel().truth().history();
-            let call = (Address::Client((what >> 32) as u16), what as u32);
+            let call = (Address::Client((fingerprint >> 32) as u16), fingerprint as u32);
             history.open().chain(history.recent().rev()).find(|known| known.call == call)?.op
         }
         _ => originating_op(session, record)?,

@@ -36,7 +36,7 @@ impl Failure<'_> {
     pub(crate) fn class(self) -> FailureClass {
         match self {
             Failure::Violation(finding) => {
-                display_names::of(finding.property).class.unwrap_or(FailureClass::Value)
+                display_names::for_property(finding.property).class.unwrap_or(FailureClass::Value)
             }
             Failure::TimedOut => FailureClass::Omission,
             Failure::Slow => FailureClass::Timing,
@@ -88,14 +88,14 @@ pub(super) fn corrupts_state(spec: &FaultSpec) -> bool {
         FaultSpec::CrashRecovery { disk, .. } => *disk == crate::sim::CrashDurability::Wiped,
         FaultSpec::After { fault, .. } => corrupts_state(fault),
         _ => matches!(
-            Symptom::of(spec),
+            Symptom::from_fault(spec),
             S::UnsyncedWrites | S::StaleData | S::CorruptData | S::FalseMessages
         ),
     }
 }
 
 impl Symptom {
-    pub(crate) fn of(spec: &FaultSpec) -> Symptom {
+    pub(crate) fn from_fault(spec: &FaultSpec) -> Symptom {
         use FaultSpec as F;
         match spec {
             F::CrashStop { .. } | F::CrashRecovery { .. } | F::Kill { .. } => Symptom::NodesDown,
@@ -128,7 +128,7 @@ impl Symptom {
             F::Config { .. } | F::OwnSetting { .. } | F::SoftwareBug { .. } => {
                 Symptom::WrongSettings
             }
-            F::After { fault, .. } => Symptom::of(fault),
+            F::After { fault, .. } => Symptom::from_fault(fault),
         }
     }
 }
@@ -146,7 +146,7 @@ pub(crate) struct Diagnosis<'a> {
 }
 
 impl<'a> Diagnosis<'a> {
-    pub(crate) fn of(summary: &RunSummary<'a>) -> Diagnosis<'a> {
+    pub(crate) fn from_summary(summary: &RunSummary<'a>) -> Diagnosis<'a> {
         let session = summary.moment.session;
         let slo = session.requests().slo();
         let counts = session.requests().counts(summary.since(), session.next_record());
@@ -157,7 +157,10 @@ impl<'a> Diagnosis<'a> {
             Some(finding) => Some(Failure::Violation(finding)),
             None if counts.failed > 0 => Some(Failure::TimedOut),
             None if counts.slow > 0 || overdue > 0 => Some(Failure::Slow),
-            None => summary.levels.as_ref().and_then(|it| below_level(it, summary.calls.promised)),
+            None => summary
+                .levels
+                .as_ref()
+                .and_then(|it| service_level_failure(it, summary.calls.promised)),
         };
         let error = error(summary).or_else(|| failure.map(|_| earlier_error(summary)));
         Diagnosis { error, failure, counts, overdue, slo }
@@ -182,7 +185,7 @@ impl<'a> Diagnosis<'a> {
 
 /// Detects a failure that shows only in a service graph's service levels: degraded responses or a
 /// missed SLO. Increased latency does not count as degradation while the p99 is within `on_time`.
-fn below_level<'a>(levels: &Levels, on_time: Span) -> Option<Failure<'a>> {
+fn service_level_failure<'a>(levels: &Levels, on_time: Span) -> Option<Failure<'a>> {
     let all = levels.measured.overall();
     // Count past degradation only if the run has a single fault. With several, an earlier fault may
     // have caused it.
@@ -208,7 +211,7 @@ fn error<'a>(summary: &RunSummary<'a>) -> Option<Error<'a>> {
     let is_serious = summary.error.is_some_and(|(finding, _)| summary::is_serious(finding));
     let is_current = summary.error.is_some_and(|(_, until)| until.is_none());
     let fault = summary.fault.as_ref().filter(|fault| has_acted(summary, fault));
-    let symptom = fault.map(|fault| Symptom::of(&fault.fault.spec));
+    let symptom = fault.map(|fault| Symptom::from_fault(&fault.fault.spec));
     // For a crash or a pause, report the serious error that it caused even after that error has
     // ended. Other faults keep doing harm while active, so their current effect is reported
     // instead.

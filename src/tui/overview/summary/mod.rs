@@ -103,12 +103,12 @@ impl<'a> RunSummary<'a> {
     /// Computes the summary of a run.
     pub fn read(run: &'a RunView<'a>) -> RunSummary<'a> {
         let fault = newest(run);
-        let stands = run.faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed).count();
+        let unhealed = run.faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed).count();
         let told = fault.as_ref().is_some_and(|broken| broken.stage != FaultStatus::Healed);
         let stories = fault.as_ref().and_then(|broken| Equivocation::read(run.session, broken));
         let mut summary = RunSummary {
             fault,
-            others: stands.saturating_sub(usize::from(told)),
+            others: unhealed.saturating_sub(usize::from(told)),
             noticed: None,
             leads: None,
             gap: None,
@@ -116,7 +116,7 @@ impl<'a> RunSummary<'a> {
             error: None,
             calls: Calls::default(),
             flow: Flow::of(run.session),
-            levels: Levels::of(run.session),
+            levels: Levels::from_session(run.session),
             stories,
             moment: run,
         };
@@ -163,10 +163,11 @@ impl<'a> RunSummary<'a> {
             match signal {
                 Signal::Raised(finding) if finding.grade == Severity::Failure => {
                     let is_recent = finding.at >= violations_since
-                        || by_property::LOST.contains(&finding.property)
+                        || by_property::PERMANENT.contains(&finding.property)
                         || self.is_rate_violated(finding);
-                    let is_graver = self.broken.is_none_or(|known| rank(finding) <= rank(known));
-                    if finding.violates_guarantee() && is_recent && is_graver {
+                    let is_more_serious =
+                        self.broken.is_none_or(|current| rank(finding) <= rank(current));
+                    if finding.violates_guarantee() && is_recent && is_more_serious {
                         self.broken = Some(finding);
                     }
                 }
@@ -211,7 +212,7 @@ impl<'a> RunSummary<'a> {
     /// Returns the newest state-corrupting fault that took effect before a safety violation, or
     /// `None` if the overview already shows that fault. It is a likelier cause than a crash or a
     /// partition, even a newer one.
-    pub(super) fn unsafe_fault(&self, violation: Option<&Finding>) -> Option<ShownFault<'a>> {
+    pub(super) fn corrupting_fault(&self, violation: Option<&Finding>) -> Option<ShownFault<'a>> {
         let violation = violation.filter(|it| !by_property::RATES.contains(&it.property))?;
         let (session, faults) = (self.moment.session, self.moment.faults.iter());
         let has_acted =
@@ -220,7 +221,7 @@ impl<'a> RunSummary<'a> {
             faults.filter(|(fault, _)| corrupts_state(&fault.spec) && has_acted(fault));
         let (fault, stage) = corrupting.max_by_key(|(fault, _)| (fault.at, fault.id))?;
         let is_other = self.fault.as_ref().is_some_and(|newest| newest.fault.id != fault.id);
-        let did = descriptions::at_stage(session, fault, *stage);
+        let did = descriptions::with_status(session, fault, *stage);
         is_other.then_some(ShownFault { fault, stage: *stage, at: fault.at, healed: None, did })
     }
 
@@ -276,11 +277,11 @@ impl<'a> RunSummary<'a> {
 
     /// Returns the running candidate or pre-candidate with the highest epoch.
     pub fn candidate(&self) -> Option<&'a NodeSnapshot> {
-        let asks = |node: &&NodeSnapshot| {
+        let is_candidate = |node: &&NodeSnapshot| {
             let role = node.glance.role;
             node.life == ProcessState::Up && matches!(role, Role::Candidate | Role::PreCandidate)
         };
-        self.moment.scene.nodes.iter().filter(asks).max_by_key(|node| node.glance.epoch)
+        self.moment.scene.nodes.iter().filter(is_candidate).max_by_key(|node| node.glance.epoch)
     }
 
     /// Describes the share of client requests that failed lately. Returns `None` if all succeeded
@@ -307,7 +308,10 @@ impl<'a> RunSummary<'a> {
     /// Returns whether nodes hold different entries at the same log index, in which case equal log
     /// lengths do not imply equal logs.
     pub fn is_forked(&self) -> bool {
-        self.moment.standing.iter().any(|finding| by_property::FORKS.contains(&finding.property))
+        self.moment
+            .standing
+            .iter()
+            .any(|finding| by_property::LOG_DIVERGENCE.contains(&finding.property))
     }
 
     /// Returns the number of nodes that have not crashed, and are not on standby or starting.
@@ -317,14 +321,14 @@ impl<'a> RunSummary<'a> {
     }
 
     /// Returns the number of nodes that are not on standby.
-    pub(crate) fn wanted(&self) -> usize {
+    pub(crate) fn desired_nodes(&self) -> usize {
         let nodes = self.moment.scene.nodes.iter();
         nodes.filter(|node| phase(self.moment, node) != Phase::Standby).count()
     }
 
     /// Returns the label for a request that got no response: "failed" in a service graph, otherwise
     /// "timed out".
-    pub(crate) fn gave_up(&self) -> &'static str {
+    pub(crate) fn timeout_label(&self) -> &'static str {
         gave_up(self.moment.words())
     }
 
@@ -382,11 +386,11 @@ pub(super) fn is_serious(finding: &Finding) -> bool {
 
 /// Returns the newest unhealed fault, or else the newest healed one.
 fn newest<'a>(run: &'a RunView<'_>) -> Option<ShownFault<'a>> {
-    let stands = |(_, stage): &&(Fault, FaultStatus)| *stage != FaultStatus::Healed;
+    let unhealed = |(_, stage): &&(Fault, FaultStatus)| *stage != FaultStatus::Healed;
     let by_time = |(fault, _): &&(Fault, FaultStatus)| (fault.at, fault.id);
-    let newest = run.faults.iter().filter(stands).max_by_key(by_time);
+    let newest = run.faults.iter().filter(unhealed).max_by_key(by_time);
     let (fault, stage) = newest.or_else(|| run.faults.iter().max_by_key(by_time))?;
-    let did = descriptions::at_stage(run.session, fault, *stage);
+    let did = descriptions::with_status(run.session, fault, *stage);
     Some(ShownFault { fault, stage: *stage, at: fault.at, healed: None, did })
 }
 

@@ -10,7 +10,7 @@ const TIMER_NODES_MAX: usize = 16;
 
 /// Maximum number of candidates whose votes are counted per frame, since each count scans the
 /// recent trace.
-const RIVALS_MAX: usize = 3;
+const CANDIDATES_MAX: usize = 3;
 
 /// The votes that a candidate has received.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,7 +45,7 @@ pub(crate) fn has_quorum(run: &RunView<'_>) -> bool {
 pub fn votes(summary: &RunSummary<'_>) -> Option<Votes> {
     let epoch = summary.candidate()?.glance.epoch;
     let rivals = summary.moment.scene.nodes.iter().filter(|node| node.glance.epoch == epoch);
-    let counted = rivals.filter_map(|node| votes_for(summary, node)).take(RIVALS_MAX);
+    let counted = rivals.filter_map(|node| votes_for(summary, node)).take(CANDIDATES_MAX);
     counted.max_by_key(|votes| votes.have)
 }
 
@@ -101,9 +101,9 @@ pub fn next_to_ask(summary: &RunSummary<'_>) -> Option<(Address, Span)> {
         return None;
     }
     // Non-voting members do not start elections.
-    let may_ask =
+    let can_campaign =
         |node: &&NodeSnapshot| node.life == ProcessState::Up && node.glance.role != Role::Listener;
-    let up = scene.nodes.iter().filter(may_ask);
+    let up = scene.nodes.iter().filter(can_campaign);
     let timers = up.filter_map(|node| {
         let timers = summary.moment.session.timers(node.address);
         let election = timers.into_iter().find(|timer| timer.name == "election timeout")?;

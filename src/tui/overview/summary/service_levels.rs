@@ -16,7 +16,7 @@ pub(crate) struct Levels {
 impl Levels {
     /// Reads the current service levels. Returns `None` unless the run is a service graph, and for
     /// a replay of a real incident, whose scaled clock distorts latencies.
-    pub(super) fn of(session: &Session) -> Option<Levels> {
+    pub(super) fn from_session(session: &Session) -> Option<Levels> {
         let recorder = session.service_levels();
         let recorder = recorder.filter(|_| Incident::of(session.scenario()).is_none())?;
         let measured = recorder.sampled(session.clock());
@@ -32,11 +32,11 @@ impl Levels {
     /// Returns the worst-affected group of requests if at least one other group was unaffected.
     /// Otherwise returns the totals for all requests.
     pub(crate) fn worst(&self) -> &Level {
-        let is_spared = |level: &Level| level.recovery == Recovery::Unaffected;
+        let is_unaffected = |level: &Level| level.recovery == Recovery::Unaffected;
         let harmed = self.measured.breakdown().filter(|it| it.recovery > Recovery::Unaffected);
         let worst = harmed.max_by_key(|level| Levels::harm(level));
         worst
-            .filter(|_| self.measured.breakdown().any(is_spared))
+            .filter(|_| self.measured.breakdown().any(is_unaffected))
             .unwrap_or(self.measured.overall())
     }
 

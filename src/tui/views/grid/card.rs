@@ -5,7 +5,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::leaderless_status::{FAULTY, LeaderlessKind};
-use super::node_facts::{About, Known};
+use super::node_facts::{ClusterFacts, NodeFacts};
 use crate::lab::FaultStatus;
 use crate::lab::session::call_meter::Phase;
 use crate::oracles::state::observed_health::Cell;
@@ -29,42 +29,42 @@ pub(super) const LEGEND: [(char, StyleRole, &str); 6] = [
     ('⊘', StyleRole::Active, "partitioned"),
 ];
 /// Minimum width of a node's card at which its text is shown unabbreviated.
-const ROOMY: usize = 29;
+const FULL_TEXT_MIN_WIDTH: usize = 29;
 /// Minimum width of a node's card at which the epoch is spelled out, as "term 4" instead of "t4".
-pub(super) const WORDY: usize = 18;
+pub(super) const EPOCH_NAME_MIN_WIDTH: usize = 18;
 
 /// A node, with the context needed to draw it.
 #[derive(Debug)]
 pub(super) struct Node<'a> {
-    pub scene: &'a NodeSnapshot,
-    pub about: &'a About,
-    pub moment: &'a RunView<'a>,
+    pub snapshot: &'a NodeSnapshot,
+    pub cluster: &'a ClusterFacts,
+    pub run: &'a RunView<'a>,
 }
 
 impl Node<'_> {
-    fn known(&self) -> &Known {
-        self.about.of(self.scene.address)
+    fn facts(&self) -> &NodeFacts {
+        self.cluster.node(self.snapshot.address)
     }
 
     /// Returns the number of peers that this node cannot send to, or cannot receive from, whichever
     /// is larger.
     fn cut(&self) -> usize {
-        self.known().cut_to.len().max(self.known().cut_from.len())
+        self.facts().cut_to.len().max(self.facts().cut_from.len())
     }
 
     /// Returns the node's glyph, style role and label: its role if it is running, and otherwise its
     /// process state.
     fn state(&self) -> (char, StyleRole, &'static str) {
-        let phase = crate::tui::views::phase(self.moment, self.scene);
-        match self.scene.life {
+        let phase = crate::tui::views::phase(self.run, self.snapshot);
+        match self.snapshot.life {
             ProcessState::Up if phase == Phase::Standby => ('·', StyleRole::Muted, "standby"),
             ProcessState::Up if phase == Phase::Starting => ('↑', StyleRole::Candidate, "starting"),
             ProcessState::Up if self.mark().is_some() => {
                 self.mark().expect("it was there just now")
             }
             ProcessState::Up => {
-                let (glyph, style) = role_mark(self.scene.glance.role);
-                (glyph, style, self.moment.words().role(self.scene.glance.role))
+                let (glyph, style) = role_mark(self.snapshot.glance.role);
+                (glyph, style, self.run.words().role(self.snapshot.glance.role))
             }
             life => {
                 let (glyph, style) = life_mark(life);
@@ -75,7 +75,7 @@ impl Node<'_> {
 
     /// Returns the gossip or membership status to show instead of the role, if any.
     fn mark(&self) -> Option<(char, StyleRole, &'static str)> {
-        self.about.crowd.mark(&self.scene.glance, self.known())
+        self.cluster.leaderless_kind.mark(&self.snapshot.glance, self.facts())
     }
 
     /// Draws the node as a card. The least important rows are dropped if it does not fit.
@@ -89,19 +89,23 @@ impl Node<'_> {
     /// Draws the node in a single row, such as `n12♛ 3●`.
     pub fn chip(&self, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
         let (glyph, style, _) = self.state();
-        let mut row = Row::new(options.theme).say(style, format!("{}{glyph}", self.scene.address));
-        let status = &self.scene.glance;
-        let number =
-            if self.about.crowd == LeaderlessKind::No { status.epoch } else { status.length };
+        let mut row =
+            Row::new(options.theme).say(style, format!("{}{glyph}", self.snapshot.address));
+        let status = &self.snapshot.glance;
+        let number = if self.cluster.leaderless_kind == LeaderlessKind::No {
+            status.epoch
+        } else {
+            status.length
+        };
         row.add(StyleRole::Muted, format!(" {number}"));
         if self.cut() > 0 {
             row.add(StyleRole::Active, "⊘");
         }
-        if let Some(stage) = self.stage() {
+        if let Some(stage) = self.fault_status() {
             row.add(status_style(stage), stage.glyph().to_string());
         }
-        let views = health::views(self.moment);
-        if let Some((_, active)) = health::furthest(views, self.scene.address)
+        let views = health::views(self.run);
+        if let Some((_, active)) = health::most_divergent_monitor(views, self.snapshot.address)
             && active.cell != Cell::Well
         {
             let (glyph, style) = health::mark(active.cell);
@@ -113,18 +117,19 @@ impl Node<'_> {
     /// Draws the node as a single glyph.
     pub fn dot(&self, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
         let (glyph, style, _) = self.state();
-        let up = self.scene.life == ProcessState::Up;
+        let up = self.snapshot.life == ProcessState::Up;
         // A partition cuts some links of every node, so in leaderless protocols only nodes on the
         // minority side are marked as partitioned. A more specific status, such as being suspected,
         // takes priority over that mark.
         let cut = match self.mark() {
-            None => up && self.scene.glance.role == Role::Follower && self.cut() > 0,
+            None => up && self.snapshot.glance.role == Role::Follower && self.cut() > 0,
             Some((glyph, ..)) => {
                 let plain = matches!(glyph, '○' | '◦');
-                up && plain && self.cut() * 2 > self.moment.scene.nodes.len()
+                up && plain && self.cut() * 2 > self.run.scene.nodes.len()
             }
         };
-        let targets = up && self.mark().is_some() && self.stage() == Some(FaultStatus::Active);
+        let targets =
+            up && self.mark().is_some() && self.fault_status() == Some(FaultStatus::Active);
         let (glyph, style) = match (targets, cut) {
             (true, _) => (FAULTY.0, FAULTY.1),
             (_, true) => ('⊘', StyleRole::Active),
@@ -135,64 +140,73 @@ impl Node<'_> {
 
     /// Returns the status of the faults that target this node: `Active` if any of them is active,
     /// and `None` if there are none.
-    fn stage(&self) -> Option<FaultStatus> {
-        let stages = self.scene.faults.iter().filter_map(|id| self.stage_of(*id));
+    fn fault_status(&self) -> Option<FaultStatus> {
+        let stages = self.snapshot.faults.iter().filter_map(|id| self.status_of(*id));
         stages.max_by_key(|stage| *stage == FaultStatus::Active)
     }
 
-    fn stage_of(&self, id: crate::sim::FaultId) -> Option<FaultStatus> {
-        self.moment.faults.iter().find(|(fault, _)| fault.id == id).map(|(_, stage)| *stage)
+    fn status_of(&self, id: crate::sim::FaultId) -> Option<FaultStatus> {
+        self.run.faults.iter().find(|(fault, _)| fault.id == id).map(|(_, stage)| *stage)
     }
 
     fn rows<'a>(&self, options: &ViewOptions<'a>, width: usize) -> Vec<Row<'a>> {
         let mut rows = vec![self.head(options, width)];
         rows.extend(Some(self.log(options, width)).filter(|row| !row.is_empty()));
         rows.extend(self.faults(options));
-        let (well, ill) = match health::brief(self.moment, options, self.scene.address, width) {
-            Some((Status::Healthy, row)) => (Some(row), None),
-            Some((_, row)) => (None, Some(row)),
-            None => (None, None),
-        };
-        rows.extend(ill);
+        let (healthy, unhealthy) =
+            match health::brief(self.run, options, self.snapshot.address, width) {
+                Some((Status::Healthy, row)) => (Some(row), None),
+                Some((_, row)) => (None, Some(row)),
+                None => (None, None),
+            };
+        rows.extend(unhealthy);
         rows.extend(self.links(options, width));
         rows.extend(self.suspicion(options, width));
         rows.extend(self.reported(options, width));
         rows.extend(self.lead(options, width));
-        rows.extend(self.disturbed(options));
-        rows.extend(well);
-        let has_disk = crate::tui::views::has_disk(self.moment, self.scene);
+        rows.extend(self.timing_row(options));
+        rows.extend(healthy);
+        let has_disk = crate::tui::views::has_disk(self.run, self.snapshot);
         rows.extend(has_disk.then(|| self.disk(options, width)));
         rows
     }
 
     fn head<'a>(&self, options: &ViewOptions<'a>, width: usize) -> Row<'a> {
         let (glyph, style, word) = self.state();
-        let name = self.scene.address.to_string();
-        let selected = options.target == super::super::Selection::Member(self.scene.address);
+        let name = self.snapshot.address.to_string();
+        let selected = options.target == super::super::Selection::Member(self.snapshot.address);
         let mark = if selected { "▸" } else { "" };
         let wordings =
             [format!("{mark}{name} {glyph} {word}"), format!("{mark}{name}{glyph}{word}")];
         let text =
             text::first_fit(wordings.into_iter().chain([format!("{mark}{name} {glyph}")]), width);
         let mut row = Row::new(options.theme).say(style, text);
-        let place = self.moment.scene.places.get(self.scene.address.index());
-        if let Some(place) = place.filter(|place| !place.rack.is_empty() && width >= ROOMY) {
+        let place = self.run.scene.places.get(self.snapshot.address.index());
+        if let Some(place) =
+            place.filter(|place| !place.rack.is_empty() && width >= FULL_TEXT_MIN_WIDTH)
+        {
             row.add(StyleRole::Muted, format!(" · rack {}", place.rack));
         }
         row
     }
 
     fn log<'a>(&self, options: &ViewOptions<'a>, width: usize) -> Row<'a> {
-        let status = &self.scene.glance;
+        let status = &self.snapshot.glance;
         let row = Row::new(options.theme);
-        let was = if self.scene.life == ProcessState::Down && width >= WORDY { "was " } else { "" };
-        if let Some(numbers) = self.about.crowd.numbers(status, width) {
+        let was = if self.snapshot.life == ProcessState::Down && width >= EPOCH_NAME_MIN_WIDTH {
+            "was "
+        } else {
+            ""
+        };
+        if let Some(numbers) = self.cluster.leaderless_kind.numbers(status, width) {
             return row.say(StyleRole::Muted, format!("{was}{numbers}"));
         }
         if self.numbers(0).is_empty() {
             return row;
         }
-        let wordings = [ROOMY, WORDY, 0].into_iter().filter(|least| *least <= width);
+        let wordings = [FULL_TEXT_MIN_WIDTH, EPOCH_NAME_MIN_WIDTH, 0]
+            .into_iter()
+            .filter(|least| *least <= width);
         let texts = wordings.map(|room| format!("{was}{}", self.numbers(room)));
         row.say(StyleRole::Muted, text::first_fit(texts.chain([String::new()]), width))
     }
@@ -200,11 +214,11 @@ impl Node<'_> {
     /// Builds the row for the one field of the node's state report that the protocol has chosen to
     /// show in the cluster pane.
     fn reported<'a>(&self, options: &ViewOptions<'a>, width: usize) -> Vec<Row<'a>> {
-        let (wanted, address) = (self.moment.words().card, self.scene.address);
-        if wanted.is_empty() || self.scene.life == ProcessState::Down {
+        let (wanted, address) = (self.run.words().card, self.snapshot.address);
+        if wanted.is_empty() || self.snapshot.life == ProcessState::Down {
             return Vec::new();
         }
-        let node = self.moment.session.inspect(address, 0);
+        let node = self.run.session.inspect(address, 0);
         let rows = node.map(|node| node.report.rows).unwrap_or_default();
         let told = rows.into_iter().filter(|(name, _)| *name == wanted);
         let told =
@@ -215,11 +229,13 @@ impl Node<'_> {
     /// Formats a node's epoch, log length and commit count using the protocol's terminology,
     /// abbreviated according to the width `room`.
     fn numbers(&self, room: usize) -> String {
-        let (status, terms) = (&self.scene.glance, self.moment.words());
+        let (status, terms) = (&self.snapshot.glance, self.run.words());
         let mut parts = Vec::new();
         match terms.epoch.get(..1) {
             None => {}
-            Some(letter) if room < WORDY => parts.push(format!("{letter}{}", status.epoch)),
+            Some(letter) if room < EPOCH_NAME_MIN_WIDTH => {
+                parts.push(format!("{letter}{}", status.epoch))
+            }
             Some(_) => parts.push(terms.epoch(status.epoch)),
         }
         // In a protocol with leaders, a node with the `Member` role stores no log, so omit its log
@@ -234,51 +250,51 @@ impl Node<'_> {
             let ended = status.role == Role::Coordinator && terms.decided == "committed";
             let word = if ended { "ended" } else { terms.decided };
             parts.push(match room {
-                ROOMY.. => format!("✓{} {word}", status.decided),
+                FULL_TEXT_MIN_WIDTH.. => format!("✓{} {word}", status.decided),
                 _ if status.decided == status.length => "✓".to_owned(),
                 _ => format!("✓{}", status.decided),
             });
         }
-        parts.join(if room >= ROOMY { " · " } else { " " })
+        parts.join(if room >= FULL_TEXT_MIN_WIDTH { " · " } else { " " })
     }
 
     fn faults<'a>(&self, options: &ViewOptions<'a>) -> Option<Row<'a>> {
-        if self.scene.faults.is_empty() {
+        if self.snapshot.faults.is_empty() {
             return None;
         }
         let mut row = Row::new(options.theme);
-        for id in self.scene.faults.iter().take(3) {
-            let Some(stage) = self.stage_of(*id) else { continue };
+        for id in self.snapshot.faults.iter().take(3) {
+            let Some(stage) = self.status_of(*id) else { continue };
             row.add(status_style(stage), format!("{id}{} {} ", stage.glyph(), stage.title()));
         }
         Some(row)
     }
 
     fn links<'a>(&self, options: &ViewOptions<'a>, width: usize) -> Option<Row<'a>> {
-        let known = self.known();
-        let most = if width >= ROOMY { 4 } else { 2 };
+        let facts = self.facts();
+        let most = if width >= FULL_TEXT_MIN_WIDTH { 4 } else { 2 };
         let mut row = Row::new(options.theme);
-        let peers = self.moment.scene.nodes.len().saturating_sub(1);
+        let peers = self.run.scene.nodes.len().saturating_sub(1);
         let name = |cut: &Vec<Address>| {
             if cut.len() >= peers { "all".to_owned() } else { group(cut.iter().copied(), most) }
         };
         // Call a node "partitioned" only if it has lost more than half of its peers. A node on the
         // majority side is described by the links that it has lost.
-        let wordings = match (known.cut_to.is_empty(), known.cut_from.is_empty()) {
+        let wordings = match (facts.cut_to.is_empty(), facts.cut_from.is_empty()) {
             (true, true) => Vec::new(),
-            (false, false) if known.cut_to != known.cut_from => vec!["links down".to_owned()],
-            (false, false) if known.cut_to.len() * 2 > peers => {
-                vec![format!("partitioned from {}", name(&known.cut_to)), "partitioned".to_owned()]
+            (false, false) if facts.cut_to != facts.cut_from => vec!["links down".to_owned()],
+            (false, false) if facts.cut_to.len() * 2 > peers => {
+                vec![format!("partitioned from {}", name(&facts.cut_to)), "partitioned".to_owned()]
             }
             (false, false) => {
-                let nodes = name(&known.cut_to);
+                let nodes = name(&facts.cut_to);
                 vec![format!("no link to {nodes}"), format!("no link {nodes}"), "links down".into()]
             }
             (false, true) => {
-                vec![format!("can't send to {}", name(&known.cut_to)), "can't send".to_owned()]
+                vec![format!("can't send to {}", name(&facts.cut_to)), "can't send".to_owned()]
             }
             (true, false) => {
-                let nodes = name(&known.cut_from);
+                let nodes = name(&facts.cut_from);
                 vec![format!("can't receive from {nodes}"), format!("none from {nodes}")]
             }
         };
@@ -288,20 +304,20 @@ impl Node<'_> {
                 format!("⊘ {}", text::first_fit(wordings, width.saturating_sub(2))),
             );
         }
-        for fault in known.cut_by.iter().take(2).map(|fault| format!(" {fault}")) {
+        for fault in facts.cut_by.iter().take(2).map(|fault| format!(" {fault}")) {
             // The list of unreachable peers takes priority over the fault ids.
             if row.width() + fault.len() <= width {
                 row.add(StyleRole::Active, fault);
             }
         }
-        for fault in known.impaired_by.iter().take(2) {
+        for fault in facts.impaired_by.iter().take(2) {
             row.add(StyleRole::Active, format!("≈ bad link {fault} "));
         }
         (!row.is_empty()).then_some(row)
     }
 
     fn suspicion<'a>(&self, options: &ViewOptions<'a>, width: usize) -> Option<Row<'a>> {
-        let who = &self.known().suspected_by;
+        let who = &self.facts().suspected_by;
         if who.is_empty() {
             return None;
         }
@@ -314,17 +330,17 @@ impl Node<'_> {
     /// Builds a row that lists this node's followers, or else names the leader that it follows.
     fn lead<'a>(&self, options: &ViewOptions<'a>, width: usize) -> Option<Row<'a>> {
         let row = Row::new(options.theme);
-        let led = self.known().led.iter().copied();
+        let followers = self.facts().followers.iter().copied();
         // Estimate how many node names fit in the row: each takes three or four columns, and the
         // surrounding text about ten.
         let most = width.saturating_sub(8) / 3;
-        let down = self.scene.life == ProcessState::Down;
-        let role = self.scene.glance.role;
+        let down = self.snapshot.life == ProcessState::Down;
+        let role = self.snapshot.glance.role;
         if role.leads() && !down {
-            let who = group(led.clone(), most);
+            let who = group(followers.clone(), most);
             let text = match role {
-                _ if led.len() == 0 => "no followers".to_owned(),
-                Role::Proposer if led.len() < 2 => format!("{who} agrees"),
+                _ if followers.len() == 0 => "no followers".to_owned(),
+                Role::Proposer if followers.len() < 2 => format!("{who} agrees"),
                 Role::Proposer => format!("{who} agree"),
                 _ => format!("leads {who}"),
             };
@@ -339,12 +355,14 @@ impl Node<'_> {
             Role::Member => ["lease for", "lease for"],
             _ => ["follows", "follow"],
         };
-        if led.len() > 0 {
-            let verb = if led.len() == 1 { one } else { many };
-            return Some(row.say(StyleRole::Candidate, format!("{} {verb} it", group(led, most))));
+        if followers.len() > 0 {
+            let verb = if followers.len() == 1 { one } else { many };
+            return Some(
+                row.say(StyleRole::Candidate, format!("{} {verb} it", group(followers, most))),
+            );
         }
-        match self.scene.glance.leader.filter(|leader| *leader != self.scene.address) {
-            _ if down || self.about.equals => None,
+        match self.snapshot.glance.leader.filter(|leader| *leader != self.snapshot.address) {
+            _ if down || self.cluster.is_leaderless => None,
             Some(leader) => Some(row.say(StyleRole::Muted, format!("{one} {leader}"))),
             None if awaits_leader(role) => Some(row.say(
                 StyleRole::Candidate,
@@ -355,8 +373,8 @@ impl Node<'_> {
     }
 
     /// Describes the node's queue, slowdown and clock offset, if any.
-    fn disturbed<'a>(&self, options: &ViewOptions<'a>) -> Option<Row<'a>> {
-        let scene = self.scene;
+    fn timing_row<'a>(&self, options: &ViewOptions<'a>) -> Option<Row<'a>> {
+        let scene = self.snapshot;
         let mut row = Row::new(options.theme);
         if scene.inbox > 0 {
             row.add(StyleRole::Paused, format!("{} queued ", scene.inbox));
@@ -373,15 +391,15 @@ impl Node<'_> {
     }
 
     fn disk<'a>(&self, options: &ViewOptions<'a>, width: usize) -> Row<'a> {
-        let style = if self.scene.mood == CrashDurability::Durable {
+        let style = if self.snapshot.mood == CrashDurability::Durable {
             StyleRole::Muted
         } else {
             StyleRole::Active
         };
         let mut row =
-            Row::new(options.theme).say(style, format!("disk {}", self.scene.mood.word()));
-        if self.scene.unsynced > 0 && width >= ROOMY {
-            row.add(StyleRole::Muted, format!(", {} unsynced", self.scene.unsynced));
+            Row::new(options.theme).say(style, format!("disk {}", self.snapshot.mood.word()));
+        if self.snapshot.unsynced > 0 && width >= FULL_TEXT_MIN_WIDTH {
+            row.add(StyleRole::Muted, format!(", {} unsynced", self.snapshot.unsynced));
         }
         row
     }

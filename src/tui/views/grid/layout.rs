@@ -40,7 +40,7 @@ const LABEL_MAX: usize = 10;
 
 /// The screen positions of the nodes and zone labels in the cluster pane.
 #[derive(Debug)]
-pub(super) struct Flow {
+pub(super) struct GridLayout {
     pub density: Density,
     /// Zone labels and their areas.
     pub labels: Vec<(String, Rect)>,
@@ -55,9 +55,9 @@ pub(super) struct Group {
     nodes: Vec<usize>,
 }
 
-impl Flow {
+impl GridLayout {
     /// Finds the most detailed layout in which all nodes fit, or else the densest.
-    pub fn fit(groups: &[Group], area: Rect) -> Flow {
+    pub fn fit(groups: &[Group], area: Rect) -> GridLayout {
         let nodes: usize = groups.iter().map(|group| group.nodes.len()).sum();
         let mut last = None;
         for (density, width, height) in SIZES {
@@ -120,8 +120,8 @@ fn label(place: &Place, by_rack: bool) -> String {
 
 /// Lays out multi-row node cards from left to right, wrapping as needed, with zone labels above
 /// them.
-fn card_rows(groups: &[Group], (width, height): (u16, u16), area: Rect) -> Flow {
-    let mut flow = Flow { density: Density::Card, labels: Vec::new(), cells: Vec::new() };
+fn card_rows(groups: &[Group], (width, height): (u16, u16), area: Rect) -> GridLayout {
+    let mut flow = GridLayout { density: Density::Card, labels: Vec::new(), cells: Vec::new() };
     let named = groups.iter().any(|group| !group.label.is_empty());
     let head = u16::from(named);
     let (mut x, mut y) = (area.left(), area.top());
@@ -157,8 +157,8 @@ fn card_rows(groups: &[Group], (width, height): (u16, u16), area: Rect) -> Flow 
 
 /// Lays out nodes that are one row high, wrapping them into lines. Each zone starts a new line with
 /// its label.
-fn lines(groups: &[Group], density: Density, width: u16, area: Rect) -> Flow {
-    let mut flow = Flow { density, labels: Vec::new(), cells: Vec::new() };
+fn lines(groups: &[Group], density: Density, width: u16, area: Rect) -> GridLayout {
+    let mut flow = GridLayout { density, labels: Vec::new(), cells: Vec::new() };
     let longest = groups.iter().map(|group| group.label.len()).max().unwrap_or(0).min(LABEL_MAX);
     let margin = if longest == 0 { 0 } else { longest as u16 + 1 };
     let left = area.left() + margin.min(area.width);
@@ -205,7 +205,7 @@ mod tests {
         let zones = ["a", "b", "c"];
         let cases = [(5, Density::Card), (200, Density::Chip), (1_000, Density::Dot)];
         for (nodes, density) in cases {
-            let flow = Flow::fit(&groups(&spread(nodes, &zones), nodes), area);
+            let flow = GridLayout::fit(&groups(&spread(nodes, &zones), nodes), area);
             assert_eq!((flow.density, flow.cells.len()), (density, nodes));
         }
     }
@@ -214,7 +214,7 @@ mod tests {
     fn nodes_never_overlap_and_stay_inside() {
         for (nodes, width, height) in [(5, 80, 9), (7, 60, 10), (30, 38, 5), (1_000, 38, 5)] {
             let area = Rect::new(2, 3, width, height);
-            let flow = Flow::fit(&groups(&spread(nodes, &["a", "b"]), nodes), area);
+            let flow = GridLayout::fit(&groups(&spread(nodes, &["a", "b"]), nodes), area);
             for (k, (_, cell)) in flow.cells.iter().enumerate() {
                 assert_eq!(cell.intersection(area), *cell);
                 assert!(!flow.cells[k + 1..].iter().any(|(_, other)| other.intersects(*cell)));

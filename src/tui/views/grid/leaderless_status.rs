@@ -3,8 +3,8 @@
 //!
 //! This uses global state, since a node cannot know that it is missing an update.
 
-use super::card::WORDY;
-use super::node_facts::Known;
+use super::card::EPOCH_NAME_MIN_WIDTH;
+use super::node_facts::NodeFacts;
 use crate::oracles::Subject;
 use crate::sim::{NodeStatus, ProcessState, Role, WorldSnapshot};
 use crate::tui::views::context::RunView;
@@ -57,7 +57,7 @@ pub(super) enum LeaderlessKind {
 
 impl LeaderlessKind {
     /// Determines whether the scenario's protocol is gossip, membership or neither.
-    pub fn of(run: &RunView<'_>) -> LeaderlessKind {
+    pub fn from_run(run: &RunView<'_>) -> LeaderlessKind {
         match run.session.scenario().protocol.entry().name {
             "gossip" => {
                 let up = run.scene.nodes.iter().filter(|node| node.life != ProcessState::Down);
@@ -71,7 +71,7 @@ impl LeaderlessKind {
     }
 
     /// Returns the status to show for a running node instead of its role, if any.
-    pub fn mark(self, status: &NodeStatus, known: &Known) -> Option<Mark> {
+    pub fn mark(self, status: &NodeStatus, facts: &NodeFacts) -> Option<Mark> {
         match self {
             LeaderlessKind::No => None,
             LeaderlessKind::Gossip { newest } if status.epoch < newest => {
@@ -81,7 +81,7 @@ impl LeaderlessKind {
                 Some(('●', StyleRole::Leader, "spreading"))
             }
             LeaderlessKind::Gossip { .. } => Some(('•', StyleRole::Healthy, "current")),
-            LeaderlessKind::Members if !known.suspected_by.is_empty() => {
+            LeaderlessKind::Members if !facts.suspected_by.is_empty() => {
                 Some(('?', StyleRole::Error, "suspected"))
             }
             LeaderlessKind::Members if status.decided > 0 => {
@@ -95,7 +95,7 @@ impl LeaderlessKind {
     /// suspected peers for membership. Returns `None` for other protocols.
     pub fn numbers(self, status: &NodeStatus, width: usize) -> Option<String> {
         let (epoch, length, decided) = (status.epoch, status.length, status.decided);
-        let roomy = width >= WORDY;
+        let roomy = width >= EPOCH_NAME_MIN_WIDTH;
         match self {
             LeaderlessKind::No => None,
             LeaderlessKind::Gossip { .. } if !roomy => {
@@ -135,8 +135,8 @@ impl LeaderlessKind {
             LeaderlessKind::Members => {
                 let suspect = up().filter(|node| node.glance.decided > 0).count();
                 let alive = scene.nodes.len() as u64;
-                let buried = up().filter(|node| node.glance.length < alive).count();
-                let dead = match buried {
+                let declared_dead = up().filter(|node| node.glance.length < alive).count();
+                let dead = match declared_dead {
                     0 => String::new(),
                     many => format!(", {many} declared a peer dead"),
                 };

@@ -13,24 +13,24 @@ mod node_facts;
 
 use std::collections::BTreeSet;
 
-use layout::{Density, Flow};
+use layout::{Density, GridLayout};
 use leaderless_status::LeaderlessKind;
-use node_facts::About;
+use node_facts::ClusterFacts;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::context::{Hit, Pane, RunView, Selection, View, ViewOptions};
-use super::{messages_in_flight, note_room, open};
+use super::{draw_pane_border, messages_in_flight, note_room};
 use crate::sim::{Address, NodeSnapshot, ProcessState, Role};
 use crate::tui::widgets::text::{Row, count};
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::widgets::{event_text as words, text};
 
 /// Minimum width at which messages are listed beside the nodes rather than below.
-const BESIDE_FROM: u16 = 100;
+const SIDE_LIST_MIN_WIDTH: u16 = 100;
 /// Maximum node count for listing messages beside the nodes. More nodes need the full width.
-const BESIDE_UP_TO: usize = 24;
+const SIDE_LIST_MAX_NODES: usize = 24;
 /// Width of the message list when it is beside the nodes.
 const MESSAGE_LIST_WIDTH: u16 = 48;
 
@@ -56,11 +56,11 @@ impl View for Grid {
         hits: &mut Vec<Hit>,
     ) {
         let note = summary(run, options, note_room(self, area));
-        let inner = open(self, &note, options, area, buf);
+        let inner = draw_pane_border(self, &note, options, area, buf);
         if inner.is_empty() {
             return;
         }
-        let about = About::read(run);
+        let about = ClusterFacts::read(run);
         let number = run.scene.nodes.len();
         let mut groups = layout::groups(&run.scene.places, number);
         // By default, each service is its own zone. Skip the zone labels in that case, because the
@@ -71,8 +71,9 @@ impl View for Grid {
                 groups = layout::groups(&[], number);
             }
         }
-        let fit = |area| Flow::fit(&groups, area);
-        let (nodes, beside) = if inner.width >= BESIDE_FROM && number <= BESIDE_UP_TO {
+        let fit = |area| GridLayout::fit(&groups, area);
+        let (nodes, beside) = if inner.width >= SIDE_LIST_MIN_WIDTH && number <= SIDE_LIST_MAX_NODES
+        {
             let width = inner.width - MESSAGE_LIST_WIDTH - 1;
             let beside = Rect { x: inner.x + width + 1, width: MESSAGE_LIST_WIDTH, ..inner };
             (Rect { width, ..inner }, Some(beside))
@@ -92,24 +93,24 @@ impl View for Grid {
 
 /// One phrase of the cluster summary on the pane's top border, such as "5 nodes" or "no leader".
 #[derive(Debug)]
-struct Part {
+struct Phrase {
     /// The order in which phrases are dropped if the cluster summary is too long: highest value
     /// first. Phrases that report a problem have 0.
-    spare: u8,
-    ink: StyleRole,
+    drop_order: u8,
+    style: StyleRole,
     /// The separator drawn before this phrase, unless it is the first in the summary.
     separator: &'static str,
     text: String,
 }
 
-impl Part {
-    fn new(spare: u8, style: StyleRole, text: impl Into<String>) -> Part {
-        Part { spare, ink: style, separator: ", ", text: text.into() }
+impl Phrase {
+    fn new(drop_order: u8, style: StyleRole, text: impl Into<String>) -> Phrase {
+        Phrase { drop_order, style: style, separator: ", ", text: text.into() }
     }
 
     /// Creates a phrase that is separated from the previous one by " · " instead of a comma.
-    fn topic(spare: u8, style: StyleRole, text: impl Into<String>) -> Part {
-        Part { separator: " · ", ..Part::new(spare, style, text) }
+    fn after_dot(drop_order: u8, style: StyleRole, text: impl Into<String>) -> Phrase {
+        Phrase { separator: " · ", ..Phrase::new(drop_order, style, text) }
     }
 }
 
@@ -117,44 +118,48 @@ impl Part {
 /// important phrases until it fits in `room` columns.
 fn summary<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, room: usize) -> Row<'a> {
     let mut parts = process_states(run);
-    if let Some(said) = LeaderlessKind::of(run).summary(run.scene) {
-        parts.push(Part::topic(0, StyleRole::Accent, said));
+    if let Some(said) = LeaderlessKind::from_run(run).summary(run.scene) {
+        parts.push(Phrase::after_dot(0, StyleRole::Accent, said));
     } else {
         parts.extend(bound(run));
         parts.extend(leaders(&run.scene.nodes));
     }
     match run.scene.monitors {
         0 => {}
-        1 => parts.push(Part::topic(5, StyleRole::Muted, "monitor m1")),
-        last => parts.push(Part::topic(5, StyleRole::Muted, format!("monitors m1-m{last}"))),
+        1 => parts.push(Phrase::after_dot(5, StyleRole::Muted, "monitor m1")),
+        last => parts.push(Phrase::after_dot(5, StyleRole::Muted, format!("monitors m1-m{last}"))),
     }
-    let width = |parts: &[Part]| {
+    let width = |parts: &[Phrase]| {
         parts.iter().map(|part| part.separator.width() + part.text.width()).sum::<usize>()
     };
     while parts.len() > 1 && width(&parts) > room {
-        let most = parts.iter().map(|part| part.spare).max();
-        let place = parts.iter().rposition(|part| Some(part.spare) == most);
+        let most = parts.iter().map(|part| part.drop_order).max();
+        let place = parts.iter().rposition(|part| Some(part.drop_order) == most);
         parts.remove(place.unwrap_or(0));
     }
     let mut row = Row::new(options.theme).say(StyleRole::Muted, " ");
     for (place, part) in parts.into_iter().enumerate() {
-        row.add(part.ink, if place == 0 { "" } else { part.separator });
-        row.add(part.ink, part.text);
+        row.add(part.style, if place == 0 { "" } else { part.separator });
+        row.add(part.style, part.text);
     }
     row.say(StyleRole::Muted, " ")
 }
 
-fn process_states(run: &RunView<'_>) -> Vec<Part> {
+fn process_states(run: &RunView<'_>) -> Vec<Phrase> {
     let nodes = &run.scene.nodes;
-    let mut parts = vec![Part::new(4, StyleRole::Muted, count(nodes.len(), "node"))];
-    for (process_state, style, spare) in [
+    let mut parts = vec![Phrase::new(4, StyleRole::Muted, count(nodes.len(), "node"))];
+    for (process_state, style, drop_order) in [
         (ProcessState::Up, StyleRole::Healthy, 6),
         (ProcessState::Paused, StyleRole::Paused, 2),
         (ProcessState::Down, StyleRole::Down, 1),
     ] {
         let number = nodes.iter().filter(|node| node.life == process_state).count();
         if number > 0 && (number < nodes.len() || process_state != ProcessState::Up) {
-            parts.push(Part::new(spare, style, format!("{number} {}", process_state.word())));
+            parts.push(Phrase::new(
+                drop_order,
+                style,
+                format!("{number} {}", process_state.word()),
+            ));
         }
     }
     parts
@@ -162,7 +167,7 @@ fn process_states(run: &RunView<'_>) -> Vec<Part> {
 
 /// Reports how many faults the protocol tolerates, and whether that bound is exceeded. In a
 /// Byzantine-tolerant protocol, crashed and Byzantine nodes count towards the same bound.
-fn bound(run: &RunView<'_>) -> Vec<Part> {
+fn bound(run: &RunView<'_>) -> Vec<Phrase> {
     let bound = run.session.scenario().bound();
     let byzantine_nodes = run.session.panel().liars();
     let is_down = |node: &&NodeSnapshot| node.life == ProcessState::Down;
@@ -170,26 +175,30 @@ fn bound(run: &RunView<'_>) -> Vec<Part> {
     let mut faulty: BTreeSet<Address> = down.collect();
     let mut parts = Vec::new();
     if !byzantine_nodes.is_empty() {
-        parts.push(Part::new(1, StyleRole::Active, format!("{} Byzantine", byzantine_nodes.len())));
+        parts.push(Phrase::new(
+            1,
+            StyleRole::Active,
+            format!("{} Byzantine", byzantine_nodes.len()),
+        ));
     }
     if bound.liars > 0 {
         faulty.extend(byzantine_nodes);
     }
-    let has_untolerated_liar = bound.liars == 0 && !byzantine_nodes.is_empty();
-    parts.push(if has_untolerated_liar || bound.down == 0 && !faulty.is_empty() {
-        Part::new(0, StyleRole::Error, "tolerates none")
+    let has_untolerated_byzantine = bound.liars == 0 && !byzantine_nodes.is_empty();
+    parts.push(if has_untolerated_byzantine || bound.down == 0 && !faulty.is_empty() {
+        Phrase::new(0, StyleRole::Error, "tolerates none")
     } else if faulty.len() > usize::from(bound.down) {
-        Part::new(0, StyleRole::Error, format!("tolerates only {}", bound.down))
+        Phrase::new(0, StyleRole::Error, format!("tolerates only {}", bound.down))
     } else {
         let how = if bound.liars > 0 { "faulty" } else { "down" };
-        Part::new(5, StyleRole::Muted, format!("tolerates {} {how}", bound.down))
+        Phrase::new(5, StyleRole::Muted, format!("tolerates {} {how}", bound.down))
     });
     parts
 }
 
 /// Returns the summary phrase about leadership, such as "leader n1" or "no leader". Returns `None`
 /// for a leaderless protocol.
-fn leaders(nodes: &[NodeSnapshot]) -> Option<Part> {
+fn leaders(nodes: &[NodeSnapshot]) -> Option<Phrase> {
     if words::are_equals(nodes) {
         return None;
     }
@@ -197,19 +206,21 @@ fn leaders(nodes: &[NodeSnapshot]) -> Option<Part> {
     let waits = |node: &NodeSnapshot| words::awaits_leader(node.glance.role);
     let mut leaders = nodes.iter().filter(leads);
     Some(match (leaders.next(), leaders.count()) {
-        (None, _) if nodes.iter().any(waits) => Part::topic(0, StyleRole::Candidate, "no leader"),
+        (None, _) if nodes.iter().any(waits) => {
+            Phrase::after_dot(0, StyleRole::Candidate, "no leader")
+        }
         (None, _) => return None,
         (Some(leader), 0) => {
             let role = leader.glance.role.word();
-            Part::topic(3, StyleRole::Leader, format!("{role} {}", leader.address))
+            Phrase::after_dot(3, StyleRole::Leader, format!("{role} {}", leader.address))
         }
         // Several proposers at once are normal, because nodes finish a block height at different
         // times, so do not report an error.
         (Some(leader), more) if leader.glance.role == Role::Proposer => {
-            Part::topic(3, StyleRole::Leader, format!("{} proposers", more + 1))
+            Phrase::after_dot(3, StyleRole::Leader, format!("{} proposers", more + 1))
         }
         (Some(_), more) => {
-            Part::topic(0, StyleRole::Error, format!("{} nodes claim leadership", more + 1))
+            Phrase::after_dot(0, StyleRole::Error, format!("{} nodes claim leadership", more + 1))
         }
     })
 }
@@ -219,8 +230,8 @@ fn leaders(nodes: &[NodeSnapshot]) -> Option<Part> {
 fn draw_nodes(
     run: &RunView<'_>,
     options: &ViewOptions<'_>,
-    about: &About,
-    flow: &Flow,
+    cluster: &ClusterFacts,
+    flow: &GridLayout,
     area: Rect,
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
@@ -230,9 +241,9 @@ fn draw_nodes(
     }
     let mut used = area.top();
     for (node, place) in &flow.cells {
-        let scene = &run.scene.nodes[*node];
-        let node = card::Node { scene, about, moment: run };
-        let target = Selection::Member(scene.address);
+        let snapshot = &run.scene.nodes[*node];
+        let node = card::Node { snapshot, cluster, run: run };
+        let target = Selection::Member(snapshot.address);
         match flow.density {
             Density::Card => node.card(options, *place, buf),
             Density::Chip => node.chip(options, *place, buf),
@@ -247,7 +258,7 @@ fn draw_nodes(
     }
     let left = run.scene.nodes.len() - flow.cells.len();
     if flow.density != Density::Card && used < area.bottom() {
-        legend(options, about.crowd, left, Rect { y: used, height: 1, ..area }, buf);
+        legend(options, cluster.leaderless_kind, left, Rect { y: used, height: 1, ..area }, buf);
         used += 1;
     }
     used
@@ -256,7 +267,7 @@ fn draw_nodes(
 /// Draws the legend for the node glyphs.
 fn legend(
     options: &ViewOptions<'_>,
-    crowd: LeaderlessKind,
+    leaderless_kind: LeaderlessKind,
     left: usize,
     area: Rect,
     buf: &mut Buffer,
@@ -265,7 +276,7 @@ fn legend(
     if left > 0 {
         row.add(StyleRole::Accent, format!("{left} not shown. "));
     }
-    for &(glyph, style, word) in crowd.legend().unwrap_or(&card::LEGEND) {
+    for &(glyph, style, word) in leaderless_kind.legend().unwrap_or(&card::LEGEND) {
         row.add(style, glyph.to_string());
         row.add(StyleRole::Muted, format!(" {word}  "));
     }

@@ -14,9 +14,9 @@ use crate::tui::widgets::event_text;
 
 /// Facts about one node that come from its peers and links, rather than from its own status report.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Known {
+pub(super) struct NodeFacts {
     /// The other nodes that consider this node their leader.
-    pub led: Vec<Address>,
+    pub followers: Vec<Address>,
     /// The nodes that recently suspected this node of having failed, and still do.
     pub suspected_by: Vec<Address>,
     /// The peers that this node cannot send to.
@@ -31,23 +31,23 @@ pub(super) struct Known {
 
 /// The `NodeFacts` of every node in the cluster, and the kind of protocol that they run.
 #[derive(Debug)]
-pub(super) struct About {
-    known: Vec<Known>,
+pub(super) struct ClusterFacts {
+    nodes: Vec<NodeFacts>,
     /// The kind of leaderless protocol, if any.
-    pub crowd: LeaderlessKind,
+    pub leaderless_kind: LeaderlessKind,
     /// Whether the protocol is leaderless.
-    pub equals: bool,
+    pub is_leaderless: bool,
 }
 
-impl About {
+impl ClusterFacts {
     /// Gathers each node's followers, faulty links and suspicions from the current state of the
     /// run.
-    pub fn read(run: &RunView<'_>) -> About {
+    pub fn read(run: &RunView<'_>) -> ClusterFacts {
         let nodes = &run.scene.nodes;
-        let mut about = About {
-            known: vec![Known::default(); nodes.len()],
-            crowd: LeaderlessKind::of(run),
-            equals: event_text::are_equals(nodes),
+        let mut about = ClusterFacts {
+            nodes: vec![NodeFacts::default(); nodes.len()],
+            leaderless_kind: LeaderlessKind::from_run(run),
+            is_leaderless: event_text::are_equals(nodes),
         };
         about.leaders(run.scene);
         about.links(run.scene);
@@ -56,12 +56,12 @@ impl About {
     }
 
     /// Returns the facts about one node.
-    pub fn of(&self, who: Address) -> &Known {
-        &self.known[who.index()]
+    pub fn node(&self, who: Address) -> &NodeFacts {
+        &self.nodes[who.index()]
     }
 
-    fn get(&mut self, who: Address) -> Option<&mut Known> {
-        self.known.get_mut(who.index()).filter(|_| who.is_node())
+    fn get(&mut self, who: Address) -> Option<&mut NodeFacts> {
+        self.nodes.get_mut(who.index()).filter(|_| who.is_node())
     }
 
     fn leaders(&mut self, scene: &WorldSnapshot) {
@@ -70,8 +70,8 @@ impl About {
             |node: &&NodeSnapshot| node.life != ProcessState::Down && !node.glance.role.is_alone();
         for node in scene.nodes.iter().filter(follows) {
             let leader = node.glance.leader.filter(|leader| *leader != node.address);
-            if let Some(known) = leader.and_then(|leader| self.get(leader)) {
-                known.led.push(node.address);
+            if let Some(facts) = leader.and_then(|leader| self.get(leader)) {
+                facts.followers.push(node.address);
             }
         }
     }
@@ -79,13 +79,13 @@ impl About {
     fn links(&mut self, scene: &WorldSnapshot) {
         for link in scene.links.iter().filter(|link| link.from.is_node() && link.to.is_node()) {
             for (who, other, sends) in [(link.from, link.to, true), (link.to, link.from, false)] {
-                let Some(known) = self.get(who) else { continue };
-                let faults = if link.cut { &mut known.cut_by } else { &mut known.impaired_by };
+                let Some(facts) = self.get(who) else { continue };
+                let faults = if link.cut { &mut facts.cut_by } else { &mut facts.impaired_by };
                 if !faults.contains(&link.fault) {
                     faults.push(link.fault);
                 }
                 if link.cut {
-                    let cut = if sends { &mut known.cut_to } else { &mut known.cut_from };
+                    let cut = if sends { &mut facts.cut_to } else { &mut facts.cut_from };
                     if cut.last() != Some(&other) {
                         cut.push(other);
                     }
@@ -117,24 +117,24 @@ impl About {
             }
         }
         for (who, target) in leaderless_status::suspected(run) {
-            if let Some(known) = self.get(target) {
-                known.suspected_by.push(who);
+            if let Some(facts) = self.get(target) {
+                facts.suspected_by.push(who);
             }
         }
-        for known in &mut self.known {
-            known.suspected_by.sort_unstable();
-            known.suspected_by.dedup();
+        for facts in &mut self.nodes {
+            facts.suspected_by.sort_unstable();
+            facts.suspected_by.dedup();
         }
     }
 
     fn suspect(&mut self, scene: &WorldSnapshot, who: Address, about: Address) {
         // Ignore a suspicion if the suspecting node has crashed, or now follows the suspected node
         // as its leader.
-        let mind = scene.nodes.get(who.index()).filter(|node| node.life != ProcessState::Down);
-        if mind.is_some_and(|node| node.glance.leader != Some(about))
-            && let Some(known) = self.get(about)
+        let observer = scene.nodes.get(who.index()).filter(|node| node.life != ProcessState::Down);
+        if observer.is_some_and(|node| node.glance.leader != Some(about))
+            && let Some(facts) = self.get(about)
         {
-            known.suspected_by.push(who);
+            facts.suspected_by.push(who);
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The captions to the right of the sequence diagram's rows. A caption has about 26 columns, or 19
 //! beside a vote count.
 
-use super::quorum_counts::Enough;
+use super::quorum_counts::QuorumReached;
 use super::rows::Message;
 use crate::lab::text::{captions, message_label};
 use crate::sim::client::CALL;
@@ -10,18 +10,18 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// Returns the style and the alternative captions, longest first, for a message's row.
 pub(super) fn message(message: &Message<'_>, terms: &Terminology) -> (StyleRole, Vec<String>) {
-    let (detail, cause) = (&message.detail, message.answers());
+    let (detail, cause) = (&message.detail, message.in_reply_to());
     let from = message.from;
     let (full, short) = (message_label::word(detail, cause), message_label::short(detail, cause));
-    let with_fate = |fate: &str| {
+    let with_outcome = |fate: &str| {
         vec![format!("{from}: {full} {fate}"), format!("{full} {fate}"), format!("{short} {fate}")]
     };
-    let enough = message.count.map(|count| count.enough);
+    let enough = message.count.map(|count| count.reached);
     let mut captions = Vec::new();
     match enough {
-        _ if message.is_lost() => return (StyleRole::Text, with_fate("is dropped")),
-        _ if message.travels() => return (StyleRole::Text, with_fate("in flight")),
-        Some(Enough::Now) => captions.push(captions::quorum(detail).to_owned()),
+        _ if message.is_lost() => return (StyleRole::Text, with_outcome("is dropped")),
+        _ if message.is_in_flight() => return (StyleRole::Text, with_outcome("in flight")),
+        Some(QuorumReached::Now) => captions.push(captions::quorum(detail).to_owned()),
         _ if *detail.kind == CALL && is_retry(message) => {
             captions.push(format!("{from} retries at {}", message.to[0].to));
         }
@@ -34,8 +34,8 @@ pub(super) fn message(message: &Message<'_>, terms: &Terminology) -> (StyleRole,
     }
     captions.extend([format!("{from}: {full}"), format!("{from}: {short}"), short]);
     let style = match enough {
-        Some(Enough::Now) => StyleRole::Title,
-        Some(Enough::Before) => StyleRole::Muted,
+        Some(QuorumReached::Now) => StyleRole::Title,
+        Some(QuorumReached::Before) => StyleRole::Muted,
         _ if detail.kind.name == "Heartbeat" => StyleRole::Muted,
         _ => StyleRole::Text,
     };

@@ -18,7 +18,7 @@ const TIME: u16 = 8;
 const CAPTION_WIDTH: u16 = 26;
 const CAPTION_WIDTH_WIDE: u16 = 31;
 /// Minimum diagram width for reserving space for captions.
-const CAPTIONS_FROM: u16 = 56;
+const CAPTIONS_MIN_WIDTH: u16 = 56;
 /// Minimum and maximum spacing between lifelines.
 const SPACING: (u16, u16) = (6, 14);
 
@@ -41,14 +41,14 @@ pub(super) struct Columns {
     /// Each lifeline with its x coordinate.
     pub(super) all: Vec<(Column, u16)>,
     /// The spacing between lifelines.
-    pub(super) apart: u16,
+    pub(super) spacing: u16,
     /// The x coordinate at which captions start.
-    pub(super) words: u16,
+    pub(super) caption_x: u16,
 }
 
 impl Columns {
     /// Lays out lifelines for the clients and for the nodes most relevant to `lines`.
-    pub(super) fn of(
+    pub(super) fn new(
         window: &TraceWindow<'_>,
         history: &StateHistory,
         lines: &[Line<'_>],
@@ -63,9 +63,11 @@ impl Columns {
         if scene.monitors > 0 && lines.iter().any(involves_monitor) {
             all.push(Column::Monitors);
         }
-        let wide = |from: u16, words: u16| if area.width >= from { words } else { 0 };
-        let words = wide(CAPTIONS_FROM, CAPTION_WIDTH).max(wide(96, CAPTION_WIDTH_WIDE));
-        let room = area.width.saturating_sub(TIME + 2 + words + 2);
+        let wide =
+            |from: u16, caption_width: u16| if area.width >= from { caption_width } else { 0 };
+        let caption_width =
+            wide(CAPTIONS_MIN_WIDTH, CAPTION_WIDTH).max(wide(96, CAPTION_WIDTH_WIDE));
+        let room = area.width.saturating_sub(TIME + 2 + caption_width + 2);
         // Space the lifelines by the longest name, because service instances have longer names than
         // nodes.
         let names =
@@ -83,11 +85,12 @@ impl Columns {
             all.push(Column::Others(left));
         }
         let gaps = (all.len() as u16).saturating_sub(1).max(1);
-        let apart = (room / gaps).clamp(least, SPACING.1);
+        let spacing = (room / gaps).clamp(least, SPACING.1);
         let first = area.x + TIME + 2;
-        let all: Vec<(Column, u16)> = (0..).map(|k| first + k * apart).zip(all).map(swap).collect();
+        let all: Vec<(Column, u16)> =
+            (0..).map(|k| first + k * spacing).zip(all).map(swap).collect();
         let last = all.last().map_or(first, |(_, x)| *x);
-        Columns { all, apart, words: last + 3 }
+        Columns { all, spacing, caption_x: last + 3 }
     }
 
     /// Returns the x coordinate of the lifeline for a node, client or monitor, or `None` if it has
@@ -108,12 +111,12 @@ impl Columns {
 fn involves_monitor(line: &Line<'_>) -> bool {
     let is_one = |who: Address| matches!(who, Address::Monitor(_));
     let Line::DiagramRow(row) = line else { return false };
-    match &row.act {
+    match &row.content {
         RowContent::Message(message) => {
             is_one(message.from) || message.to.iter().any(|one| is_one(one.to))
         }
         RowContent::LocalEvent(record) => record.who.is_some_and(is_one),
-        RowContent::Remarked(_) => false,
+        RowContent::Annotation(_) => false,
     }
 }
 
@@ -132,8 +135,9 @@ fn most_relevant(
 ) -> Vec<Address> {
     let mut weights: BTreeMap<Address, usize> = BTreeMap::new();
     for node in &scene.nodes {
-        let stand = history.before(node.address, window.until);
-        let odd = stand.leads.is_some() || stand.life != NodeState::default().life;
+        let state = history.before(node.address, window.until);
+        let odd = state.leader_since.is_some()
+            || state.process_state != NodeState::default().process_state;
         weights.insert(node.address, if odd { 1_000 } else { 0 });
     }
     let mut add = |who: Address, weight: usize| {
@@ -143,14 +147,14 @@ fn most_relevant(
     };
     for line in lines {
         let Line::DiagramRow(row) = line else { continue };
-        match &row.act {
+        match &row.content {
             RowContent::Message(message) => {
                 add(message.from, 5);
-                let heard = message.to.iter().take(most);
-                heard.for_each(|one| add(one.to, if message.to.len() == 1 { 5 } else { 1 }));
+                let receivers = message.to.iter().take(most);
+                receivers.for_each(|one| add(one.to, if message.to.len() == 1 { 5 } else { 1 }));
             }
             RowContent::LocalEvent(record) => record.who.into_iter().for_each(|who| add(who, 50)),
-            RowContent::Remarked(_) => {}
+            RowContent::Annotation(_) => {}
         }
     }
     let mut by_weight: Vec<(Address, usize)> = weights.into_iter().collect();

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::trace_window::{Memory, TraceWindow};
+use super::trace_window::{RecordSource, TraceWindow};
 use crate::lab::{MilestoneEvent, Session};
 use crate::oracles::Subject;
 use crate::sim::{Address, EventId, EventKind, ProcessState, ProtocolEvent};
@@ -19,9 +19,9 @@ const SIGNALS_MAX: usize = 2_000;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct NodeState {
     /// Whether the node is running, paused or crashed.
-    pub(super) life: ProcessState,
+    pub(super) process_state: ProcessState,
     /// The event at which the node became leader, if it still considers itself leader.
-    pub(super) leads: Option<EventId>,
+    pub(super) leader_since: Option<EventId>,
 }
 
 /// The history of state changes of every node.
@@ -36,15 +36,17 @@ impl StateHistory {
     pub(super) fn read(window: &TraceWindow<'_>) -> StateHistory {
         let first = window.records.first().map_or(EventId(0), |record| record.id);
         let mut history = StateHistory::default();
-        if let Memory::Run(session) = window.memory {
+        if let RecordSource::Run(session) = window.source {
             history.read_earlier(session, first);
         }
         for record in window.records.iter().filter(|record| record.id < window.until) {
             let Some(who) = record.who else { continue };
             match &record.what {
-                EventKind::Life(process_state) => history.history(who, record.id, *process_state),
+                EventKind::Life(process_state) => {
+                    history.set_process_state(who, record.id, *process_state)
+                }
                 EventKind::Noted(ProtocolEvent::Role { role, .. }) => {
-                    history.leads(who, record.id, role.is_alone());
+                    history.set_leader(who, record.id, role.is_alone());
                 }
                 _ => {}
             }
@@ -56,7 +58,7 @@ impl StateHistory {
     /// oracles' stale-leader findings.
     fn read_earlier(&mut self, session: &Session, first: EventId) {
         let milestones = session.milestones().rev().skip_while(|one| one.record >= first);
-        let turns = milestones.take(MILESTONES_MAX).filter_map(|one| match one.what {
+        let transitions = milestones.take(MILESTONES_MAX).filter_map(|one| match one.what {
             MilestoneEvent::Leads { who, .. } => Some((one.record, 0, who, None)),
             MilestoneEvent::Life(who, process_state) => {
                 Some((one.record, 0, who, Some(process_state)))
@@ -70,44 +72,45 @@ impl StateHistory {
             let order = if signal.raised().is_some() { 1 } else { 2 };
             Some((signal.event(), order, who, None))
         });
-        let mut changes: Vec<_> = turns.chain(reports).collect();
+        let mut changes: Vec<_> = transitions.chain(reports).collect();
         changes.sort_by_key(|(id, order, who, _)| (*id, *order, *who));
         for (id, order, who, process_state) in changes {
             match (process_state, order) {
-                (Some(process_state), _) => self.history(who, id, process_state),
+                (Some(process_state), _) => self.set_process_state(who, id, process_state),
                 (None, 0) => {
                     let others: Vec<Address> = self.changes.keys().copied().collect();
-                    others.into_iter().for_each(|other| self.leads(other, id, false));
-                    self.leads(who, id, true);
+                    others.into_iter().for_each(|other| self.set_leader(other, id, false));
+                    self.set_leader(who, id, true);
                 }
                 (None, 1) => {
                     // An oracle reported this node as a stale leader, so it never stepped down.
                     // Restore its leadership, dated from its original election.
                     let led = self.changes.get(&who).map_or(&[][..], Vec::as_slice);
-                    let leads = led.iter().rev().find_map(|(_, stand)| stand.leads).or(Some(id));
-                    self.change(who, id, NodeState { leads, ..self.last(who) });
+                    let leader_since =
+                        led.iter().rev().find_map(|(_, state)| state.leader_since).or(Some(id));
+                    self.change(who, id, NodeState { leader_since, ..self.last(who) });
                 }
-                (None, _) => self.leads(who, id, false),
+                (None, _) => self.set_leader(who, id, false),
             }
         }
     }
 
-    fn history(&mut self, who: Address, id: EventId, process_state: ProcessState) {
+    fn set_process_state(&mut self, who: Address, id: EventId, process_state: ProcessState) {
         let old = self.last(who);
         self.change(
             who,
             id,
             NodeState {
-                life: process_state,
-                leads: old.leads.filter(|_| process_state != ProcessState::Down),
+                process_state: process_state,
+                leader_since: old.leader_since.filter(|_| process_state != ProcessState::Down),
             },
         );
     }
 
-    fn leads(&mut self, who: Address, id: EventId, leads: bool) {
+    fn set_leader(&mut self, who: Address, id: EventId, leader_since: bool) {
         let old = self.last(who);
-        let leads = leads.then(|| old.leads.unwrap_or(id));
-        self.change(who, id, NodeState { leads, ..old });
+        let leader_since = leader_since.then(|| old.leader_since.unwrap_or(id));
+        self.change(who, id, NodeState { leader_since, ..old });
     }
 
     fn last(&self, who: Address) -> NodeState {
@@ -130,8 +133,9 @@ impl StateHistory {
 
     /// Returns whether a node considers itself leader although another was elected after it.
     pub(super) fn is_stale(&self, who: Address, id: EventId) -> bool {
-        let since = self.after(who, id).leads;
-        since.is_some() && self.changes.keys().any(|other| self.after(*other, id).leads > since)
+        let since = self.after(who, id).leader_since;
+        since.is_some()
+            && self.changes.keys().any(|other| self.after(*other, id).leader_since > since)
     }
 
     /// Returns a node's state immediately before a record.
@@ -142,6 +146,6 @@ impl StateHistory {
     fn find(&self, who: Address, fits: impl Fn(EventId) -> bool) -> NodeState {
         let changes = self.changes.get(&who).map_or(&[][..], Vec::as_slice);
         let last = changes.iter().rev().find(|(changed, _)| fits(*changed));
-        last.map_or_else(NodeState::default, |(_, stand)| *stand)
+        last.map_or_else(NodeState::default, |(_, state)| *state)
     }
 }

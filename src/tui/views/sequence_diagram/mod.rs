@@ -47,10 +47,10 @@ pub fn draw(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    picture(&TraceWindow::read(run, options), options, opened, area, buf, hits);
+    draw_window(&TraceWindow::read(run, options), options, opened, area, buf, hits);
 }
 
-fn picture(
+fn draw_window(
     window: &TraceWindow<'_>,
     options: &ViewOptions<'_>,
     opened: Option<EventId>,
@@ -63,22 +63,22 @@ fn picture(
         return;
     }
     let history = StateHistory::read(window);
-    let paths = rows::journeys(window);
+    let paths = rows::read_message_paths(window);
     let diagram_rows = rows::read(window, &paths, &history);
     let rows = usize::from(area.height - HEAD);
     let find = |id: Option<EventId>| id.and_then(|id| rows::find(&diagram_rows, id));
     let (selected, opened) = (find(options.event), find(opened));
-    let page = Page::of(window, &diagram_rows, rows);
+    let page = Page::new(window, &diagram_rows, rows);
     let View { lines, above, below } = select_rows::view(window, page, selected, opened);
-    let columns = Columns::of(window, &history, &lines, area, options.theme);
+    let columns = Columns::new(window, &history, &lines, area, options.theme);
     let (diagram_rows, selected) =
         (&diagram_rows[..], selected.map(|place| diagram_rows[place].record));
     let mut paint = Paint {
         window,
-        beats: diagram_rows,
+        diagram_rows: diagram_rows,
         history: &history,
         columns: &columns,
-        eyes: options,
+        options: options,
         selected,
         area,
         buf,

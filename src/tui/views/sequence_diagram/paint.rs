@@ -9,7 +9,7 @@ use super::columns::{Column, Columns};
 use super::lifelines::StateHistory;
 use super::quorum_counts::Count;
 use super::rows::{DiagramRow, Message, RowContent};
-use super::select_rows::{Line, stops};
+use super::select_rows::{Line, is_crash};
 use super::trace_window::TraceWindow;
 use crate::lab::query::message_paths::{End, MessagePath, Spot};
 use crate::lab::text::message_label;
@@ -31,10 +31,10 @@ const VALUES: [&str; 2] = ["e.g. 5b = written by", "request 5 of c2"];
 /// The context for drawing one diagram.
 pub(super) struct Paint<'a> {
     pub(super) window: &'a TraceWindow<'a>,
-    pub(super) beats: &'a [DiagramRow<'a>],
+    pub(super) diagram_rows: &'a [DiagramRow<'a>],
     pub(super) history: &'a StateHistory,
     pub(super) columns: &'a Columns,
-    pub(super) eyes: &'a ViewOptions<'a>,
+    pub(super) options: &'a ViewOptions<'a>,
     /// The id of the trace record in the selected row, if any.
     pub(super) selected: Option<EventId>,
     pub(super) area: Rect,
@@ -45,8 +45,8 @@ impl Paint<'_> {
     /// Draws a glyph if it lies inside the area.
     fn glyph(&mut self, x: u16, y: u16, glyph: char, style: StyleRole) {
         if self.area.contains((x, y).into()) {
-            let glyph = if self.eyes.theme.ascii { ascii(glyph) } else { glyph };
-            text::glyph((x, y), glyph, style, self.eyes.theme, self.buf);
+            let glyph = if self.options.theme.ascii { ascii(glyph) } else { glyph };
+            text::glyph((x, y), glyph, style, self.options.theme, self.buf);
         }
     }
 
@@ -62,14 +62,14 @@ impl Paint<'_> {
 
     /// Draws the column headers, each with the node's state below it.
     pub(super) fn heads(&mut self, hits: &mut Vec<Hit>) {
-        let (y, apart) = (self.area.y, self.columns.apart);
+        let (y, apart) = (self.area.y, self.columns.spacing);
         for (column, x) in &self.columns.all {
             let (name, who) = match column {
                 Column::Clients(1) => ("client".to_owned(), Some(Address::Client(1))),
                 Column::Clients(_) => ("clients".to_owned(), None),
                 Column::Monitors => ("monitor".to_owned(), None),
                 Column::Node(node) => {
-                    (self.eyes.theme.tell(node.to_string()).into_owned(), Some(*node))
+                    (self.options.theme.tell(node.to_string()).into_owned(), Some(*node))
                 }
                 Column::Others(left) => (text::count(*left, "other"), None),
             };
@@ -77,22 +77,22 @@ impl Paint<'_> {
                 Column::Node(node) => self.state(*node),
                 _ => (String::new(), StyleRole::Muted),
             };
-            let is_well = matches!(style, StyleRole::Muted | StyleRole::Leader);
-            let named = if is_well { StyleRole::Title } else { style };
+            let is_healthy = matches!(style, StyleRole::Muted | StyleRole::Leader);
+            let named = if is_healthy { StyleRole::Title } else { style };
             match column {
                 // The column for the remaining nodes is the last one, so its name can extend to the
                 // right instead of being centred.
                 Column::Others(_) => _ = self.put(x - 1, y, &name, named),
                 _ => self.centred(*x, y, &name, named),
             }
-            self.centred(*x, y + 1, cut(&state, style, apart), style);
+            self.centred(*x, y + 1, label_if_fits(&state, style, apart), style);
             if let Some(who) = who {
                 let target = Selection::Member(who);
                 let left = x.saturating_sub(apart / 2);
                 let place = Rect { x: left, y, width: apart, height: 2 };
-                if self.eyes.target == target {
+                if self.options.target == target {
                     let name = Rect { x: x.saturating_sub(1), y, width: 3, height: 1 };
-                    text::select(name, self.eyes.theme, self.buf);
+                    text::select(name, self.options.theme, self.buf);
                 }
                 hits.push(Hit { area: place.intersection(self.area), pane: Pane::Grid, target });
             }
@@ -105,11 +105,11 @@ impl Paint<'_> {
     fn legend(&mut self) {
         let is_clients = |(column, _): &(Column, u16)| matches!(column, Column::Clients(_));
         let width = VALUES.iter().map(|line| line.width() as u16).max().unwrap_or(0);
-        let x = self.columns.words.max(self.area.right().saturating_sub(width));
+        let x = self.columns.caption_x.max(self.area.right().saturating_sub(width));
         let place = Rect::new(x.saturating_sub(1), self.area.y, width + 1, 2);
         let is_blank = |at| self.buf.cell(at).is_some_and(|cell| cell.symbol() == " ");
         let is_free = place.right() <= self.area.right() && place.positions().all(is_blank);
-        let has_values = !is_service_graph(self.window.words);
+        let has_values = !is_service_graph(self.window.terminology);
         if is_free && has_values && self.columns.all.iter().any(is_clients) {
             for (y, line) in (place.y..).zip(VALUES) {
                 self.put(x, y, line, StyleRole::Muted);
@@ -125,26 +125,26 @@ impl Paint<'_> {
 
     /// Returns a one-word label for a node's state at the end of the diagram.
     fn state(&self, node: Address) -> (String, StyleRole) {
-        let stand = self.history.before(node, self.window.until);
+        let node_state = self.history.before(node, self.window.until);
         let scene = self.window.scene.nodes.iter().find(|other| other.address == node);
         let status = scene.map(|node| node.glance).unwrap_or_default();
-        match stand.life {
+        match node_state.process_state {
             ProcessState::Down => return ("DOWN".to_owned(), StyleRole::Active),
             ProcessState::Paused => return ("PAUSED".to_owned(), StyleRole::Active),
             ProcessState::Up => {}
         }
-        if stand.leads.is_some() {
+        if node_state.leader_since.is_some() {
             if self.history.is_stale(node, self.window.until) {
                 return ("STALE".to_owned(), StyleRole::Error);
             }
             let role = if status.role.is_alone() { status.role } else { Role::Leader };
-            return (self.window.words.role(role).to_uppercase(), StyleRole::Leader);
+            return (self.window.terminology.role(role).to_uppercase(), StyleRole::Leader);
         }
-        let own = self.window.words.roles.iter().find(|(role, _)| *role == status.role);
+        let own = self.window.terminology.roles.iter().find(|(role, _)| *role == status.role);
         match status.role {
             _ if !self.window.is_now => (String::new(), StyleRole::Muted),
             _ if own.is_some() => {
-                (self.window.words.role(status.role).to_owned(), StyleRole::Muted)
+                (self.window.terminology.role(status.role).to_owned(), StyleRole::Muted)
             }
             Role::Candidate | Role::PreCandidate => ("CANDIDATE".to_owned(), StyleRole::Title),
             Role::Member | Role::Listener => (String::new(), StyleRole::Muted),
@@ -164,14 +164,14 @@ impl Paint<'_> {
     /// Returns the glyph and style for a lifeline, which show whether its node is running, paused,
     /// crashed or the leader.
     fn lifeline_glyph(&self, column: &Column, after: EventId, folded: bool) -> (char, StyleRole) {
-        let (stand, style) = match column {
+        let (node_state, style) = match column {
             Column::Node(node) if self.history.is_stale(*node, after) => {
                 (self.history.after(*node, after), StyleRole::Error)
             }
             Column::Node(node) => (self.history.after(*node, after), StyleRole::Leader),
             _ => (super::lifelines::NodeState::default(), StyleRole::Border),
         };
-        match (stand.life, stand.leads) {
+        match (node_state.process_state, node_state.leader_since) {
             (ProcessState::Down, _) => (' ', StyleRole::Border),
             (_, Some(_)) if folded => ('┊', style),
             _ if folded => ('┊', StyleRole::Border),
@@ -187,32 +187,37 @@ impl Paint<'_> {
             Line::Blank(after) => self.lifelines(*after, row, false),
             Line::Fold(fold) => {
                 self.lifelines(fold.after, row, true);
-                let room = usize::from(self.area.right().saturating_sub(self.columns.words));
-                let caption = fold.text(self.beats);
-                self.put(self.columns.words, row, &text::clip(&caption, room), StyleRole::Muted);
+                let room = usize::from(self.area.right().saturating_sub(self.columns.caption_x));
+                let caption = fold.text(self.diagram_rows);
+                self.put(
+                    self.columns.caption_x,
+                    row,
+                    &text::clip(&caption, room),
+                    StyleRole::Muted,
+                );
             }
             Line::DiagramRow(diagram_row) => {
                 self.lifelines(diagram_row.record, row, false);
-                self.beat(diagram_row, row);
+                self.draw_row(diagram_row, row);
             }
         }
-        let Some(id) = line.record(self.beats, self.window) else { return };
+        let Some(id) = line.record(self.diagram_rows, self.window) else { return };
         let place = Rect { y: row, height: 1, ..self.area };
         let is_selected = matches!(line, Line::DiagramRow(_)) && self.selected == Some(id);
         if is_selected {
-            let terms = self.columns.words.min(place.right());
+            let terms = self.columns.caption_x.min(place.right());
             let terms = Rect { x: terms, width: place.right() - terms, ..place };
-            text::select(terms, self.eyes.theme, self.buf);
+            text::select(terms, self.options.theme, self.buf);
         }
         // A row may cover several records. If one of them is selected, make that record the row's
         // click target, so that the selection does not change.
-        let id = self.eyes.event.filter(|_| is_selected).unwrap_or(id);
+        let id = self.options.event.filter(|_| is_selected).unwrap_or(id);
         hits.push(Hit { area: place, pane: Pane::Grid, target: Selection::Record(id) });
     }
 
-    fn beat(&mut self, diagram_row: &DiagramRow<'_>, row: u16) {
-        let terms = self.window.words;
-        let ((style, says), count) = match &diagram_row.act {
+    fn draw_row(&mut self, diagram_row: &DiagramRow<'_>, row: u16) {
+        let terms = self.window.terminology;
+        let ((style, alternatives), count) = match &diagram_row.content {
             RowContent::Message(message) => {
                 self.message(message, diagram_row.record, row);
                 (captions::message(message, terms), message.count)
@@ -222,15 +227,15 @@ impl Paint<'_> {
                 let (style, caption) = captions::local_event(record, terms);
                 ((style, vec![caption]), None)
             }
-            RowContent::Remarked(remark) => {
+            RowContent::Annotation(remark) => {
                 for who in &remark.marks {
                     let x = self.columns.x(*who);
-                    x.into_iter().for_each(|x| self.glyph(x, row, '▲', remark.ink));
+                    x.into_iter().for_each(|x| self.glyph(x, row, '▲', remark.style));
                 }
-                ((remark.ink, remark.captions.clone()), None)
+                ((remark.style, remark.captions.clone()), None)
             }
         };
-        if matches!(&diagram_row.act, RowContent::Message(message) if message.travels()) {
+        if matches!(&diagram_row.content, RowContent::Message(message) if message.is_in_flight()) {
             self.put(self.area.x + 1, row, "now", StyleRole::Title);
         } else {
             let at = time(diagram_row.at);
@@ -239,21 +244,21 @@ impl Paint<'_> {
         }
         let x = match count {
             Some(count) => self.squares(count, row) + 2,
-            None => self.columns.words,
+            None => self.columns.caption_x,
         };
         let room = usize::from(self.area.right().saturating_sub(x));
-        let says = says.iter().map(|caption| self.eyes.theme.tell(caption));
-        self.put(x, row, &text::first_fit(says, room), style);
+        let alternatives = alternatives.iter().map(|caption| self.options.theme.tell(caption));
+        self.put(x, row, &text::first_fit(alternatives, room), style);
     }
 
     /// Draws votes or acknowledgements as squares, or as a number if there are many.
     fn squares(&mut self, count: Count, row: u16) -> u16 {
-        let (x, Count { have, of, .. }) = (self.columns.words, count);
-        if of > SQUARES_MAX {
-            return self.put(x, row, &format!("{have} of {of}"), StyleRole::Leader);
+        let (x, Count { have, total, .. }) = (self.columns.caption_x, count);
+        if total > SQUARES_MAX {
+            return self.put(x, row, &format!("{have} of {total}"), StyleRole::Leader);
         }
         let x = self.put(x, row, &"■".repeat(have), StyleRole::Leader);
-        self.put(x, row, &"□".repeat(of.saturating_sub(have)), StyleRole::Border)
+        self.put(x, row, &"□".repeat(total.saturating_sub(have)), StyleRole::Border)
     }
 
     /// Draws the marker of a local event on its lifeline.
@@ -287,14 +292,14 @@ impl Paint<'_> {
                     .and_then(|place| lines.get(place))
                     .is_some_and(|line| matches!(line, Line::Blank(_)))
             };
-            if !stops(diagram_row) || !free(place.checked_sub(1)) || !free(Some(place + 1)) {
+            if !is_crash(diagram_row) || !free(place.checked_sub(1)) || !free(Some(place + 1)) {
                 continue;
             }
-            let RowContent::LocalEvent(Record { who: Some(who), .. }) = &diagram_row.act else {
+            let RowContent::LocalEvent(Record { who: Some(who), .. }) = &diagram_row.content else {
                 continue;
             };
             let Some(x) = self.columns.x(*who) else { continue };
-            let rows = if self.eyes.theme.ascii {
+            let rows = if self.options.theme.ascii {
                 ["\\   /", "  X  ", "/   \\"]
             } else {
                 ["▀▄ ▄▀", "  █  ", "▄▀ ▀▄"]
@@ -308,7 +313,7 @@ impl Paint<'_> {
     /// Draws a message from its sender to all its receivers.
     fn message(&mut self, message: &Message<'_>, record: EventId, row: u16) {
         let Some(from) = self.columns.x(message.from) else { return };
-        let (detail, cause) = (&message.detail, message.answers());
+        let (detail, cause) = (&message.detail, message.in_reply_to());
         let names = [message_label::word(detail, cause), message_label::short(detail, cause)];
         let payload = message_label::payload(detail, cause);
         let with_payload = payload
@@ -367,26 +372,26 @@ impl Paint<'_> {
             .filter(|((x, ..), (_, one))| one.ended().is_some() || Some(x.abs_diff(from)) == ahead);
         let ends: Vec<(u16, char, bool)> = ends.map(|(end, _)| end).collect();
         let far = ends.iter().map(|(x, ..)| *x).max_by_key(|x| x.abs_diff(from)).unwrap_or(from);
-        let heard: Vec<u16> = reached.iter().map(|(x, _)| *x).collect();
-        self.draw_shaft(from, far, &heard, record, row);
+        let receiver_xs: Vec<u16> = reached.iter().map(|(x, _)| *x).collect();
+        self.draw_shaft(from, far, &receiver_xs, record, row);
         for (x, glyph, lost) in ends {
             let x = if x == from { if right { from + 1 } else { from - 1 } } else { x };
             self.glyph(x, row, glyph, if lost { StyleRole::Active } else { StyleRole::Muted });
         }
-        self.label(from, far, &heard, labels, row);
+        self.label(from, far, &receiver_xs, labels, row);
     }
 
     fn is_down(&self, who: Address, record: EventId) -> bool {
-        who.is_node() && self.history.after(who, record).life == ProcessState::Down
+        who.is_node() && self.history.after(who, record).process_state == ProcessState::Down
     }
 
     /// Draws a message's line, crossing the lifelines that it passes.
-    fn draw_shaft(&mut self, from: u16, to: u16, heard: &[u16], record: EventId, row: u16) {
+    fn draw_shaft(&mut self, from: u16, to: u16, receiver_xs: &[u16], record: EventId, row: u16) {
         for x in from.min(to)..=from.max(to) {
             let column = self.columns.all.iter().find(|(_, other)| *other == x);
             let glyph = match column.map(|(column, _)| self.lifeline_glyph(column, record, false).0)
             {
-                Some(_) if heard.contains(&x) && x != to => continue,
+                Some(_) if receiver_xs.contains(&x) && x != to => continue,
                 Some('│') => '┼',
                 Some('┃') => '╂',
                 _ => '─',
@@ -398,10 +403,11 @@ impl Paint<'_> {
     /// Writes the first of `labels` that fits on a message's arrow, as near to the sender as
     /// possible. It is drawn across a non-receiver's lifeline only if no label fits between
     /// adjacent lifelines.
-    fn label(&mut self, from: u16, to: u16, heard: &[u16], labels: &[String], row: u16) {
+    fn label(&mut self, from: u16, to: u16, receiver_xs: &[u16], labels: &[String], row: u16) {
         let all: Vec<u16> = self.columns.all.iter().map(|(_, x)| *x).collect();
-        for stops in [&all[..], heard] {
-            if labels.iter().any(|label| self.try_label((from, to), stops, heard, label, row)) {
+        for stops in [&all[..], receiver_xs] {
+            if labels.iter().any(|label| self.try_label((from, to), stops, receiver_xs, label, row))
+            {
                 return;
             }
         }
@@ -413,7 +419,7 @@ impl Paint<'_> {
         &mut self,
         (from, to): (u16, u16),
         stops: &[u16],
-        heard: &[u16],
+        receiver_xs: &[u16],
         word: &str,
         row: u16,
     ) -> bool {
@@ -430,8 +436,8 @@ impl Paint<'_> {
         // Compute the start and width of the free space between two lifelines, leaving a cell for
         // the arrowhead next to a receiver.
         let free = |(left, right): (u16, u16)| {
-            let left = left + 1 + u16::from(heard.contains(&left) && to < from);
-            let right = right - u16::from(heard.contains(&right) && to > from);
+            let left = left + 1 + u16::from(receiver_xs.contains(&left) && to < from);
+            let right = right - u16::from(receiver_xs.contains(&right) && to > from);
             (left, right.saturating_sub(left))
         };
         let gap = gaps.into_iter().map(free).find(|(_, room)| *room >= width);
@@ -448,7 +454,7 @@ const fn head(right: bool) -> char {
 
 /// Returns a node's state label if it fits under its column header, or else an empty string.
 /// Highlighted states such as "DOWN" are rare, so they need no space around them.
-fn cut(state: &str, style: StyleRole, apart: u16) -> &str {
+fn label_if_fits(state: &str, style: StyleRole, apart: u16) -> &str {
     let is_rare = style != StyleRole::Muted;
     if state.width() < usize::from(apart) + 2 * usize::from(is_rare) { state } else { "" }
 }

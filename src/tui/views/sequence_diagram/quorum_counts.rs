@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::row_priority::Weight;
+use super::row_priority::Priority;
 use super::rows::{DiagramRow, Message, Reaction, RowContent, reactions};
 use super::trace_window::TraceWindow;
 use crate::lab::query::message_paths::End;
@@ -18,14 +18,14 @@ pub(super) struct Count {
     /// Number of votes or acknowledgements so far.
     pub(super) have: usize,
     /// Number of nodes that can vote or acknowledge.
-    pub(super) of: usize,
+    pub(super) total: usize,
     /// Whether the quorum has been reached.
-    pub(super) enough: Enough,
+    pub(super) reached: QuorumReached,
 }
 
 /// Whether a quorum was reached before a given message, by that message, or not yet.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Enough {
+pub(super) enum QuorumReached {
     /// No quorum has been reached yet, as far as the trace shows.
     #[default]
     NotYet,
@@ -40,7 +40,7 @@ pub(super) enum Enough {
 struct Round {
     kind: &'static str,
     yes: BTreeSet<Address>,
-    of: usize,
+    total: usize,
     is_over: bool,
 }
 
@@ -51,101 +51,106 @@ pub(super) fn count(diagram_rows: &mut [DiagramRow<'_>], window: &TraceWindow<'_
     let nodes = window.scene.nodes.len();
     let mut rounds: Vec<Round> = Vec::new();
     let mut asked: Vec<Option<usize>> = vec![None; window.records.len()];
-    let mut choirs: BTreeMap<(&str, [u64; 4]), BTreeSet<Address>> = BTreeMap::new();
-    let mut hears: BTreeMap<(u64, (u64, Address)), BTreeSet<Address>> = BTreeMap::new();
+    let mut matching_votes: BTreeMap<(&str, [u64; 4]), BTreeSet<Address>> = BTreeMap::new();
+    let mut replicas: BTreeMap<(u64, (u64, Address)), BTreeSet<Address>> = BTreeMap::new();
     for row in diagram_rows {
-        let RowContent::Message(message) = &mut row.act else { continue };
+        let RowContent::Message(message) = &mut row.content else { continue };
         let arrived = message.to.first().and_then(|one| match one.end {
             End::Arrived { record, .. } if message.to.len() == 1 => Some(record),
             _ => None,
         });
-        let reaction = arrived.and_then(|record| reactions[window.place(record)?].as_ref());
+        let reaction = arrived.and_then(|record| reactions[window.index_of(record)?].as_ref());
         // Hide rows that add little: responses that do not complete the client's request, and
         // requests that are only redirected to another node.
         let is_answer = message.detail.answers().is_some() && arrived.is_some();
-        if is_answer && reaction != Some(&Reaction::Settles)
+        if is_answer && reaction != Some(&Reaction::Completes)
             || reaction == Some(&Reaction::Redirects)
         {
-            row.weight = Weight::Minor;
+            row.priority = Priority::Minor;
         }
-        if let Some(&Reaction::Holds(key, version)) = reaction {
-            let who = hears.entry((key, version)).or_default();
+        if let Some(&Reaction::Stores(key, version)) = reaction {
+            let who = replicas.entry((key, version)).or_default();
             // Count the receiver and also the node that wrote this version, since it stores the
             // value too.
             who.extend([version.1, message.to[0].to].into_iter().filter(|who| who.is_node()));
             let spreads = matches!(message.detail.kind.name, "Rumours" | "Updates");
-            let count = Count { have: who.len(), of: nodes, enough: Enough::NotYet };
+            let count = Count { have: who.len(), total: nodes, reached: QuorumReached::NotYet };
             message.count = spreads.then_some(count);
             continue;
         }
         if is_all_to_all_vote(&message.detail) {
             let (kind, values) = (message.detail.kind.name, message.detail.values);
-            let singers = choirs.entry((kind, values)).or_default();
+            let voters = matching_votes.entry((kind, values)).or_default();
             // In PBFT, the primary's `PrePrepare` counts as its `Prepare`.
             let proposed = usize::from(kind == "Prepare");
-            let before = (singers.len() + proposed).min(nodes);
-            singers.insert(message.from);
-            let have = (singers.len() + proposed).min(nodes);
-            let enough =
+            let before = (voters.len() + proposed).min(nodes);
+            voters.insert(message.from);
+            let have = (voters.len() + proposed).min(nodes);
+            let reached =
                 match (is_byzantine_quorum(before, nodes), is_byzantine_quorum(have, nodes)) {
-                    (true, _) => Enough::Before,
-                    (false, true) => Enough::Now,
-                    (false, false) => Enough::NotYet,
+                    (true, _) => QuorumReached::Before,
+                    (false, true) => QuorumReached::Now,
+                    (false, false) => QuorumReached::NotYet,
                 };
-            message.count = Some(Count { have, of: nodes, enough });
-        } else if let Some(round) = open(message, nodes) {
+            message.count = Some(Count { have, total: nodes, reached });
+        } else if let Some(round) = start_round(message, nodes) {
             let have = round.yes.len();
-            message.count = Some(Count { have, of: round.of, enough: Enough::NotYet });
-            for place in message.to.iter().filter_map(|one| window.place(one.sent)) {
+            message.count =
+                Some(Count { have, total: round.total, reached: QuorumReached::NotYet });
+            for place in message.to.iter().filter_map(|one| window.index_of(one.sent)) {
                 asked[place] = Some(rounds.len());
             }
             rounds.push(round);
         } else if arrived.is_some() {
             let request = message.cause.and_then(|cause| cause.because.first());
-            let round = request.and_then(|request| asked[window.place(request.id())?]);
+            let round = request.and_then(|request| asked[window.index_of(request.id())?]);
             let Some(round) = round.and_then(|place| rounds.get_mut(place)) else {
                 // This message does not reply to a round that is being counted. Hide it if it is a
                 // Raft `AppendReply`, since it then acknowledges replication that no client request
                 // triggered.
                 if message.detail.kind.name == "AppendReply" {
-                    row.weight = Weight::Minor;
+                    row.priority = Priority::Minor;
                 }
                 continue;
             };
-            message.count = answer(round, message, reaction);
+            message.count = count_reply(round, message, reaction);
         }
     }
 }
 
 /// Adds a reply to its voting round and returns the updated count. Returns `None` for a rejection.
-fn answer(round: &mut Round, message: &Message<'_>, reaction: Option<&Reaction>) -> Option<Count> {
+fn count_reply(
+    round: &mut Round,
+    message: &Message<'_>,
+    reaction: Option<&Reaction>,
+) -> Option<Count> {
     if is_rejection(&message.detail) {
         return None;
     }
     round.yes.insert(message.from);
     let goes_on = match reaction {
-        Some(Reaction::Settles) => true,
+        Some(Reaction::Completes) => true,
         Some(Reaction::Message(kind)) => *kind != round.kind && *kind != "Heartbeat",
         _ => false,
     };
-    let enough = match (round.is_over, goes_on) {
-        (true, _) => Enough::Before,
-        (false, true) => Enough::Now,
-        (false, false) => Enough::NotYet,
+    let reached = match (round.is_over, goes_on) {
+        (true, _) => QuorumReached::Before,
+        (false, true) => QuorumReached::Now,
+        (false, false) => QuorumReached::NotYet,
     };
     round.is_over |= goes_on;
-    Some(Count { have: round.yes.len().min(round.of), of: round.of, enough })
+    Some(Count { have: round.yes.len().min(round.total), total: round.total, reached })
 }
 
 /// Starts counting the replies to a message, if it requests votes or acknowledgements.
-fn open(message: &Message<'_>, nodes: usize) -> Option<Round> {
+fn start_round(message: &Message<'_>, nodes: usize) -> Option<Round> {
     let has = |field: &str| message.detail.kind.fields.contains(&field);
     let kind = message.detail.kind.name;
-    let of = match kind {
+    let total = match kind {
         // A transaction coordinator collects votes but has none itself, so only the receivers
         // count.
         "Prepare" | "PreCommit" | "Commit" if has("client") => message.to.len(),
-        "AppendEntries" if message.answers().and_then(MessageSummary::asks).is_none() => {
+        "AppendEntries" if message.in_reply_to().and_then(MessageSummary::asks).is_none() => {
             return None;
         }
         "RequestVote" | "PreVote" | "AppendEntries" | "Accept" => nodes,
@@ -155,7 +160,7 @@ fn open(message: &Message<'_>, nodes: usize) -> Option<Round> {
         _ => return None,
     };
     let own = (!has("client")).then_some(message.from);
-    Some(Round { kind, yes: own.into_iter().collect(), of, is_over: false })
+    Some(Round { kind, yes: own.into_iter().collect(), total, is_over: false })
 }
 
 /// Returns whether a message is an all-to-all vote, for which a quorum is a set of matching

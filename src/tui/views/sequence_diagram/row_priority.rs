@@ -14,18 +14,18 @@ use crate::sim::{
 
 /// The display priority of a row in the sequence diagram, lowest first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Weight {
+pub(super) enum Priority {
     /// Shown only if the user expands the collapsed group that contains the row.
     #[default]
     Minor,
     /// Periodic traffic, such as heartbeats and pings.
     Routine,
     /// Normal work: client requests and the messages that they cause.
-    Usual,
+    Normal,
     /// A sign that a node or client has detected a problem, such as a timeout or a suspicion.
-    Loud,
+    Warning,
     /// A major state change: a fault, an election or a failure.
-    Turn,
+    Major,
 }
 
 /// The decisions and failure detector reports that already have a row, used to hide duplicates.
@@ -47,41 +47,41 @@ impl Reported {
 }
 
 /// Returns the priority of a message.
-pub(super) fn message(message: &Message<'_>) -> Weight {
+pub(super) fn message(message: &Message<'_>) -> Priority {
     let lost = message.is_lost();
     if matches!(message.detail.answers(), Some(Outcome::Redirect(_))) {
-        return Weight::Minor;
+        return Priority::Minor;
     }
-    match of_kind(&message.detail, message.answers()) {
-        Weight::Usual if lost && *message.detail.kind == CALL => Weight::Loud,
+    match of_kind(&message.detail, message.in_reply_to()) {
+        Priority::Normal if lost && *message.detail.kind == CALL => Priority::Warning,
         weight => weight,
     }
 }
 
-fn of_kind(summary: &MessageSummary, answers: Option<&MessageSummary>) -> Weight {
+fn of_kind(summary: &MessageSummary, answers: Option<&MessageSummary>) -> Priority {
     let has = |field: &str| summary.kind.fields.contains(&field);
     match summary.kind.name {
-        "AppendReply" if answers.is_some_and(|it| it.kind.name == "Heartbeat") => Weight::Minor,
+        "AppendReply" if answers.is_some_and(|it| it.kind.name == "Heartbeat") => Priority::Minor,
         "AppendRefusal" if answers.is_some_and(|it| it.values[0] < summary.values[0]) => {
-            Weight::Loud
+            Priority::Warning
         }
         // An `AppendEntries` rejection that is not about a stale term results from message
         // reordering. The next append repairs it, so hide it.
-        "AppendRefusal" => Weight::Minor,
+        "AppendRefusal" => Priority::Minor,
         "AppendEntries" if answers.is_some_and(|it| it.kind.name == "AppendRefusal") => {
-            Weight::Routine
+            Priority::Routine
         }
         "Status" | "Known" | "Checkpoint" | "report" | "judgement" | "ping" | "pong"
-        | "Feedback" | "Compare" | "Digest" | "Denied" | "Well" => Weight::Minor,
-        "Ask" if !has("key") && !has("first") => Weight::Minor,
-        "Updates" if summary.values[0] == 0 => Weight::Minor,
-        "NewView" if !has("orders") => Weight::Minor,
-        "Heartbeat" | "Ping" | "Acquire" | "Renew" | "Granted" => Weight::Routine,
-        "Ack" if has("target") => Weight::Routine,
+        | "Feedback" | "Compare" | "Digest" | "Denied" | "Well" => Priority::Minor,
+        "Ask" if !has("key") && !has("first") => Priority::Minor,
+        "Updates" if summary.values[0] == 0 => Priority::Minor,
+        "NewView" if !has("orders") => Priority::Minor,
+        "Heartbeat" | "Ping" | "Acquire" | "Renew" | "Granted" => Priority::Routine,
+        "Ack" if has("target") => Priority::Routine,
         "ViewChange" | "NewView" | "Timeout" | "PingRequest" | "DecisionRequest" | "Uncertain"
         | "StillInDoubt" | "StateRequest" | "StateReply" | "StateRecovering" | "Fence"
-        | "Testimony" | "Abort" | "VoteNo" | "Error" => Weight::Loud,
-        _ => Weight::Usual,
+        | "Testimony" | "Abort" | "VoteNo" | "Error" => Priority::Warning,
+        _ => Priority::Normal,
     }
 }
 
@@ -90,24 +90,24 @@ pub(super) fn local_event(
     record: &Record,
     window: &TraceWindow<'_>,
     history: &StateHistory,
-    told: &mut Reported,
-) -> Weight {
+    reported: &mut Reported,
+) -> Priority {
     match &record.what {
-        EventKind::Life(_) | EventKind::Switched { .. } => Weight::Turn,
-        EventKind::Corrupted { .. } | EventKind::Forgot { .. } => Weight::Turn,
+        EventKind::Life(_) | EventKind::Switched { .. } => Priority::Major,
+        EventKind::Corrupted { .. } | EventKind::Forgot { .. } => Priority::Major,
         EventKind::Fired { timer }
             if !is_monitor(record) && causes_next_record(record.id, window) =>
         {
             fired(timer)
         }
-        EventKind::Noted(note) => noted(note, record, window, history, told),
+        EventKind::Noted(note) => noted(note, record, window, history, reported),
         EventKind::Client(ClientReport::GaveUp { .. } | ClientReport::Judged { .. }) => {
-            Weight::Loud
+            Priority::Warning
         }
         EventKind::Client(ClientReport::Avoided { .. } | ClientReport::Circuit { .. }) => {
-            Weight::Usual
+            Priority::Normal
         }
-        _ => Weight::Minor,
+        _ => Priority::Minor,
     }
 }
 
@@ -118,20 +118,20 @@ const fn is_monitor(record: &Record) -> bool {
 }
 
 /// Returns the priority of a timer that expired and triggered an action.
-fn fired(timer: &str) -> Weight {
+fn fired(timer: &str) -> Priority {
     match timer {
-        "ack timeout" | "attempt timeout" | "round timeout" => Weight::Usual,
-        "prevote timeout" | "precommit timeout" => Weight::Usual,
-        "acknowledgement timeout" => Weight::Routine,
-        "end of its lease" => Weight::Loud,
-        timer if timer.ends_with("timeout") => Weight::Loud,
-        _ => Weight::Minor,
+        "ack timeout" | "attempt timeout" | "round timeout" => Priority::Normal,
+        "prevote timeout" | "precommit timeout" => Priority::Normal,
+        "acknowledgement timeout" => Priority::Routine,
+        "end of its lease" => Priority::Warning,
+        timer if timer.ends_with("timeout") => Priority::Warning,
+        _ => Priority::Minor,
     }
 }
 
 /// Returns whether the trace record `id` directly caused the next record in the trace.
 fn causes_next_record(id: EventId, window: &TraceWindow<'_>) -> bool {
-    let next = window.place(id).and_then(|place| window.records.get(place + 1));
+    let next = window.index_of(id).and_then(|place| window.records.get(place + 1));
     next.is_some_and(|next| next.because.first() == Some(&CausalParent::Of(id)))
 }
 
@@ -140,52 +140,55 @@ fn noted(
     record: &Record,
     window: &TraceWindow<'_>,
     history: &StateHistory,
-    told: &mut Reported,
-) -> Weight {
+    reported: &mut Reported,
+) -> Priority {
     let cause = |record: &Record| window.record(record.because.first()?.id());
     match note {
         ProtocolEvent::Role { role, .. } => {
-            let led = record.who.is_some_and(|who| history.before(who, record.id).leads.is_some());
+            let led =
+                record.who.is_some_and(|who| history.before(who, record.id).leader_since.is_some());
             match (led, role.is_alone()) {
                 // A leader at time zero was configured, not elected, so its row has only normal
                 // priority.
-                (false, true) if record.at.0 == 0 => Weight::Usual,
-                (false, true) | (true, false) => Weight::Turn,
-                _ => Weight::Minor,
+                (false, true) if record.at.0 == 0 => Priority::Normal,
+                (false, true) | (true, false) => Priority::Major,
+                _ => Priority::Minor,
             }
         }
         ProtocolEvent::Suspects(of) => {
             // Hide a suspicion that a timeout caused, because the timeout already has its own row.
             let waited = cause(record).is_some_and(|cause| match cause.what {
-                EventKind::Fired { timer } => fired(timer) == Weight::Loud,
+                EventKind::Fired { timer } => fired(timer) == Priority::Warning,
                 _ => false,
             });
-            if told.is_first("suspects", *of, record.at) && !waited {
-                Weight::Loud
+            if reported.is_first("suspects", *of, record.at) && !waited {
+                Priority::Warning
             } else {
-                Weight::Minor
+                Priority::Minor
             }
         }
-        ProtocolEvent::Buries(of) if told.is_first("buries", *of, record.at) => Weight::Turn,
-        ProtocolEvent::Trusts(of) if told.is_first("trusts", *of, record.at) => Weight::Loud,
-        ProtocolEvent::Decided { slot, .. } if *slot > told.decided => {
-            told.decided = *slot;
+        ProtocolEvent::Buries(of) if reported.is_first("buries", *of, record.at) => Priority::Major,
+        ProtocolEvent::Trusts(of) if reported.is_first("trusts", *of, record.at) => {
+            Priority::Warning
+        }
+        ProtocolEvent::Decided { slot, .. } if *slot > reported.decided => {
+            reported.decided = *slot;
             // Give a decision its own row only if a broadcast caused it. A unicast message's row
             // marks its arrival and so already shows the decision, but a broadcast's row marks only
             // its sending.
-            let said = cause(record).and_then(cause);
-            let several = said.is_some_and(|sent| is_broadcast(sent, window));
-            if several { Weight::Usual } else { Weight::Minor }
+            let send = cause(record).and_then(cause);
+            let several = send.is_some_and(|sent| is_broadcast(sent, window));
+            if several { Priority::Normal } else { Priority::Minor }
         }
         ProtocolEvent::Accuses { .. }
         | ProtocolEvent::Overloaded { .. }
         | ProtocolEvent::Taken { .. }
         | ProtocolEvent::Instance(_)
-        | ProtocolEvent::Relieved => Weight::Turn,
+        | ProtocolEvent::Relieved => Priority::Major,
         ProtocolEvent::Impaired { .. } | ProtocolEvent::Mended { .. } | ProtocolEvent::Repairs => {
-            Weight::Turn
+            Priority::Major
         }
-        _ => Weight::Minor,
+        _ => Priority::Minor,
     }
 }
 

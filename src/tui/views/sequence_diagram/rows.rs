@@ -6,8 +6,8 @@
 
 use super::lifelines::StateHistory;
 use super::quorum_counts::Count;
-use super::row_priority::{Reported, Weight};
-use super::trace_window::{Remark, TraceWindow};
+use super::row_priority::{Priority, Reported};
+use super::trace_window::{Annotation, TraceWindow};
 use super::{quorum_counts, row_priority};
 use crate::lab::query::message_paths;
 use crate::lab::query::message_paths::{End, MessagePath};
@@ -30,8 +30,8 @@ pub(super) struct DiagramRow<'a> {
     /// The initiating event (a request, a timeout or a fault) that this row traces back to.
     pub(super) root: EventId,
     /// The display priority, which decides which rows are hidden when space is short.
-    pub(super) weight: Weight,
-    pub(super) act: RowContent<'a>,
+    pub(super) priority: Priority,
+    pub(super) content: RowContent<'a>,
 }
 
 /// What a row of the sequence diagram shows: a message, a local event or an annotation.
@@ -42,7 +42,7 @@ pub(super) enum RowContent<'a> {
     /// A local event, such as a crash or a timeout.
     LocalEvent(&'a Record),
     /// An annotation that describes a fault or an oracle's finding.
-    Remarked(&'a Remark),
+    Annotation(&'a Annotation),
 }
 
 /// A message to one or more receivers.
@@ -62,7 +62,7 @@ pub(super) struct Message<'a> {
 
 impl Message<'_> {
     /// Returns the message whose delivery caused this one, if any.
-    pub(super) fn answers(&self) -> Option<&MessageSummary> {
+    pub(super) fn in_reply_to(&self) -> Option<&MessageSummary> {
         match &self.cause?.what {
             EventKind::Delivered { detail, .. } => Some(detail),
             _ => None,
@@ -75,7 +75,7 @@ impl Message<'_> {
     }
 
     /// Returns whether this is a unicast message that is still in flight.
-    pub(super) fn travels(&self) -> bool {
+    pub(super) fn is_in_flight(&self) -> bool {
         matches!(self.to, [MessagePath { end: End::Open { .. }, .. }])
     }
 }
@@ -83,21 +83,21 @@ impl Message<'_> {
 impl DiagramRow<'_> {
     /// Returns the earliest trace record that this row represents. For a message, that is its send.
     pub(super) fn first(&self) -> EventId {
-        match &self.act {
+        match &self.content {
             RowContent::Message(message) => message.to[0].sent.min(self.record),
-            RowContent::LocalEvent(_) | RowContent::Remarked(_) => self.record,
+            RowContent::LocalEvent(_) | RowContent::Annotation(_) => self.record,
         }
     }
 
     /// Returns whether this row represents the trace record `id`. A message's row represents its
     /// sends, deliveries and drops.
-    pub(super) fn tells(&self, id: EventId) -> bool {
+    pub(super) fn covers(&self, id: EventId) -> bool {
         self.record == id
-            || match &self.act {
+            || match &self.content {
                 RowContent::Message(message) => {
                     message.to.iter().any(|one| one.sent == id || one.ended() == Some(id))
                 }
-                RowContent::LocalEvent(_) | RowContent::Remarked(_) => false,
+                RowContent::LocalEvent(_) | RowContent::Annotation(_) => false,
             }
     }
 }
@@ -105,8 +105,8 @@ impl DiagramRow<'_> {
 /// Returns the index of the row that represents the trace record `id`, or else of the nearest row,
 /// preferring an earlier one.
 pub(super) fn find(diagram_rows: &[DiagramRow<'_>], id: EventId) -> Option<usize> {
-    let counts = |row: &DiagramRow<'_>| row.weight > Weight::Minor;
-    let told = diagram_rows.iter().position(|row| row.tells(id));
+    let counts = |row: &DiagramRow<'_>| row.priority > Priority::Minor;
+    let told = diagram_rows.iter().position(|row| row.covers(id));
     let before = || diagram_rows.iter().rposition(|row| counts(row) && row.record <= id);
     told.or_else(before).or_else(|| diagram_rows.iter().position(counts))
 }
@@ -118,48 +118,49 @@ pub(super) fn read<'a>(
     history: &StateHistory,
 ) -> Vec<DiagramRow<'a>> {
     let roots = roots(window);
-    let root = |id: EventId| window.place(id).map_or(id, |place| roots[place]);
+    let root = |id: EventId| window.index_of(id).map_or(id, |place| roots[place]);
     let mut diagram_rows = messages(window, paths, &root);
     let mut told = Reported::default();
     let shown = window.records.iter().filter(|record| record.id < window.until);
     for record in shown.copied() {
-        let weight = row_priority::local_event(record, window, history, &mut told);
-        if weight > Weight::Minor {
+        let priority = row_priority::local_event(record, window, history, &mut told);
+        if priority > Priority::Minor {
             let Record { at, id, .. } = *record;
-            let command = RowContent::LocalEvent(record);
-            diagram_rows.push(DiagramRow { at, record: id, root: root(id), weight, act: command });
+            let content = RowContent::LocalEvent(record);
+            diagram_rows.push(DiagramRow { at, record: id, root: root(id), priority, content });
         }
     }
-    diagram_rows.extend(window.turns.iter().map(|record| {
-        let (at, id, command) = (record.at, record.id, RowContent::LocalEvent(record));
-        DiagramRow { at, record: id, root: id, weight: Weight::Turn, act: command }
+    diagram_rows.extend(window.earlier_transitions.iter().map(|record| {
+        let (at, id, content) = (record.at, record.id, RowContent::LocalEvent(record));
+        DiagramRow { at, record: id, root: id, priority: Priority::Major, content }
     }));
-    for remark in &window.remarks {
+    for remark in &window.annotations {
         let Some(record) = window.record(remark.on) else { continue };
-        let (at, command) = (record.at, RowContent::Remarked(remark));
+        let (at, content) = (record.at, RowContent::Annotation(remark));
         let (record, root) = (remark.on, root(remark.on));
-        diagram_rows.push(DiagramRow { at, record, root, weight: Weight::Turn, act: command });
+        diagram_rows.push(DiagramRow { at, record, root, priority: Priority::Major, content });
     }
     // In-flight messages come last, and an annotation follows the row that it refers to.
     let order = |row: &DiagramRow<'_>| {
-        let travels = matches!(&row.act, RowContent::Message(message) if message.travels());
-        (travels, row.record, matches!(row.act, RowContent::Remarked(_)))
+        let travels =
+            matches!(&row.content, RowContent::Message(message) if message.is_in_flight());
+        (travels, row.record, matches!(row.content, RowContent::Annotation(_)))
     };
     diagram_rows.sort_by_key(order);
     for row in &mut diagram_rows {
-        if window.matters.iter().any(|id| row.tells(*id)) {
-            row.weight = Weight::Turn;
+        if window.chain_records.iter().any(|id| row.covers(*id)) {
+            row.priority = Priority::Major;
         }
     }
     quorum_counts::count(&mut diagram_rows, window);
     // Hide all but `IN_FLIGHT_MAX` of the in-flight messages, keeping those with the highest
     // priority and then the newest.
     let travels =
-        |row: &DiagramRow<'_>| matches!(&row.act, RowContent::Message(it) if it.travels());
+        |row: &DiagramRow<'_>| matches!(&row.content, RowContent::Message(it) if it.is_in_flight());
     let from = diagram_rows.partition_point(|row| !travels(row));
-    let mut on_their_way: Vec<&mut DiagramRow<'_>> = diagram_rows[from..].iter_mut().collect();
-    on_their_way.sort_by_key(|row| std::cmp::Reverse((row.weight, row.record)));
-    on_their_way.into_iter().skip(IN_FLIGHT_MAX).for_each(|row| row.weight = Weight::Minor);
+    let mut in_flight: Vec<&mut DiagramRow<'_>> = diagram_rows[from..].iter_mut().collect();
+    in_flight.sort_by_key(|row| std::cmp::Reverse((row.priority, row.record)));
+    in_flight.into_iter().skip(IN_FLIGHT_MAX).for_each(|row| row.priority = Priority::Minor);
     diagram_rows
 }
 
@@ -168,7 +169,7 @@ pub(super) fn read<'a>(
 fn roots(window: &TraceWindow<'_>) -> Vec<EventId> {
     let mut roots: Vec<EventId> = Vec::with_capacity(window.records.len());
     for record in &window.records {
-        let is_deed = match &record.what {
+        let is_initiating = match &record.what {
             EventKind::Booted
             | EventKind::Injected(_)
             | EventKind::Healed(_)
@@ -178,15 +179,15 @@ fn roots(window: &TraceWindow<'_>) -> Vec<EventId> {
             }
             _ => false,
         };
-        let cause = record.because.first().map(|because| because.id()).filter(|_| !is_deed);
-        let known = cause.and_then(|id| window.place(id)).and_then(|place| roots.get(place));
+        let cause = record.because.first().map(|because| because.id()).filter(|_| !is_initiating);
+        let known = cause.and_then(|id| window.index_of(id)).and_then(|place| roots.get(place));
         roots.push(known.copied().or(cause).unwrap_or(record.id));
     }
     roots
 }
 
 /// Pairs each message sent in `window` with its delivery or loss.
-pub(super) fn journeys(window: &TraceWindow<'_>) -> Vec<MessagePath> {
+pub(super) fn read_message_paths(window: &TraceWindow<'_>) -> Vec<MessagePath> {
     let mut paths = message_paths::read(window.records.iter().copied(), |id| window.record(id));
     if window.is_now {
         message_paths::due(&mut paths, &window.scene.flights);
@@ -218,17 +219,11 @@ fn messages<'a>(
         };
         let (from, detail, to) = (first.from, first.detail, group);
         let message = Message { from, detail, cause, to, count: None };
-        let unknown = !window.is_now && message.travels();
+        let unknown = !window.is_now && message.is_in_flight();
         if record < window.until && !unknown {
-            let weight = row_priority::message(&message);
-            let command = RowContent::Message(message);
-            diagram_rows.push(DiagramRow {
-                at,
-                record,
-                root: root(first.sent),
-                weight,
-                act: command,
-            });
+            let priority = row_priority::message(&message);
+            let content = RowContent::Message(message);
+            diagram_rows.push(DiagramRow { at, record, root: root(first.sent), priority, content });
         }
     }
     diagram_rows
@@ -238,13 +233,13 @@ fn messages<'a>(
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Reaction {
     /// The receiver learns a decision, becomes leader or completes a request.
-    Settles,
+    Completes,
     /// The receiver redirects a client to another node.
     Redirects,
     /// The receiver sends a message of this kind.
     Message(&'static str),
     /// The receiver stores a newer version of a key. Holds the key and the version.
-    Holds(u64, (u64, Address)),
+    Stores(u64, (u64, Address)),
 }
 
 /// Returns how the receiver reacted to each message delivery, indexed like `window.records`.
@@ -253,23 +248,25 @@ pub(super) fn reactions(window: &TraceWindow<'_>) -> Vec<Option<Reaction>> {
     let mut reactions: Vec<Option<Reaction>> = vec![None; window.records.len()];
     for record in &window.records {
         let Some(CausalParent::Of(cause)) = record.because.first() else { continue };
-        let Some(place) = window.place(*cause) else { continue };
+        let Some(place) = window.index_of(*cause) else { continue };
         let reaction = match &record.what {
             EventKind::Noted(
                 ProtocolEvent::Decided { .. } | ProtocolEvent::TransactionEnded { .. },
-            ) => Reaction::Settles,
+            ) => Reaction::Completes,
             EventKind::Noted(ProtocolEvent::Role {
                 role: Role::Leader | Role::Primary, ..
-            }) => Reaction::Settles,
-            EventKind::Client(ClientReport::Returned { .. }) => Reaction::Settles,
-            EventKind::Noted(ProtocolEvent::Holds(held)) => Reaction::Holds(held.key, held.version),
+            }) => Reaction::Completes,
+            EventKind::Client(ClientReport::Returned { .. }) => Reaction::Completes,
+            EventKind::Noted(ProtocolEvent::Holds(held)) => {
+                Reaction::Stores(held.key, held.version)
+            }
             EventKind::Sent { detail, .. } => match detail.answers() {
                 Some(Outcome::Redirect(_)) => Reaction::Redirects,
                 _ => Reaction::Message(detail.kind.name),
             },
             _ => continue,
         };
-        if reactions[place].is_none() || reaction == Reaction::Settles {
+        if reactions[place].is_none() || reaction == Reaction::Completes {
             reactions[place] = Some(reaction);
         }
     }

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::row_priority::Weight;
+use super::row_priority::Priority;
 use super::rows::{DiagramRow, RowContent};
 use super::trace_window::TraceWindow;
 use crate::sim::client::ANSWER;
@@ -15,7 +15,7 @@ use crate::tui::widgets::text::count;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum diagram height at which blank lines are inserted between groups of related rows.
-const SPACED_FROM: usize = 14;
+const SPACED_MIN_HEIGHT: usize = 14;
 /// Minimum time between two shown rows for inserting a line that says how much time passed.
 const SILENCE: Span = Span::millis(20);
 /// Number of most recent fault injections and crashes whose rows take priority over all others.
@@ -44,7 +44,7 @@ pub(super) enum Line<'a> {
 
 impl Line<'_> {
     /// Returns the row that this line shows, or `None` for a spacer or a collapsed time gap.
-    fn beat(&self) -> Option<&DiagramRow<'_>> {
+    fn as_row(&self) -> Option<&DiagramRow<'_>> {
         match self {
             Line::DiagramRow(row) => Some(row),
             _ => None,
@@ -72,7 +72,7 @@ pub(super) struct Fold {
     /// The id of the last trace record shown before the time gap.
     pub(super) after: EventId,
     /// The duration of the gap.
-    pub(super) lasts: Span,
+    pub(super) duration: Span,
     /// The index range of the rows hidden in the time gap. If the gap starts before the records
     /// that were read, holds `Err` with the id of the first record after it.
     hidden: Result<(usize, usize), EventId>,
@@ -85,7 +85,7 @@ impl Fold {
         diagram_rows: &'a [DiagramRow<'a>],
     ) -> impl DoubleEndedIterator<Item = &'a DiagramRow<'a>> {
         let (from, to) = self.hidden.unwrap_or_default();
-        diagram_rows[from..to].iter().filter(|row| row.weight > Weight::Minor)
+        diagram_rows[from..to].iter().filter(|row| row.priority > Priority::Minor)
     }
 
     /// Returns the last record hidden in this gap, if any. Selecting that record scrolls the
@@ -100,10 +100,10 @@ impl Fold {
     /// Returns the caption of a collapsed time gap: its duration, and a count of the most important
     /// kind of hidden event.
     pub(super) fn text(&self, diagram_rows: &[DiagramRow<'_>]) -> String {
-        let lasted = span(self.lasts);
+        let lasted = span(self.duration);
         let mut kinds = ["timeout", "response", "heartbeat", "ping", "message"].map(|one| (one, 0));
         for row in self.hides(diagram_rows) {
-            let kind = match &row.act {
+            let kind = match &row.content {
                 RowContent::LocalEvent(Record {
                     what: EventKind::Client(ClientReport::GaveUp { .. }),
                     ..
@@ -117,7 +117,7 @@ impl Fold {
                     3
                 }
                 RowContent::Message(_) => 4,
-                RowContent::LocalEvent(_) | RowContent::Remarked(_) => continue,
+                RowContent::LocalEvent(_) | RowContent::Annotation(_) => continue,
             };
             kinds[kind].1 += 1;
         }
@@ -132,7 +132,7 @@ impl Fold {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Page<'a> {
     /// All rows, in order.
-    pub(super) beats: &'a [DiagramRow<'a>],
+    pub(super) diagram_rows: &'a [DiagramRow<'a>],
     /// The id of the first trace record that was read for the diagram.
     pub(super) begins: EventId,
     /// The simulated time at the bottom of the diagram.
@@ -144,7 +144,7 @@ pub(super) struct Page<'a> {
 impl<'a> Page<'a> {
     /// Collects the candidate rows and the time range of `window`, for a diagram that is `rows`
     /// lines high.
-    pub(super) fn of(
+    pub(super) fn new(
         window: &TraceWindow<'_>,
         diagram_rows: &'a [DiagramRow<'a>],
         rows: usize,
@@ -155,21 +155,21 @@ impl<'a> Page<'a> {
             Some(last) if !window.is_now => last.at,
             _ => window.scene.now,
         };
-        Page { beats: diagram_rows, begins, now, rows }
+        Page { diagram_rows, begins, now, rows }
     }
 
     /// Truncates the candidate rows shortly after the row at index `place`, keeping `more` later
     /// rows that are above the lowest priority.
     fn until(self, place: usize, more: usize) -> Page<'a> {
-        let counts = |place: &usize| self.beats[*place].weight > Weight::Minor;
-        let end = (place + 1..self.beats.len()).filter(counts).nth(more);
-        let diagram_rows = &self.beats[..end.unwrap_or(self.beats.len())];
+        let counts = |place: &usize| self.diagram_rows[*place].priority > Priority::Minor;
+        let end = (place + 1..self.diagram_rows.len()).filter(counts).nth(more);
+        let diagram_rows = &self.diagram_rows[..end.unwrap_or(self.diagram_rows.len())];
         let now = if end.is_some() {
             diagram_rows.last().map_or(self.now, |last| last.at)
         } else {
             self.now
         };
-        Page { beats: diagram_rows, now, ..self }
+        Page { diagram_rows, now, ..self }
     }
 }
 
@@ -193,10 +193,10 @@ pub(super) fn view<'a>(
     selected: Option<usize>,
     opened: Option<usize>,
 ) -> View<'a> {
-    let Page { beats, rows, .. } = page;
+    let Page { diagram_rows, rows, .. } = page;
     let place = |lines: &[Line<'_>]| {
-        let selected = &beats[selected?];
-        let is_it = |line: &Line<'_>| line.beat().is_some_and(|row| std::ptr::eq(row, selected));
+        let selected = &diagram_rows[selected?];
+        let is_it = |line: &Line<'_>| line.as_row().is_some_and(|row| std::ptr::eq(row, selected));
         lines.iter().position(is_it)
     };
     let mut lines = fold(&page, None, opened);
@@ -208,14 +208,15 @@ pub(super) fn view<'a>(
     lines.drain(..first.min(last_page));
     lines.truncate(rows);
     let shown = |row: Option<&DiagramRow<'_>>| {
-        row.and_then(|row| beats.iter().position(|other| std::ptr::eq(other, row)))
+        row.and_then(|row| diagram_rows.iter().position(|other| std::ptr::eq(other, row)))
     };
-    let first = shown(lines.iter().find_map(Line::beat)).unwrap_or(0);
-    let last = shown(lines.iter().rev().find_map(Line::beat)).unwrap_or(beats.len());
-    let counts = |row: &&DiagramRow<'_>| row.weight > Weight::Minor;
-    let above = beats[..first].iter().rfind(counts).map(|row| row.record);
-    let earlier = || window.before(beats.first()?.first()).filter(|_| page.begins > EventId(0));
-    let below = beats.iter().skip(last + 1).find(counts).map(|row| row.record);
+    let first = shown(lines.iter().find_map(Line::as_row)).unwrap_or(0);
+    let last = shown(lines.iter().rev().find_map(Line::as_row)).unwrap_or(diagram_rows.len());
+    let counts = |row: &&DiagramRow<'_>| row.priority > Priority::Minor;
+    let above = diagram_rows[..first].iter().rfind(counts).map(|row| row.record);
+    let earlier =
+        || window.before(diagram_rows.first()?.first()).filter(|_| page.begins > EventId(0));
+    let below = diagram_rows.iter().skip(last + 1).find(counts).map(|row| row.record);
     View { lines, above: above.or_else(earlier), below }
 }
 
@@ -223,31 +224,33 @@ pub(super) fn view<'a>(
 /// line. In a tall diagram, a blank line separates groups of rows that have different initiating
 /// events.
 fn lay_out<'a>(page: &Page<'a>, shown: &BTreeSet<usize>) -> Vec<Line<'a>> {
-    let Page { beats, begins, now, rows } = *page;
-    let airy = rows >= SPACED_FROM;
+    let Page { diagram_rows, begins, now, rows } = *page;
+    let is_spaced = rows >= SPACED_MIN_HEIGHT;
     let mut lines: Vec<Line<'a>> = Vec::with_capacity(2 * shown.len() + 1);
     // Map each initiating event to the last shown row that it caused, to tell where a group of
     // related rows ends.
-    let ends: BTreeMap<EventId, usize> = shown.iter().map(|at| (beats[*at].root, *at)).collect();
-    let stopped = shown.iter().filter(|place| stops(&beats[**place])).count();
-    let crossed = |row: &DiagramRow<'_>| airy && stopped <= CROSSES_MAX && stops(row);
+    let ends: BTreeMap<EventId, usize> =
+        shown.iter().map(|at| (diagram_rows[*at].root, *at)).collect();
+    let stopped = shown.iter().filter(|place| is_crash(&diagram_rows[**place])).count();
+    let crossed = |row: &DiagramRow<'_>| is_spaced && stopped <= CROSSES_MAX && is_crash(row);
     let mut last: Option<usize> = None;
     let (mut until, mut went_on) = (0, false);
     for &place in shown {
-        let row = &beats[place];
-        let after = last.map_or(EventId(row.record.0.saturating_sub(1)), |at| beats[at].record);
-        let lasts = last.map_or(Span::ZERO, |last| row.at.since(beats[last].at));
-        let folds = lasts >= SILENCE;
+        let row = &diagram_rows[place];
+        let after =
+            last.map_or(EventId(row.record.0.saturating_sub(1)), |at| diagram_rows[at].record);
+        let duration = last.map_or(Span::ZERO, |last| row.at.since(diagram_rows[last].at));
+        let folds = duration >= SILENCE;
         if folds {
             let hidden = match last {
                 Some(last) if after >= begins => Ok((last + 1, place)),
                 _ => Err(row.first()),
             };
-            lines.push(Line::Fold(Fold { after, lasts, hidden }));
+            lines.push(Line::Fold(Fold { after, duration, hidden }));
         }
         let ends = ends[&row.root];
         let begins = last.is_some_and(|last| until <= last);
-        if crossed(row) || (airy && begins && !folds && (ends > place || went_on)) {
+        if crossed(row) || (is_spaced && begins && !folds && (ends > place || went_on)) {
             lines.push(Line::Blank(after));
         }
         went_on = until > place;
@@ -259,47 +262,47 @@ fn lay_out<'a>(page: &Page<'a>, shown: &BTreeSet<usize>) -> Vec<Line<'a>> {
         last = Some(place);
     }
     let Some(last) = last else { return lines };
-    let lasts = now.since(beats[last].at);
-    if lasts >= SILENCE {
-        let hidden = Ok((last + 1, beats.len()));
-        lines.push(Line::Fold(Fold { after: EventId(u32::MAX), lasts, hidden }));
+    let duration = now.since(diagram_rows[last].at);
+    if duration >= SILENCE {
+        let hidden = Ok((last + 1, diagram_rows.len()));
+        lines.push(Line::Fold(Fold { after: EventId(u32::MAX), duration, hidden }));
     }
     lines
 }
 
 /// Returns whether a row is a node crash. Its large X needs three lines.
-pub(super) fn stops(row: &DiagramRow<'_>) -> bool {
+pub(super) fn is_crash(row: &DiagramRow<'_>) -> bool {
     let crash = EventKind::Life(ProcessState::Down);
-    matches!(&row.act, RowContent::LocalEvent(record) if record.what == crash)
+    matches!(&row.content, RowContent::LocalEvent(record) if record.what == crash)
 }
 
 /// Returns whether a row is a crash or a fault injection.
 fn is_fault(row: &DiagramRow<'_>) -> bool {
-    stops(row)
-        || matches!(&row.act, RowContent::Remarked(remark) if remark.ink == StyleRole::Active)
+    is_crash(row)
+        || matches!(&row.content, RowContent::Annotation(remark) if remark.style == StyleRole::Active)
 }
 
 /// A group of causally related rows: all those caused by one initiating event, such as a client
 /// request.
 #[derive(Debug, Default)]
-struct Thread {
-    weight: Weight,
-    beats: Vec<usize>,
+struct CausalGroup {
+    priority: Priority,
+    row_indices: Vec<usize>,
 }
 
 /// Groups the rows by the event that initiated them, newest group first. Rows of minor priority are
 /// left out.
-fn threads(diagram_rows: &[DiagramRow<'_>]) -> Vec<Thread> {
-    let mut threads: BTreeMap<EventId, Thread> = BTreeMap::new();
+fn threads(diagram_rows: &[DiagramRow<'_>]) -> Vec<CausalGroup> {
+    let mut threads: BTreeMap<EventId, CausalGroup> = BTreeMap::new();
     for (place, row) in
-        diagram_rows.iter().enumerate().filter(|(_, row)| row.weight > Weight::Minor)
+        diagram_rows.iter().enumerate().filter(|(_, row)| row.priority > Priority::Minor)
     {
         let thread = threads.entry(row.root).or_default();
-        thread.weight = thread.weight.max(row.weight);
-        thread.beats.push(place);
+        thread.priority = thread.priority.max(row.priority);
+        thread.row_indices.push(place);
     }
-    let mut threads: Vec<Thread> = threads.into_values().collect();
-    threads.sort_by_key(|thread| std::cmp::Reverse(thread.beats.last().copied()));
+    let mut threads: Vec<CausalGroup> = threads.into_values().collect();
+    threads.sort_by_key(|thread| std::cmp::Reverse(thread.row_indices.last().copied()));
     threads
 }
 
@@ -335,58 +338,60 @@ impl Choice<'_> {
 /// Selects and lays out the rows that fit: first the row at index `must`, then the others by
 /// priority, newest first within a priority.
 fn fold<'a>(page: &Page<'a>, must: Option<usize>, opened: Option<usize>) -> Vec<Line<'a>> {
-    let Page { beats, rows, .. } = *page;
-    let threads = threads(beats);
+    let Page { diagram_rows, rows, .. } = *page;
+    let threads = threads(diagram_rows);
     let mut choice = Choice { page, shown: must.into_iter().collect() };
     let room = rows - NEWEST_ROWS.min(rows / 3);
     // Add the rows for major state changes one by one, faults first, so that they are shown even if
     // there is no room for the rows related to them.
-    let mut turns: Vec<usize> = (0..beats.len()).collect();
-    turns.retain(|place| beats[*place].weight == Weight::Turn);
-    turns.reverse();
-    let (mut turns, others): (Vec<usize>, Vec<usize>) =
-        turns.into_iter().partition(|place| is_fault(&beats[*place]));
-    let late = turns.split_off(turns.len().min(FAULTS));
-    let mut turns = turns.into_iter().chain(others).chain(late);
-    while turns.next().is_some_and(|place| choice.add(&[place], room)) {}
+    let mut major_rows: Vec<usize> = (0..diagram_rows.len()).collect();
+    major_rows.retain(|place| diagram_rows[*place].priority == Priority::Major);
+    major_rows.reverse();
+    let (mut major_rows, others): (Vec<usize>, Vec<usize>) =
+        major_rows.into_iter().partition(|place| is_fault(&diagram_rows[*place]));
+    let late = major_rows.split_off(major_rows.len().min(FAULTS));
+    let mut major_rows = major_rows.into_iter().chain(others).chain(late);
+    while major_rows.next().is_some_and(|place| choice.add(&[place], room)) {}
     let steps = [
-        (Weight::Turn, room),
-        (Weight::Loud, room),
-        (Weight::Usual, rows),
-        (Weight::Turn, rows),
-        (Weight::Loud, rows),
-        (Weight::Routine, rows),
+        (Priority::Major, room),
+        (Priority::Warning, room),
+        (Priority::Normal, rows),
+        (Priority::Major, rows),
+        (Priority::Warning, rows),
+        (Priority::Routine, rows),
     ];
     for (weight, rows) in steps {
         let mut misses = 0;
-        for thread in threads.iter().filter(|thread| thread.weight == weight) {
-            misses += usize::from(!choice.add(&thread.beats, rows));
+        for thread in threads.iter().filter(|thread| thread.priority == weight) {
+            misses += usize::from(!choice.add(&thread.row_indices, rows));
             if misses == MISSES_MAX {
                 break;
             }
         }
     }
-    let is_calm = choice.shown.iter().all(|place| beats[*place].weight <= Weight::Usual);
+    let is_calm =
+        choice.shown.iter().all(|place| diagram_rows[*place].priority <= Priority::Normal);
     if is_calm && choice.fits(rows.saturating_sub(NEWEST_ROWS)) {
         // Fill the remaining space with the newest group of related rows that did not fit. Its
         // first rows scroll off the top.
         let long = threads.iter().find(|thread| {
-            thread.weight == Weight::Usual
-                && !thread.beats.iter().all(|at| choice.shown.contains(at))
+            thread.priority == Priority::Normal
+                && !thread.row_indices.iter().all(|at| choice.shown.contains(at))
         });
-        choice.shown.extend(long.into_iter().flat_map(|thread| &thread.beats));
+        choice.shown.extend(long.into_iter().flat_map(|thread| &thread.row_indices));
     }
-    if let Some(place) = opened.filter(|place| *place < beats.len()) {
-        let (before, after) = beats.split_at(place);
-        let here = beats[place].record;
+    if let Some(place) = opened.filter(|place| *place < diagram_rows.len()) {
+        let (before, after) = diagram_rows.split_at(place);
+        let here = diagram_rows[place].record;
         let is_turn = |row: &DiagramRow<'_>| {
-            let happens = matches!(row.act, RowContent::LocalEvent(_));
-            happens && row.weight == Weight::Turn && row.record != here
+            let happens = matches!(row.content, RowContent::LocalEvent(_));
+            happens && row.priority == Priority::Major && row.record != here
         };
         let from = before.iter().rposition(is_turn).unwrap_or(0);
-        let to = after.iter().position(is_turn).map_or(beats.len(), |further| place + further);
+        let to =
+            after.iter().position(is_turn).map_or(diagram_rows.len(), |further| place + further);
         let near = from.max(place.saturating_sub(OPENED_MAX))..to.min(place + OPENED_MAX);
-        choice.shown.extend(near.filter(|at| beats[*at].weight > Weight::Minor));
+        choice.shown.extend(near.filter(|at| diagram_rows[*at].priority > Priority::Minor));
     }
     lay_out(page, &choice.shown)
 }

@@ -3,7 +3,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::trace_window::{Memory, Remark};
+use super::trace_window::{Annotation, RecordSource};
 use super::*;
 use crate::faults::{FaultSpec, Target};
 use crate::lab::scenario::builtin;
@@ -38,13 +38,13 @@ static WORDS: Terminology = Terminology { epoch: "term", ..Terminology::NONE };
 #[derive(Default)]
 struct TraceBuilder {
     records: Vec<Record>,
-    remarks: Vec<Remark>,
+    remarks: Vec<Annotation>,
     scene: WorldSnapshot,
 }
 
 impl TraceBuilder {
     /// Starts a trace with `nodes` nodes and one client. If `leads` is set, `n1` is the leader.
-    fn of(nodes: u16, leads: bool) -> TraceBuilder {
+    fn new(nodes: u16, leads: bool) -> TraceBuilder {
         let node = |k| NodeSnapshot {
             address: Address::Node(k),
             glance: crate::sim::NodeStatus::default(),
@@ -88,7 +88,7 @@ impl TraceBuilder {
         id
     }
 
-    fn says(
+    fn send(
         &mut self,
         at_ms: u64,
         ends: (Address, Address),
@@ -99,7 +99,7 @@ impl TraceBuilder {
     }
 
     /// Appends the delivery of the message that was sent at the record `sent`.
-    fn hears(&mut self, at_ms: u64, sent: EventId) -> EventId {
+    fn deliver(&mut self, at_ms: u64, sent: EventId) -> EventId {
         let EventKind::Sent { to, detail } = self.records[sent.0 as usize].what else {
             panic!("{sent}")
         };
@@ -108,24 +108,24 @@ impl TraceBuilder {
     }
 
     /// Sends a client request to `n1`, and returns the record of the send.
-    fn calls(&mut self, at_ms: u64, op: Op) -> EventId {
+    fn request(&mut self, at_ms: u64, op: Op) -> EventId {
         let fired = self.add(at_ms, CLIENT, None, EventKind::Fired { timer: "next call" });
         let (writes, value) = if let Op::Write { value, .. } = op { (1, value) } else { (0, 0) };
         let summary = MessageSummary::new(&CALL, [1, op.key(), writes, value]);
-        self.says(at_ms, (CLIENT, N1), summary, fired)
+        self.send(at_ms, (CLIENT, N1), summary, fired)
     }
 
     fn window(&self) -> TraceWindow<'_> {
         TraceWindow {
-            memory: Memory::Reported(&self.records),
+            source: RecordSource::List(&self.records),
             records: self.records.iter().collect(),
-            turns: Vec::new(),
+            earlier_transitions: Vec::new(),
             until: EventId(self.records.len() as u32),
             is_now: true,
             scene: &self.scene,
-            words: &WORDS,
-            remarks: self.remarks.clone(),
-            matters: Vec::new(),
+            terminology: &WORDS,
+            annotations: self.remarks.clone(),
+            chain_records: Vec::new(),
         }
     }
 
@@ -133,7 +133,7 @@ impl TraceBuilder {
         let theme = Theme::default().with_ascii(ascii);
         let mut buf = Buffer::empty(Rect::new(0, 0, width, height));
         let area = buf.area;
-        picture(
+        draw_window(
             &self.window(),
             &ViewOptions::at_rest(&theme),
             None,
@@ -157,26 +157,26 @@ fn text(buf: &Buffer) -> String {
 /// Builds a trace in which a write commits once two of three nodes have it, and the client gets a
 /// response.
 fn write() -> TraceBuilder {
-    let mut trace = TraceBuilder::of(3, true);
-    let call = trace.calls(630, Op::Write { key: 2, value: 1_000_005 });
-    let heard = trace.hears(635, call);
+    let mut trace = TraceBuilder::new(3, true);
+    let call = trace.request(630, Op::Write { key: 2, value: 1_000_005 });
+    let delivered = trace.deliver(635, call);
     let copy = MessageSummary::new(&APPEND, [1, 4, 1, 4]);
-    let copies = [N2, N3].map(|to| trace.says(637, (N1, to), copy, heard));
+    let copies = [N2, N3].map(|to| trace.send(637, (N1, to), copy, delivered));
     let [second, third] = copies.map(|copy| {
-        let heard = trace.hears(640, copy);
-        let to = trace.records[heard.0 as usize].who.expect("a node hears it");
-        trace.says(641, (to, N1), MessageSummary::new(&REPLY, [1, 5, 1, 0]), heard)
+        let delivered = trace.deliver(640, copy);
+        let to = trace.records[delivered.0 as usize].who.expect("a node hears it");
+        trace.send(641, (to, N1), MessageSummary::new(&REPLY, [1, 5, 1, 0]), delivered)
     });
-    let enough = trace.hears(644, third);
+    let enough = trace.deliver(644, third);
     trace.add(
         644,
         N1,
         Some(enough),
         EventKind::Noted(ProtocolEvent::Decided { slot: 5, entry: Slot::no_op(1) }),
     );
-    let done = trace.says(644, (N1, CLIENT), MessageSummary::new(&ANSWER, [1, 2, 0, 0]), enough);
-    trace.hears(649, second);
-    let back = trace.hears(657, done);
+    let done = trace.send(644, (N1, CLIENT), MessageSummary::new(&ANSWER, [1, 2, 0, 0]), enough);
+    trace.deliver(649, second);
+    let back = trace.deliver(657, done);
     let (call, op) = (CallId { client: CLIENT, serial: 1, attempt: 1 }, Op::Read { key: 2 });
     let returned = ClientReport::Returned { call, op, outcome: Outcome::Written };
     trace.add(657, CLIENT, Some(back), EventKind::Client(returned));
@@ -224,28 +224,28 @@ fn ascii_diagram_shows_the_same_content() {
 /// The leader crashes. After a gap, another node requests votes, and one reply is still in flight.
 #[test]
 fn gaps_are_folded_and_a_lifeline_ends_at_a_crash() {
-    let mut trace = TraceBuilder::of(3, true);
+    let mut trace = TraceBuilder::new(3, true);
     let fault = trace.add(286, N1, None, EventKind::Injected(FaultId(1)));
     trace.add(286, N1, Some(fault), EventKind::Life(ProcessState::Down));
-    let call = trace.calls(418, Op::Read { key: 1 });
+    let call = trace.request(418, Op::Read { key: 1 });
     let summary = MessageSummary::new(&CALL, [1, 1, 0, 0]);
     let why = DropReason::Down;
     trace.add(427, N1, Some(call), EventKind::Withheld { from: CLIENT, detail: summary, why });
     let waited = trace.add(450, N3, None, EventKind::Fired { timer: "election timeout" });
     let ask = MessageSummary::new(&ASK, [2, 1, 4, 0]);
-    let [lost, asked] = [N1, N2].map(|to| trace.says(450, (N3, to), ask, waited));
+    let [lost, asked] = [N1, N2].map(|to| trace.send(450, (N3, to), ask, waited));
     trace.add(452, N1, Some(lost), EventKind::Withheld { from: N3, detail: ask, why });
-    let heard = trace.hears(455, asked);
+    let delivered = trace.deliver(455, asked);
     let yes = MessageSummary::new(&VOTE, [2, 1, 0, 0]);
-    let sent = trace.says(455, (N2, N3), yes, heard);
+    let sent = trace.send(455, (N2, N3), yes, delivered);
     let (sent_at, due) = (Instant(455_000), Instant(465_000));
     trace.scene.flights = vec![Flight { from: N2, to: N3, detail: yes, sent_at, due, sent }];
     trace.scene.now = Instant(460_000);
-    trace.remarks.push(Remark {
+    trace.remarks.push(Annotation {
         on: EventId(2),
         captions: vec!["no leader".to_owned()],
         marks: Vec::new(),
-        ink: StyleRole::Error,
+        style: StyleRole::Error,
     });
     assert_eq!(
         trace.frame(100, 16, false),

@@ -19,13 +19,13 @@ const READ_MAX: u32 = 2_500;
 const STEP: u32 = 500;
 /// Maximum number of older crashes, restarts, pauses and elections that are shown although they
 /// precede the records read for the diagram.
-const TURNS_MAX: usize = 12;
+const EARLIER_TRANSITIONS_MAX: usize = 12;
 /// Maximum number of milestones (notable events) scanned for crashes and elections that precede the
 /// records read for the diagram.
 const MILESTONES_MAX: usize = 2_000;
 /// Maximum number of extra records read past the end of the diagram, to learn whether its messages
 /// were delivered or lost.
-const ENDS_MAX: u32 = 1_500;
+const LOOKAHEAD_MAX: u32 = 1_500;
 /// If the selected event is far in the past, the diagram ends this many trace records after it,
 /// rounded down to a multiple of `STEP`.
 const AFTER_SELECTED: u32 = 1_000;
@@ -43,27 +43,27 @@ const DEDUP_WINDOW: Span = Span::secs(1);
 
 /// Where the sequence diagram reads its trace records from.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Memory<'a> {
+pub(super) enum RecordSource<'a> {
     /// The trace of a simulated run.
     Run(&'a Session),
     /// A handwritten list of records indexed by event id, for tests.
     #[cfg_attr(not(test), expect(dead_code, reason = "tests tell stories by hand"))]
-    Reported(&'a [Record]),
+    List(&'a [Record]),
 }
 
-impl<'a> Memory<'a> {
+impl<'a> RecordSource<'a> {
     /// Returns the trace record with the given id, if it is still stored.
     pub(super) fn record(self, id: EventId) -> Option<&'a Record> {
         match self {
-            Memory::Run(session) => session.record(id),
-            Memory::Reported(records) => records.get(id.0 as usize),
+            RecordSource::Run(session) => session.record(id),
+            RecordSource::List(records) => records.get(id.0 as usize),
         }
     }
 }
 
 /// An annotation on a record, such as a fault description or an oracle finding.
 #[derive(Clone, Debug)]
-pub(super) struct Remark {
+pub(super) struct Annotation {
     /// The id of the trace record that the annotation refers to.
     pub(super) on: EventId,
     /// Alternative captions, longest first.
@@ -72,7 +72,7 @@ pub(super) struct Remark {
     pub(super) marks: Vec<Address>,
     /// The annotation's style, which shows whether it describes a fault, a heal, an error or a
     /// failure.
-    pub(super) ink: StyleRole,
+    pub(super) style: StyleRole,
 }
 
 /// The range of consecutive trace records from which the sequence diagram is drawn, with its
@@ -80,12 +80,12 @@ pub(super) struct Remark {
 #[derive(Debug)]
 pub(super) struct TraceWindow<'a> {
     /// The source of records, including those outside the window.
-    pub(super) memory: Memory<'a>,
+    pub(super) source: RecordSource<'a>,
     /// The consecutive records in the window.
     pub(super) records: Vec<&'a Record>,
     /// Crashes, restarts, pauses and elections that precede `records` but are still shown in the
     /// diagram.
-    pub(super) turns: Vec<&'a Record>,
+    pub(super) earlier_transitions: Vec<&'a Record>,
     /// The id of the first record past the end of the diagram. Later records are read only to learn
     /// the outcome of messages.
     pub(super) until: EventId,
@@ -94,12 +94,12 @@ pub(super) struct TraceWindow<'a> {
     /// The world state at the run's current position.
     pub(super) scene: &'a WorldSnapshot,
     /// The protocol's terminology.
-    pub(super) words: &'static Terminology,
+    pub(super) terminology: &'static Terminology,
     /// The annotations, in record order.
-    pub(super) remarks: Vec<Remark>,
+    pub(super) annotations: Vec<Annotation>,
     /// The records on the newest fault → error → failure chain. Their rows get the highest display
     /// priority.
-    pub(super) matters: Vec<EventId>,
+    pub(super) chain_records: Vec<EventId>,
 }
 
 impl<'a> TraceWindow<'a> {
@@ -115,27 +115,27 @@ impl<'a> TraceWindow<'a> {
         let until = selected.filter(|until| *until < next).unwrap_or(next);
         let first = until.saturating_sub(READ_MAX) / STEP * STEP;
         let first = first.max(session.memory_begins().0).min(until);
-        let last = until.saturating_add(ENDS_MAX).min(next);
+        let last = until.saturating_add(LOOKAHEAD_MAX).min(next);
         let records = (first..last).map_while(|id| session.record(EventId(id))).collect();
         let chain = run.chains.first();
         TraceWindow {
-            memory: Memory::Run(session),
+            source: RecordSource::Run(session),
             records,
-            turns: turns(session, EventId(first)),
+            earlier_transitions: earlier_transitions(session, EventId(first)),
             until: EventId(until),
             is_now: until == next,
             scene: run.scene,
-            words: run.words(),
-            remarks: remarks(run, EventId(first), EventId(until)),
-            matters: chain.map_or_else(Vec::new, |chain| chain.path.clone()),
+            terminology: run.words(),
+            annotations: annotations(run, EventId(first), EventId(until)),
+            chain_records: chain.map_or_else(Vec::new, |chain| chain.path.clone()),
         }
     }
 
     /// Finds a record inside or outside the window.
     pub(super) fn record(&self, id: EventId) -> Option<&'a Record> {
-        match self.place(id) {
+        match self.index_of(id) {
             Some(place) => Some(self.records[place]),
-            None => self.memory.record(id),
+            None => self.source.record(id),
         }
     }
 
@@ -148,7 +148,7 @@ impl<'a> TraceWindow<'a> {
     }
 
     /// Returns the index of a record in the window.
-    pub(super) fn place(&self, id: EventId) -> Option<usize> {
+    pub(super) fn index_of(&self, id: EventId) -> Option<usize> {
         let first = self.records.first()?.id;
         let place = id.0.checked_sub(first.0)? as usize;
         (place < self.records.len()).then_some(place)
@@ -156,33 +156,36 @@ impl<'a> TraceWindow<'a> {
 }
 
 /// Finds the last process state changes and elections before a record.
-fn turns(session: &Session, first: EventId) -> Vec<&Record> {
+fn earlier_transitions(session: &Session, first: EventId) -> Vec<&Record> {
     let earlier = session.milestones().rev().skip_while(|milestone| milestone.record >= first);
     let turns = earlier.take(MILESTONES_MAX).filter(|milestone| match milestone.what {
         MilestoneEvent::Life(..) => true,
         MilestoneEvent::Leads { .. } => milestone.at > Instant::ZERO,
         _ => false,
     });
-    turns.take(TURNS_MAX).filter_map(|milestone| session.record(milestone.record)).collect()
+    turns
+        .take(EARLIER_TRANSITIONS_MAX)
+        .filter_map(|milestone| session.record(milestone.record))
+        .collect()
 }
 
 /// Builds annotations for the injections, heals and oracle findings between two records.
 ///
 /// The most recent faults and all unhealed ones are included even if they precede the window, each
 /// with the first errors and failures after it.
-fn remarks(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Remark> {
+fn annotations(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Annotation> {
     let session = run.session;
-    let mut remarks: Vec<Remark> = Vec::new();
-    let fates: Vec<_> = session.fates().take_while(|(record, ..)| *record < until).collect();
-    for (place, &(on, id, stage)) in fates.iter().enumerate() {
+    let mut remarks: Vec<Annotation> = Vec::new();
+    let fault_events: Vec<_> = session.fates().take_while(|(record, ..)| *record < until).collect();
+    for (place, &(on, id, stage)) in fault_events.iter().enumerate() {
         let Some((fault, now)) = run.faults.iter().find(|(fault, _)| fault.id == id) else {
             continue;
         };
         let heals = stage == FaultStatus::Healed;
-        let stands = *now != FaultStatus::Healed && !heals;
+        let is_unhealed = *now != FaultStatus::Healed && !heals;
         // Skip old healed faults. Also skip a fault that crashes, pauses or restarts a node,
         // because that state change has its own row.
-        let is_old = on < first && !stands && place + RECENT_FAULT_EVENTS < fates.len();
+        let is_old = on < first && !is_unhealed && place + RECENT_FAULT_EVENTS < fault_events.len();
         if is_old || changes_process_state(session, on) {
             continue;
         }
@@ -191,12 +194,12 @@ fn remarks(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Remark> {
             (vec![format!("healed: {variant}"), format!("{id} is healed")], StyleRole::Healed)
         } else {
             (
-                vec![descriptions::at_stage(session, fault, *now), variant.to_owned()],
+                vec![descriptions::with_status(session, fault, *now), variant.to_owned()],
                 StyleRole::Active,
             )
         };
         let marks = session.targets_of(id).unwrap_or_default().to_vec();
-        remarks.push(Remark { on, captions, marks, ink: style });
+        remarks.push(Annotation { on, captions, marks, style: style });
     }
     let found = session.signals_before(until).take(SIGNALS_MAX).filter_map(Signal::raised);
     let mut found: Vec<&Finding> =
@@ -209,8 +212,8 @@ fn remarks(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Remark> {
     for finding in found {
         // Deduplicate findings, so that one that affects many nodes is shown once. Of those older
         // than the record `first`, keep only the first of each kind after each fault.
-        let fault = fates.partition_point(|(record, ..)| *record <= finding.event);
-        let what = same(finding.property);
+        let fault = fault_events.partition_point(|(record, ..)| *record <= finding.event);
+        let what = canonical_property(finding.property);
         let before = told.insert((fault, what), finding.at);
         let is_new = |before| finding.event >= first && finding.at.since(before) >= DEDUP_WINDOW;
         if before.is_none_or(is_new) {
@@ -219,10 +222,10 @@ fn remarks(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Remark> {
             } else {
                 StyleRole::Failure
             };
-            let violation = display_names::of(finding.property).violation.to_owned();
+            let violation = display_names::for_property(finding.property).violation.to_owned();
             let captions = vec![descriptions::headline(&session.evidence(finding)), violation];
             let on = finding.event;
-            remarks.push(Remark { on, captions, marks: Vec::new(), ink: style });
+            remarks.push(Annotation { on, captions, marks: Vec::new(), style: style });
         }
     }
     remarks.sort_by_key(|remark| remark.on);
@@ -230,7 +233,7 @@ fn remarks(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Remark> {
 }
 
 /// Maps equivalent properties to one name. For example, a stale leader implies two leaders.
-const fn same(property: &'static str) -> &'static str {
+const fn canonical_property(property: &'static str) -> &'static str {
     match property.as_bytes() {
         b"stale leader" => "two leaders",
         b"regular" => "linearizable",

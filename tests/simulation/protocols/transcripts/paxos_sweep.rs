@@ -14,8 +14,8 @@ use faultlab::protocols::paxos::single::{self, Paxos, PaxosSpec};
 use faultlab::sim::rng::{Identity, KeyedRng, Purpose};
 use faultlab::sim::{Address, CallId, CrashDurability, Op, Outcome, Protocol};
 
-use super::protocol_adapters::Staged;
-use super::stepped_cluster::Desk;
+use super::protocol_adapters::Scriptable;
+use super::stepped_cluster::SteppedCluster;
 
 const SEEDS: u64 = 200;
 const MOVES: u64 = 400;
@@ -25,21 +25,21 @@ const KEY: u64 = 1;
 type Acceptance = (u64, Ballot, u64);
 
 /// A Paxos variant whose promises and accepted proposals the test can read from disk.
-trait Witnessed: Staged {
+trait Inspectable: Scriptable {
     /// Returns the protocol and cluster size (one to five nodes) for a seed.
     fn for_seed(seed: u64) -> (Self, u16);
     /// Returns the size of the accept quorum.
-    fn needed(&self) -> u16;
+    fn accept_quorum(&self) -> u16;
     /// Returns the promised ballot on a disk.
     fn promised(stable: &Self::Stable) -> Ballot;
     /// Returns the accepted proposals on a disk.
     fn accepted(stable: &Self::Stable) -> Vec<Acceptance>;
     /// Returns whether firing this timer makes a stalled node retry, so that the test can use it to
     /// restore progress.
-    fn prods(timer: &Self::Timer) -> bool;
+    fn triggers_retry(timer: &Self::Timer) -> bool;
 }
 
-impl Witnessed for Paxos {
+impl Inspectable for Paxos {
     fn for_seed(seed: u64) -> (Paxos, u16) {
         let nodes = 1 + (seed % 5) as u16;
         let flexible = seed & 16 > 0;
@@ -50,7 +50,7 @@ impl Witnessed for Paxos {
         (Paxos::new(nodes, spec), nodes)
     }
 
-    fn needed(&self) -> u16 {
+    fn accept_quorum(&self) -> u16 {
         self.quorums().accept
     }
 
@@ -63,12 +63,12 @@ impl Witnessed for Paxos {
         last.map(|last| (1, last.ballot, last.value.call.key())).collect()
     }
 
-    fn prods(_: &single::Timer) -> bool {
+    fn triggers_retry(_: &single::Timer) -> bool {
         true
     }
 }
 
-impl Witnessed for MultiPaxos {
+impl Inspectable for MultiPaxos {
     fn for_seed(seed: u64) -> (MultiPaxos, u16) {
         let nodes = 1 + (seed % 5) as u16;
         let flexible = seed & 16 > 0;
@@ -80,7 +80,7 @@ impl Witnessed for MultiPaxos {
         (MultiPaxos::new(nodes, spec), nodes)
     }
 
-    fn needed(&self) -> u16 {
+    fn accept_quorum(&self) -> u16 {
         self.quorums().accept
     }
 
@@ -93,40 +93,40 @@ impl Witnessed for MultiPaxos {
         entries.map(|(slot, entry)| (*slot, entry.ballot, entry.slot().value)).collect()
     }
 
-    fn prods(timer: &multi::Timer) -> bool {
+    fn triggers_retry(timer: &multi::Timer) -> bool {
         MultiPaxos::timer(timer).awaits
     }
 }
 
 /// Tracks the chosen values by inspecting disks.
 #[derive(Default)]
-struct Witness {
+struct DiskChecker {
     promised: BTreeMap<u16, Ballot>,
     /// For each slot and ballot, the value and all nodes that ever accepted it.
     accepted: BTreeMap<(u64, Ballot), (u64, Vec<u16>)>,
     chosen: BTreeMap<u64, (Ballot, u64)>,
 }
 
-impl Witness {
-    fn look<P: Witnessed>(&mut self, desk: &Desk<P>, seed: u64) {
-        for node in 1..=desk.nodes() {
-            let Some(stable) = desk.disk(node).stable() else { continue };
+impl DiskChecker {
+    fn check_disks<P: Inspectable>(&mut self, cluster: &SteppedCluster<P>, seed: u64) {
+        for node in 1..=cluster.nodes() {
+            let Some(stable) = cluster.disk(node).stable() else { continue };
             let promised = P::promised(stable);
             let before = self.promised.insert(node, promised).unwrap_or_default();
             assert!(before <= promised, "seed {seed}: n{node} takes a promise back");
             for (slot, ballot, value) in P::accepted(stable) {
-                self.accept(desk.protocol.needed(), node, (slot, ballot, value), seed);
+                self.accept(cluster.protocol.accept_quorum(), node, (slot, ballot, value), seed);
             }
         }
     }
 
     fn accept(&mut self, needed: u16, node: u16, (slot, ballot, value): Acceptance, seed: u64) {
-        let (known, who) = self.accepted.entry((slot, ballot)).or_insert((value, Vec::new()));
+        let (known, acceptors) = self.accepted.entry((slot, ballot)).or_insert((value, Vec::new()));
         assert_eq!(*known, value, "seed {seed}: two values in slot {slot} under {ballot:?}");
-        if who.contains(&node) {
+        if acceptors.contains(&node) {
             return;
         }
-        who.push(node);
+        acceptors.push(node);
         if let Some((chosen, of)) = self.chosen.get(&slot) {
             assert!(
                 ballot < *chosen || *of == value,
@@ -134,82 +134,82 @@ impl Witness {
                  {value} under {ballot:?}"
             );
         }
-        if who.len() >= usize::from(needed) {
+        if acceptors.len() >= usize::from(needed) {
             let first = self.chosen.entry(slot).or_insert((ballot, value));
             *first = (*first).min((ballot, value));
         }
     }
 }
 
-struct RandomRun<P: Witnessed> {
-    desk: Desk<P>,
+struct RandomRun<P: Inspectable> {
+    cluster: SteppedCluster<P>,
     nodes: u16,
     seed: u64,
-    chance: KeyedRng,
+    rng: KeyedRng,
     draws: u64,
     serial: u32,
-    witness: Witness,
+    disk_checker: DiskChecker,
     answers: u64,
 }
 
-impl<P: Witnessed> RandomRun<P> {
+impl<P: Inspectable> RandomRun<P> {
     fn new(seed: u64) -> RandomRun<P> {
         let (protocol, nodes) = P::for_seed(seed);
         RandomRun {
-            desk: Desk::new(protocol, nodes, false),
+            cluster: SteppedCluster::new(protocol, nodes, false),
             nodes,
             seed,
-            chance: KeyedRng::new(seed),
+            rng: KeyedRng::new(seed),
             draws: 0,
             serial: 0,
-            witness: Witness::default(),
+            disk_checker: DiskChecker::default(),
             answers: 0,
         }
     }
 
     fn below(&mut self, end: usize) -> usize {
         self.draws += 1;
-        self.chance.number(Identity(self.draws), Purpose::Own, &(0..=end as u64 - 1)) as usize
+        self.rng.number(Identity(self.draws), Purpose::Own, &(0..=end as u64 - 1)) as usize
     }
 
-    fn a_move(&mut self) {
+    fn random_step(&mut self) {
         let node = self.below(usize::from(self.nodes)) as u16 + 1;
-        let up = self.desk.state(node).is_some();
+        let up = self.cluster.state(node).is_some();
         match self.below(100) {
-            0..4 if !self.desk.armed(node).is_empty() => {
-                let timer = self.below(self.desk.armed(node).len());
-                let timer = self.desk.armed(node)[timer].clone();
-                self.desk.timeout(node, timer);
+            0..4 if !self.cluster.armed(node).is_empty() => {
+                let timer = self.below(self.cluster.armed(node).len());
+                let timer = self.cluster.armed(node)[timer].clone();
+                self.cluster.timeout(node, timer);
             }
-            4..22 => self.desk.sync(node, true),
+            4..22 => self.cluster.sync(node, true),
             22..28 => self.send_request(node),
             28..30 if up => {
                 let durability =
                     [CrashDurability::Durable, CrashDurability::UnsyncedLost][self.below(2)];
-                self.desk.crash(node, durability);
+                self.cluster.crash(node, durability);
             }
-            30..40 if !up => self.desk.boot(node),
+            30..40 if !up => self.cluster.boot(node),
             _ => self.deliver_random_message(),
         }
-        self.look();
+        self.check_invariants();
     }
 
     /// Delivers a random in-flight message, occasionally dropping or duplicating it.
     fn deliver_random_message(&mut self) {
-        let count = self.desk.flights.len();
+        let count = self.cluster.flights.len();
         if count == 0 {
             return;
         }
         let reach = if self.below(4) == 0 { count } else { count.min(3) };
         let place = self.below(reach);
-        let flight = self.desk.flights.remove(place);
+        let flight = self.cluster.flights.remove(place);
         match self.below(20) {
             0 => {}
             1 => {
-                self.desk.flights.push(flight.clone());
-                self.desk.deliver(flight);
+                self.cluster.flights.push(flight.clone());
+                self.cluster.deliver(flight);
             }
-            _ => self.desk.deliver(flight),
+            _ => self.cluster.deliver(flight),
         }
     }
 
@@ -225,62 +225,64 @@ impl<P: Witnessed> RandomRun<P> {
             0 => Op::Read { key: KEY },
             _ => Op::Write { key: KEY, value: u64::from(serial) },
         };
-        self.desk.request(&[node], call, op);
+        self.cluster.request(&[node], call, op);
     }
 
-    fn look(&mut self) {
-        let (text, seed) = (self.desk.take_text(), self.seed);
+    fn check_invariants(&mut self) {
+        let (text, seed) = (self.cluster.take_text(), self.seed);
         assert!(!text.contains("VIOLATED"), "seed {seed}:\n{text}");
-        self.witness.look(&self.desk, seed);
-        let told = self.desk.answers.drain(..);
-        self.answers += told.filter(|(_, o)| !matches!(o, Outcome::Redirect(_))).count() as u64;
+        self.disk_checker.check_disks(&self.cluster, seed);
+        let responses = self.cluster.answers.drain(..);
+        self.answers +=
+            responses.filter(|(_, o)| !matches!(o, Outcome::Redirect(_))).count() as u64;
     }
 
     /// Restarts all nodes, delivers all messages and fires one timer at a time until a request
     /// completes. Enables backoff, because duelling proposers could otherwise livelock.
-    fn calm(&mut self) {
+    fn recover(&mut self) {
         let seed = self.seed;
-        self.desk.protocol.set("back_off", true);
+        self.cluster.protocol.set("back_off", true);
         for node in 1..=self.nodes {
-            if self.desk.state(node).is_none() {
-                self.desk.boot(node);
+            if self.cluster.state(node).is_none() {
+                self.cluster.boot(node);
             }
         }
         let before = self.answers;
         for turn in 0..40 {
             for _ in 0..5_000 {
-                (1..=self.nodes).for_each(|node| self.desk.sync(node, false));
-                self.look();
-                if self.desk.flights.is_empty() {
+                (1..=self.nodes).for_each(|node| self.cluster.sync(node, false));
+                self.check_invariants();
+                if self.cluster.flights.is_empty() {
                     break;
                 }
-                let flight = self.desk.flights.remove(0);
-                self.desk.deliver(flight);
-                self.look();
+                let flight = self.cluster.flights.remove(0);
+                self.cluster.deliver(flight);
+                self.check_invariants();
             }
             (1..=self.nodes).for_each(|node| self.send_request(node));
-            self.look();
+            self.check_invariants();
             if self.answers > before {
                 return;
             }
             let node = 1 + turn % self.nodes;
-            let timer = self.desk.armed(node).iter().find(|timer| P::prods(timer)).cloned();
+            let timer =
+                self.cluster.armed(node).iter().find(|timer| P::triggers_retry(timer)).cloned();
             if let Some(timer) = timer {
-                self.desk.timeout(node, timer);
+                self.cluster.timeout(node, timer);
             }
         }
         panic!("seed {seed}: nobody is answered though all is well");
     }
 }
 
-fn sweep<P: Witnessed>() {
+fn sweep<P: Inspectable>() {
     let (mut answers, mut chosen) = (0, 0);
     for seed in 0..SEEDS {
-        let mut storm = RandomRun::<P>::new(seed);
-        (0..MOVES).for_each(|_| storm.a_move());
-        answers += storm.answers;
-        storm.calm();
-        chosen += storm.witness.chosen.len() as u64;
+        let mut run = RandomRun::<P>::new(seed);
+        (0..MOVES).for_each(|_| run.random_step());
+        answers += run.answers;
+        run.recover();
+        chosen += run.disk_checker.chosen.len() as u64;
     }
     assert!(
         answers > SEEDS && chosen > SEEDS * 9 / 10,

@@ -27,7 +27,7 @@ use serde::de::DeserializeOwned;
 pub type Fallible<T> = Result<T, Box<dyn Error>>;
 
 /// A protocol that scripts can drive.
-pub trait Staged: Protocol {
+pub trait Scriptable: Protocol {
     /// The protocol's settings, as written in a scenario file.
     type Spec: Default + DeserializeOwned;
     /// The protocol's catalogue entry, which lists the properties to check.
@@ -39,7 +39,7 @@ pub trait Staged: Protocol {
     const LOG: bool;
 
     /// Creates the protocol for `nodes` nodes.
-    fn stage(nodes: u16, spec: Self::Spec) -> Self;
+    fn from_spec(nodes: u16, spec: Self::Spec) -> Self;
 
     /// Parses the disk contents for the command `disk NODE …`. Unsupported by default.
     fn disk(_args: &mut ArgumentConsumer<'_>) -> Fallible<Self::Stable> {
@@ -66,13 +66,13 @@ pub fn safety_of(entry: &Entry) -> Vec<&'static str> {
     entry.judged.iter().copied().filter(grave).collect()
 }
 
-impl Staged for Raft {
+impl Scriptable for Raft {
     type Spec = RaftSpec;
     const ENTRY: &'static Entry = &raft::ENTRY;
     const EPOCH: &'static str = "term";
     const LOG: bool = true;
 
-    fn stage(nodes: u16, spec: RaftSpec) -> Raft {
+    fn from_spec(nodes: u16, spec: RaftSpec) -> Raft {
         Raft::new(nodes, spec)
     }
 
@@ -89,145 +89,145 @@ impl Staged for Raft {
     }
 }
 
-impl Staged for Gossip {
+impl Scriptable for Gossip {
     type Spec = GossipSpec;
     const ENTRY: &'static Entry = &gossip::ENTRY;
     const EPOCH: &'static str = "epoch";
     const LOG: bool = false;
 
-    fn stage(nodes: u16, spec: GossipSpec) -> Gossip {
+    fn from_spec(nodes: u16, spec: GossipSpec) -> Gossip {
         Gossip::new(nodes, spec)
     }
 }
 
-impl Staged for Swim {
+impl Scriptable for Swim {
     type Spec = SwimSpec;
     const ENTRY: &'static Entry = &swim::ENTRY;
     const EPOCH: &'static str = "incarnation";
     const LOG: bool = false;
 
-    fn stage(nodes: u16, spec: SwimSpec) -> Swim {
+    fn from_spec(nodes: u16, spec: SwimSpec) -> Swim {
         Swim::new(nodes, spec)
     }
 }
 
-impl Staged for TwoPhaseCommit {
+impl Scriptable for TwoPhaseCommit {
     type Spec = TwoPhaseCommitSpec;
     const ENTRY: &'static Entry = &two_phase_commit::ENTRY;
     const EPOCH: &'static str = "epoch";
     const LOG: bool = false;
 
-    fn stage(nodes: u16, spec: TwoPhaseCommitSpec) -> TwoPhaseCommit {
+    fn from_spec(nodes: u16, spec: TwoPhaseCommitSpec) -> TwoPhaseCommit {
         TwoPhaseCommit::new(nodes, spec)
     }
 }
 
-impl Staged for ThreePhaseCommit {
+impl Scriptable for ThreePhaseCommit {
     type Spec = ThreePhaseCommitSpec;
     const ENTRY: &'static Entry = &three_phase_commit::ENTRY;
     const EPOCH: &'static str = "epoch";
     const LOG: bool = false;
 
-    fn stage(nodes: u16, spec: ThreePhaseCommitSpec) -> ThreePhaseCommit {
+    fn from_spec(nodes: u16, spec: ThreePhaseCommitSpec) -> ThreePhaseCommit {
         ThreePhaseCommit::new(nodes, spec)
     }
 }
 
-impl Staged for PrimaryBackup {
+impl Scriptable for PrimaryBackup {
     type Spec = PrimaryBackupSpec;
     const ENTRY: &'static Entry = &primary_backup::ENTRY;
     const EPOCH: &'static str = "epoch";
     const LOG: bool = false;
 
-    fn stage(nodes: u16, spec: PrimaryBackupSpec) -> PrimaryBackup {
+    fn from_spec(nodes: u16, spec: PrimaryBackupSpec) -> PrimaryBackup {
         PrimaryBackup::new(nodes, spec)
     }
 }
 
-impl Staged for Pbft {
+impl Scriptable for Pbft {
     type Spec = PbftSpec;
     const ENTRY: &'static Entry = &pbft::ENTRY;
     const EPOCH: &'static str = "view";
     const LOG: bool = true;
 
-    fn stage(nodes: u16, spec: PbftSpec) -> Pbft {
+    fn from_spec(nodes: u16, spec: PbftSpec) -> Pbft {
         Pbft::new(nodes, spec)
     }
 }
 
-impl Staged for Paxos {
+impl Scriptable for Paxos {
     type Spec = PaxosSpec;
     const ENTRY: &'static Entry = &single::ENTRY;
     const EPOCH: &'static str = "ballot";
     const LOG: bool = true;
 
-    fn stage(nodes: u16, spec: PaxosSpec) -> Paxos {
+    fn from_spec(nodes: u16, spec: PaxosSpec) -> Paxos {
         Paxos::new(nodes, spec)
     }
 }
 
-impl Staged for MultiPaxos {
+impl Scriptable for MultiPaxos {
     type Spec = MultiPaxosSpec;
     const ENTRY: &'static Entry = &multi::ENTRY;
     const EPOCH: &'static str = "ballot";
     const LOG: bool = true;
 
-    fn stage(nodes: u16, spec: MultiPaxosSpec) -> MultiPaxos {
+    fn from_spec(nodes: u16, spec: MultiPaxosSpec) -> MultiPaxos {
         MultiPaxos::new(nodes, spec)
     }
 }
 
-impl Staged for Generals {
+impl Scriptable for Generals {
     type Spec = GeneralsSpec;
     const ENTRY: &'static Entry = &generals::ENTRY;
     const EPOCH: &'static str = "order";
     const LOG: bool = true;
 
-    fn stage(nodes: u16, spec: GeneralsSpec) -> Generals {
+    fn from_spec(nodes: u16, spec: GeneralsSpec) -> Generals {
         Generals::new(nodes, spec)
     }
 }
 
-impl Staged for PhiAccrual {
+impl Scriptable for PhiAccrual {
     type Spec = PhiSpec;
     const ENTRY: &'static Entry = &phi_accrual::ENTRY;
     const EPOCH: &'static str = "epoch";
     const LOG: bool = false;
 
-    fn stage(nodes: u16, spec: PhiSpec) -> PhiAccrual {
+    fn from_spec(nodes: u16, spec: PhiSpec) -> PhiAccrual {
         PhiAccrual::new(nodes, spec)
     }
 }
 
-impl Staged for QuorumStore {
+impl Scriptable for QuorumStore {
     type Spec = QuorumSpec;
     const ENTRY: &'static Entry = &quorum_store::ENTRY;
     const EPOCH: &'static str = "epoch";
     const LOG: bool = false;
 
-    fn stage(nodes: u16, spec: QuorumSpec) -> QuorumStore {
+    fn from_spec(nodes: u16, spec: QuorumSpec) -> QuorumStore {
         QuorumStore::new(nodes, spec)
     }
 }
 
-impl Staged for Tendermint {
+impl Scriptable for Tendermint {
     type Spec = TendermintSpec;
     const ENTRY: &'static Entry = &tendermint::ENTRY;
     const EPOCH: &'static str = "height";
     const LOG: bool = true;
 
-    fn stage(nodes: u16, spec: TendermintSpec) -> Tendermint {
+    fn from_spec(nodes: u16, spec: TendermintSpec) -> Tendermint {
         Tendermint::new(nodes, spec)
     }
 }
 
-impl Staged for HotStuff {
+impl Scriptable for HotStuff {
     type Spec = HotStuffSpec;
     const ENTRY: &'static Entry = &hotstuff::ENTRY;
     const EPOCH: &'static str = "view";
     const LOG: bool = true;
 
-    fn stage(nodes: u16, spec: HotStuffSpec) -> HotStuff {
+    fn from_spec(nodes: u16, spec: HotStuffSpec) -> HotStuff {
         HotStuff::new(nodes, spec)
     }
 }

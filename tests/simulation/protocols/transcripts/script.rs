@@ -5,38 +5,38 @@ use faultlab::sim::{
 };
 use goldenscript::{ArgumentConsumer, Command};
 
-use super::protocol_adapters::{Fallible, Staged};
-use super::stepped_cluster::{Desk, Flight};
+use super::protocol_adapters::{Fallible, Scriptable};
+use super::stepped_cluster::{Flight, SteppedCluster};
 
 /// Runs the commands of one script.
-pub struct Script<P: Staged> {
-    desk: Option<Desk<P>>,
+pub struct Script<P: Scriptable> {
+    cluster: Option<SteppedCluster<P>>,
     /// Number of requests made by each client, indexed by client number minus one.
     calls: Vec<u32>,
 }
 
-impl<P: Staged> Default for Script<P> {
+impl<P: Scriptable> Default for Script<P> {
     fn default() -> Script<P> {
-        Script { desk: None, calls: Vec::new() }
+        Script { cluster: None, calls: Vec::new() }
     }
 }
 
-impl<P: Staged> goldenscript::Runner for Script<P> {
+impl<P: Scriptable> goldenscript::Runner for Script<P> {
     fn run(&mut self, command: &Command) -> Fallible<String> {
         let mut args = command.consume_args();
         if command.name == "cluster" {
-            self.desk = Some(new_desk(&mut args)?);
+            self.cluster = Some(new_cluster(&mut args)?);
             args.reject_rest()?;
             return Ok(String::new());
         }
         if command.name == "request" {
             self.request(&mut args)?;
         } else {
-            let desk = self.desk.as_mut().ok_or("no cluster yet")?;
-            run_on(desk, &command.name, &mut args)?;
+            let cluster = self.cluster.as_mut().ok_or("no cluster yet")?;
+            run_on(cluster, &command.name, &mut args)?;
         }
         args.reject_rest()?;
-        let text = self.desk.as_mut().map(Desk::take_text).unwrap_or_default();
+        let text = self.cluster.as_mut().map(SteppedCluster::take_text).unwrap_or_default();
         if command.silent && text.contains("VIOLATED") {
             return Err(format!("a silent command breaks an invariant:\n{text}").into());
         }
@@ -44,13 +44,13 @@ impl<P: Staged> goldenscript::Runner for Script<P> {
     }
 }
 
-impl<P: Staged> Script<P> {
+impl<P: Scriptable> Script<P> {
     /// Runs the script command that sends a client request:
     /// `request NODE|all read|write k=KEY [v=VALUE] [client=1] [retry=SERIAL]`
     fn request(&mut self, args: &mut ArgumentConsumer<'_>) -> Fallible<()> {
-        let desk = self.desk.as_mut().ok_or("no cluster yet")?;
+        let cluster = self.cluster.as_mut().ok_or("no cluster yet")?;
         let nodes = match args.next_pos().ok_or("which node?")?.value.as_str() {
-            "all" => (1..=desk.nodes()).collect(),
+            "all" => (1..=cluster.nodes()).collect(),
             node => vec![node_of(node)?],
         };
         let what = args.next_pos().ok_or("read or write?")?.value.clone();
@@ -70,14 +70,14 @@ impl<P: Staged> Script<P> {
             None => (*made + 1, 1),
         };
         *made = serial.max(*made);
-        desk.request(&nodes, CallId { client: Address::Client(client), serial, attempt }, op);
+        cluster.request(&nodes, CallId { client: Address::Client(client), serial, attempt }, op);
         Ok(())
     }
 }
 
 /// Runs the script command that creates the cluster:
 /// `cluster nodes=N [spec="(setting: …)"] [autosync=false] [SWITCH=BOOL]…`
-fn new_desk<P: Staged>(args: &mut ArgumentConsumer<'_>) -> Fallible<Desk<P>> {
+fn new_cluster<P: Scriptable>(args: &mut ArgumentConsumer<'_>) -> Fallible<SteppedCluster<P>> {
     let nodes = args.lookup_parse("nodes")?.ok_or("how many nodes?")?;
     let autosync = args.lookup_parse("autosync")?.unwrap_or(true);
     let spec = match args.lookup("spec") {
@@ -85,17 +85,17 @@ fn new_desk<P: Staged>(args: &mut ArgumentConsumer<'_>) -> Fallible<Desk<P>> {
             .map_err(|report| report.to_string())?,
         None => P::Spec::default(),
     };
-    let mut protocol = P::stage(nodes, spec);
+    let mut protocol = P::from_spec(nodes, spec);
     for argument in args.rest_key() {
         if !protocol.set(argument.name(), argument.parse()?) {
             return Err(format!("no switch {}", argument.name()).into());
         }
     }
-    Ok(Desk::new(protocol, nodes, autosync))
+    Ok(SteppedCluster::new(protocol, nodes, autosync))
 }
 
-fn run_on<P: Staged>(
-    desk: &mut Desk<P>,
+fn run_on<P: Scriptable>(
+    cluster: &mut SteppedCluster<P>,
     name: &str,
     args: &mut ArgumentConsumer<'_>,
 ) -> Fallible<()> {
@@ -104,56 +104,56 @@ fn run_on<P: Staged>(
         // the timer that waits for a message
         "timeout" => {
             let node = next_node(args)?;
-            let timer = timer_of(desk, node, args.next_pos().map(|name| name.value.as_str()))?;
-            desk.timeout(node, timer);
+            let timer = timer_of(cluster, node, args.next_pos().map(|name| name.value.as_str()))?;
+            cluster.timeout(node, timer);
         }
         // deliver [from=NODE] [to=NODE] [kind=NAME] [count=N]: delivers the matching messages in
         // flight, oldest first
-        "deliver" => take(desk, args)?.into_iter().for_each(|flight| desk.deliver(flight)),
+        "deliver" => take(cluster, args)?.into_iter().for_each(|flight| cluster.deliver(flight)),
         // delay [from=NODE] [to=NODE] [kind=NAME] [count=N]: moves the matching messages to the end
         // of the queue
         "delay" => {
-            let late = take(desk, args)?;
-            desk.flights.extend(late);
+            let late = take(cluster, args)?;
+            cluster.flights.extend(late);
         }
         // duplicate [from=NODE] [to=NODE] [kind=NAME] [count=N]: adds a copy of the matching
         // messages at the end of the queue
         "duplicate" => {
-            let twice = take(desk, args)?;
-            desk.flights.splice(0..0, twice.iter().cloned());
-            desk.flights.extend(twice);
+            let twice = take(cluster, args)?;
+            cluster.flights.splice(0..0, twice.iter().cloned());
+            cluster.flights.extend(twice);
         }
         // drop [from=NODE] [to=NODE] [kind=NAME] [count=N]: discards the matching messages
-        "drop" => drop(take(desk, args)?),
+        "drop" => drop(take(cluster, args)?),
         // lie NODE contrary|value|denial [to=NODE] [kind=NAME] [with=NODE]: forges the node's
         // messages in flight; it may also sign for the colluding node given by `with`
-        "lie" => lie(desk, args)?,
+        "lie" => lie(cluster, args)?,
         // stabilize: delivers messages until none is in flight
-        "stabilize" => desk.stabilize(),
-        "sync" => desk.sync(next_node(args)?, true),
+        "stabilize" => cluster.stabilize(),
+        "sync" => cluster.sync(next_node(args)?, true),
         // crash NODE [disk=kept|unsynced|wiped]: crashes a node; `disk` picks the surviving writes
         "crash" => {
             let node = next_node(args)?;
-            let mood = durability(args.lookup("disk").map_or("kept", |disk| disk.value.as_str()))?;
-            desk.crash(node, mood);
+            let mode = durability(args.lookup("disk").map_or("kept", |disk| disk.value.as_str()))?;
+            cluster.crash(node, mode);
         }
-        "restart" => desk.boot(next_node(args)?),
+        "restart" => cluster.boot(next_node(args)?),
         // disk NODE …: restarts the node with the given disk contents, in a protocol-specific
         // syntax
         "disk" => {
             let node = next_node(args)?;
-            desk.give_disk(node, P::disk(args)?);
+            cluster.give_disk(node, P::disk(args)?);
         }
         // partition NODE…: separates these nodes from all others
-        "partition" => partition(desk, args)?,
+        "partition" => partition(cluster, args)?,
         // cut NODE NODE: drops all messages from the first node to the second
         "cut" => {
             let (from, to) = (next_node(args)?, next_node(args)?);
-            desk.cut(from, to);
+            cluster.cut(from, to);
         }
-        "heal" => desk.heal(),
-        "wait" => desk.wait(Span::parse(&args.next_pos().ok_or("how long?")?.value)?),
-        "status" => desk.status(),
+        "heal" => cluster.heal(),
+        "wait" => cluster.wait(Span::parse(&args.next_pos().ok_or("how long?")?.value)?),
+        "status" => cluster.status(),
         _ => return Err(format!("no command {name}").into()),
     }
     Ok(())
@@ -177,7 +177,10 @@ fn durability(name: &str) -> Fallible<CrashDurability> {
     }
 }
 
-fn lie<P: Staged>(desk: &mut Desk<P>, args: &mut ArgumentConsumer<'_>) -> Fallible<()> {
+fn lie<P: Scriptable>(
+    cluster: &mut SteppedCluster<P>,
+    args: &mut ArgumentConsumer<'_>,
+) -> Fallible<()> {
     let byzantine = next_node(args)?;
     let says = match args.next_pos().ok_or("which lie?")?.value.as_str() {
         "contrary" => LieKind::Contrary,
@@ -189,7 +192,7 @@ fn lie<P: Staged>(desk: &mut Desk<P>, args: &mut ArgumentConsumer<'_>) -> Fallib
     let kind = args.lookup("kind").map(|argument| argument.value.clone());
     let with = args.lookup("with").map(|argument| node_of(&argument.value)).transpose()?;
     let all = std::iter::once(byzantine).chain(with).map(Address::Node).collect();
-    desk.lie(&ByzantineSigner::new(Address::Node(byzantine), says, all), |flight| {
+    cluster.lie(&ByzantineSigner::new(Address::Node(byzantine), says, all), |flight| {
         flight.from == byzantine
             && to.is_none_or(|to| to == flight.to)
             && kind.as_ref().is_none_or(|kind| kind == P::describe(&flight.msg).kind.name)
@@ -198,8 +201,12 @@ fn lie<P: Staged>(desk: &mut Desk<P>, args: &mut ArgumentConsumer<'_>) -> Fallib
 }
 
 /// Finds the timer that a `timeout` command refers to. Fails if there is none or it is ambiguous.
-fn timer_of<P: Staged>(desk: &Desk<P>, node: u16, name: Option<&str>) -> Fallible<P::Timer> {
-    let armed = desk.armed(node);
+fn timer_of<P: Scriptable>(
+    cluster: &SteppedCluster<P>,
+    node: u16,
+    name: Option<&str>,
+) -> Fallible<P::Timer> {
+    let armed = cluster.armed(node);
     let meant = |timer: &&P::Timer| match name {
         Some(name) => P::timer(timer).name.contains(name),
         None => P::timer(timer).awaits,
@@ -217,24 +224,27 @@ fn timer_of<P: Staged>(desk: &Desk<P>, node: u16, name: Option<&str>) -> Fallibl
     }
 }
 
-fn partition<P: Staged>(desk: &mut Desk<P>, args: &mut ArgumentConsumer<'_>) -> Fallible<()> {
+fn partition<P: Scriptable>(
+    cluster: &mut SteppedCluster<P>,
+    args: &mut ArgumentConsumer<'_>,
+) -> Fallible<()> {
     let mut side = Vec::new();
     for argument in args.rest_pos() {
         side.push(node_of(&argument.value)?);
     }
-    let others = (1..=desk.nodes()).filter(|node| !side.contains(node));
+    let others = (1..=cluster.nodes()).filter(|node| !side.contains(node));
     for other in others.collect::<Vec<_>>() {
         for node in &side {
-            desk.cut(*node, other);
-            desk.cut(other, *node);
+            cluster.cut(*node, other);
+            cluster.cut(other, *node);
         }
     }
     Ok(())
 }
 
 /// Removes and returns the in-flight messages that match the command's filters.
-fn take<P: Staged>(
-    desk: &mut Desk<P>,
+fn take<P: Scriptable>(
+    cluster: &mut SteppedCluster<P>,
     args: &mut ArgumentConsumer<'_>,
 ) -> Fallible<Vec<Flight<P::Msg>>> {
     let from = args.lookup("from").map(|argument| node_of(&argument.value)).transpose()?;
@@ -249,5 +259,5 @@ fn take<P: Staged>(
         count -= usize::from(fits);
         fits
     };
-    Ok(desk.flights.extract_if(.., fits).collect())
+    Ok(cluster.flights.extract_if(.., fits).collect())
 }

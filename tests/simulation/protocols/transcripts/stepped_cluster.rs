@@ -17,13 +17,13 @@ use faultlab::sim::{
     ProcessState, Protocol, ProtocolEvent, Record, Span, WriteId,
 };
 
-use super::protocol_adapters::{Staged, safety_of};
+use super::protocol_adapters::{Scriptable, safety_of};
 
 /// Number of deliveries after which a cluster that has not quiesced is assumed to be looping.
 const DELIVERIES_MAX: usize = 10_000;
 
 /// An output that waits for a disk sync.
-enum Held<P: Protocol> {
+enum HeldOutput<P: Protocol> {
     Send(u16, P::Msg),
     Answer(CallId, Outcome),
 }
@@ -32,9 +32,9 @@ enum Held<P: Protocol> {
 struct Member<P: Protocol> {
     state: Option<P::State>,
     disk: Disk<P>,
-    held: VecDeque<(WriteId, Held<P>)>,
+    held: VecDeque<(WriteId, HeldOutput<P>)>,
     armed: Vec<P::Timer>,
-    lived: bool,
+    has_booted: bool,
 }
 
 /// A message in flight.
@@ -46,7 +46,7 @@ pub struct Flight<M> {
 }
 
 /// A manually stepped cluster and its transcript.
-pub struct Desk<P: Staged> {
+pub struct SteppedCluster<P: Scriptable> {
     pub protocol: P,
     members: Vec<Member<P>>,
     pub flights: Vec<Flight<P::Msg>>,
@@ -56,45 +56,45 @@ pub struct Desk<P: Staged> {
     autosync: bool,
     now: Instant,
     /// The oracles of the protocol's safety properties.
-    pub panel: OracleSet,
+    pub oracles: OracleSet,
     records: u32,
     steps: u64,
     /// The operation of each outstanding client request, by request key.
-    asked: BTreeMap<u64, Op>,
-    heard: BTreeMap<u64, BTreeMap<u16, Outcome>>,
+    open_requests: BTreeMap<u64, Op>,
+    responses: BTreeMap<u64, BTreeMap<u16, Outcome>>,
     /// Responses to clients that the test has not consumed yet.
     pub answers: Vec<(CallId, Outcome)>,
     text: String,
 }
 
-impl<P: Staged> Desk<P> {
+impl<P: Scriptable> SteppedCluster<P> {
     /// Starts the nodes with empty disks.
-    pub fn new(protocol: P, nodes: u16, autosync: bool) -> Desk<P> {
+    pub fn new(protocol: P, nodes: u16, autosync: bool) -> SteppedCluster<P> {
         let blank = || Member {
             state: None,
             disk: Disk::new(None, CrashDurability::Durable),
             held: VecDeque::new(),
             armed: Vec::new(),
-            lived: false,
+            has_booted: false,
         };
-        let mut desk = Desk {
+        let mut cluster = SteppedCluster {
             protocol,
             members: (0..nodes).map(|_| blank()).collect(),
             flights: Vec::new(),
             cut: BTreeSet::new(),
             autosync,
             now: Instant::ZERO,
-            panel: OracleSet::new(&Bounds::default(), nodes, &safety_of(P::ENTRY)),
+            oracles: OracleSet::new(&Bounds::default(), nodes, &safety_of(P::ENTRY)),
             records: 0,
             steps: 0,
-            asked: BTreeMap::new(),
-            heard: BTreeMap::new(),
+            open_requests: BTreeMap::new(),
+            responses: BTreeMap::new(),
             answers: Vec::new(),
             text: String::new(),
         };
-        (1..=nodes).for_each(|node| desk.boot(node));
-        desk.text.clear();
-        desk
+        (1..=nodes).for_each(|node| cluster.boot(node));
+        cluster.text.clear();
+        cluster
     }
 
     /// Returns and clears the transcript text written since the last call.
@@ -131,7 +131,7 @@ impl<P: Staged> Desk<P> {
         self.records += 1;
         let mut said = Vec::new();
         let record = Record { at: self.now, id, who: Some(who), because, what };
-        self.panel.observe(&record, &mut said);
+        self.oracles.observe(&record, &mut said);
         for finding in said.iter().filter_map(|signal| signal.raised()) {
             let _ = writeln!(self.text, "  VIOLATED {}: {}", finding.property, finding.text);
         }
@@ -147,7 +147,7 @@ impl<P: Staged> Desk<P> {
     /// Boots a node from its disk.
     pub fn boot(&mut self, node: u16) {
         let me = Address::Node(node);
-        if std::mem::replace(&mut self.member(node).lived, true) {
+        if std::mem::replace(&mut self.member(node).has_booted, true) {
             self.record(me, EventKind::Life(ProcessState::Up));
         }
         self.record(me, EventKind::Booted);
@@ -214,8 +214,8 @@ impl<P: Staged> Desk<P> {
         let mut sends = Vec::new();
         for (_, held) in free {
             match held {
-                Held::Send(to, msg) => sends.push((to, msg)),
-                Held::Answer(call, outcome) => self.log_response(node, call, outcome),
+                HeldOutput::Send(to, msg) => sends.push((to, msg)),
+                HeldOutput::Answer(call, outcome) => self.log_response(node, call, outcome),
             }
         }
         self.log_sends("→", &sends);
@@ -237,13 +237,13 @@ impl<P: Staged> Desk<P> {
                     let to = to.node().expect("nodes send to nodes");
                     if waits {
                         later.push((to, msg.clone()));
-                        member.held.push_back((written, Held::Send(to, msg)));
+                        member.held.push_back((written, HeldOutput::Send(to, msg)));
                     } else {
                         now.push((to, msg));
                     }
                 }
                 Effect::Answer { call, outcome } if waits => {
-                    member.held.push_back((written, Held::Answer(call, outcome)));
+                    member.held.push_back((written, HeldOutput::Answer(call, outcome)));
                 }
                 Effect::Answer { call, outcome } => answers.push((call, outcome)),
                 Effect::Save(delta) => {
@@ -280,13 +280,13 @@ impl<P: Staged> Desk<P> {
         if matches!(outcome, Outcome::Redirect(_)) {
             return;
         }
-        let heard = self.heard.entry(call.key()).or_default();
+        let heard = self.responses.entry(call.key()).or_default();
         heard.insert(node, outcome);
         let same = heard.values().filter(|other| **other == outcome).count();
         if same >= usize::from(self.protocol.calls().matching)
-            && let Some(op) = self.asked.remove(&call.key())
+            && let Some(op) = self.open_requests.remove(&call.key())
         {
-            self.heard.remove(&call.key());
+            self.responses.remove(&call.key());
             let returned = ClientReport::Returned { call, op, outcome };
             self.record(call.client, EventKind::Client(returned));
         }
@@ -373,7 +373,7 @@ impl<P: Staged> Desk<P> {
         let names: Vec<String> = nodes.iter().map(|node| format!("n{node}")).collect();
         let _ = writeln!(self.text, "{call} → {} {op}{again}", names.join(" "));
         if call.attempt == 1 {
-            self.asked.insert(call.key(), op);
+            self.open_requests.insert(call.key(), op);
             self.record(call.client, EventKind::Client(ClientReport::Called { call, op }));
         }
         for node in nodes {
@@ -426,7 +426,7 @@ impl<P: Staged> Desk<P> {
 }
 
 /// Formats a run of similar protocol events as one line.
-fn format_events<P: Staged>(node: u16, run: &[ProtocolEvent]) -> String {
+fn format_events<P: Scriptable>(node: u16, run: &[ProtocolEvent]) -> String {
     let epoch_word = P::EPOCH;
     match (&run[0], &run[run.len() - 1]) {
         (ProtocolEvent::Role { role, epoch: 0 }, _) if !P::LOG => {

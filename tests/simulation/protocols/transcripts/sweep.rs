@@ -7,7 +7,7 @@ use faultlab::protocols::raft::{Raft, RaftSpec, Timer};
 use faultlab::sim::rng::{Identity, KeyedRng, Purpose};
 use faultlab::sim::{Address, CallId, CrashDurability, Op, Outcome, Role, Span};
 
-use super::stepped_cluster::Desk;
+use super::stepped_cluster::SteppedCluster;
 
 const SEEDS: u64 = 300;
 const MOVES: u64 = 800;
@@ -15,18 +15,18 @@ const MOVES: u64 = 800;
 const KEY: u64 = 1;
 
 struct RandomRun {
-    desk: Desk<Raft>,
+    cluster: SteppedCluster<Raft>,
     nodes: u16,
     draws: u64,
-    chance: KeyedRng,
+    rng: KeyedRng,
     serial: u32,
     /// For each request, the value that it writes, or `None` for a read.
-    asked: BTreeMap<u64, Option<u64>>,
+    requests: BTreeMap<u64, Option<u64>>,
     /// For each read, the highest log index of a write that was acknowledged before the read was
     /// sent.
     floors: BTreeMap<CallId, u64>,
     /// The highest log index of any write that has been acknowledged to the client.
-    answered: u64,
+    last_acked_index: u64,
     answers: u64,
 }
 
@@ -36,21 +36,21 @@ impl RandomRun {
         let spec =
             RaftSpec { pre_vote: seed & 8 > 0, check_quorum: seed & 16 > 0, ..RaftSpec::default() };
         RandomRun {
-            desk: Desk::new(Raft::new(nodes, spec), nodes, false),
+            cluster: SteppedCluster::new(Raft::new(nodes, spec), nodes, false),
             nodes,
             draws: 0,
-            chance: KeyedRng::new(seed),
+            rng: KeyedRng::new(seed),
             serial: 0,
-            asked: BTreeMap::new(),
+            requests: BTreeMap::new(),
             floors: BTreeMap::new(),
-            answered: 0,
+            last_acked_index: 0,
             answers: 0,
         }
     }
 
     fn below(&mut self, end: u64) -> u64 {
         self.draws += 1;
-        self.chance.number(Identity(self.draws), Purpose::Own, &(0..=end - 1))
+        self.rng.number(Identity(self.draws), Purpose::Own, &(0..=end - 1))
     }
 
     fn node(&mut self) -> u16 {
@@ -58,26 +58,26 @@ impl RandomRun {
     }
 
     fn is_up(&self, node: u16) -> bool {
-        self.desk.state(node).is_some()
+        self.cluster.state(node).is_some()
     }
 
-    fn a_move(&mut self) {
+    fn random_step(&mut self) {
         let node = self.node();
         match self.below(100) {
-            0..2 => self.desk.timeout(node, Timer::Election),
-            2..9 => self.desk.timeout(node, Timer::Heartbeat),
-            9..10 => self.desk.timeout(node, Timer::CheckQuorum),
-            10..24 => self.desk.sync(node, true),
+            0..2 => self.cluster.timeout(node, Timer::Election),
+            2..9 => self.cluster.timeout(node, Timer::Heartbeat),
+            9..10 => self.cluster.timeout(node, Timer::CheckQuorum),
+            10..24 => self.cluster.sync(node, true),
             24..33 => self.send_request(node),
             33..34 if self.is_up(node) => {
                 let durability = [CrashDurability::Durable, CrashDurability::UnsyncedLost]
                     [self.below(2) as usize];
-                self.desk.crash(node, durability);
+                self.cluster.crash(node, durability);
             }
-            34..40 if !self.is_up(node) => self.desk.boot(node),
+            34..40 if !self.is_up(node) => self.cluster.boot(node),
             40..42 => {
                 let span = Span::millis(self.below(100));
-                self.desk.wait(span);
+                self.cluster.wait(span);
             }
             _ => self.deliver_random_message(),
         }
@@ -85,26 +85,26 @@ impl RandomRun {
 
     /// Delivers a random in-flight message, occasionally dropping or duplicating it.
     fn deliver_random_message(&mut self) {
-        let count = self.desk.flights.len() as u64;
+        let count = self.cluster.flights.len() as u64;
         if count == 0 {
             return;
         }
         // Prefer the oldest messages, so that elections can finish.
         let reach = if self.below(4) == 0 { count } else { count.min(3) };
         let place = self.below(reach) as usize;
-        let flight = self.desk.flights.remove(place);
+        let flight = self.cluster.flights.remove(place);
         match self.below(20) {
             0 => {}
             1 => {
-                self.desk.flights.push(flight.clone());
-                self.desk.deliver(flight);
+                self.cluster.flights.push(flight.clone());
+                self.cluster.deliver(flight);
             }
-            _ => self.desk.deliver(flight),
+            _ => self.cluster.deliver(flight),
         }
     }
 
     fn leads(&self, node: u16) -> bool {
-        self.desk.state(node).is_some_and(|state| state.role == Role::Leader)
+        self.cluster.state(node).is_some_and(|state| state.role == Role::Leader)
     }
 
     fn send_request(&mut self, node: u16) {
@@ -117,14 +117,14 @@ impl RandomRun {
         let serial = if again { self.serial - 3 } else { self.serial };
         let call = CallId { client: Address::Client(1), serial, attempt: 1 + u16::from(again) };
         let value = (serial % 3 > 0).then_some(u64::from(serial));
-        self.asked.insert(call.key(), value);
+        self.requests.insert(call.key(), value);
         if let Some(value) = value {
-            self.desk.request(&[node], call, Op::Write { key: KEY, value });
+            self.cluster.request(&[node], call, Op::Write { key: KEY, value });
         } else {
             // Each attempt of a read is checked separately.
             let call = CallId { attempt: self.serial as u16, ..call };
-            self.floors.insert(call, self.answered);
-            self.desk.request(&[node], call, Op::Read { key: KEY });
+            self.floors.insert(call, self.last_acked_index);
+            self.cluster.request(&[node], call, Op::Read { key: KEY });
         }
     }
 
@@ -132,24 +132,24 @@ impl RandomRun {
     /// in the log, only its first entry counts.
     fn writes(&self) -> BTreeMap<u64, u64> {
         let mut seen = BTreeSet::new();
-        let log_tracker = self.desk.panel.truth().ledger();
+        let log_tracker = self.cluster.oracles.truth().ledger();
         let decided =
             (1..=log_tracker.len()).filter_map(|slot| Some((slot, log_tracker.get(slot)?.entry)));
         let first = decided.filter(|(_, entry)| entry.value != 0 && seen.insert(entry.value));
-        first.filter_map(|(slot, entry)| Some((slot, self.asked[&entry.value]?))).collect()
+        first.filter_map(|(slot, entry)| Some((slot, self.requests[&entry.value]?))).collect()
     }
 
     fn check_answers(&mut self) {
-        for (call, outcome) in std::mem::take(&mut self.desk.answers) {
+        for (call, outcome) in std::mem::take(&mut self.cluster.answers) {
             let writes = self.writes();
             self.answers += u64::from(!matches!(outcome, Outcome::Redirect(_)));
             match outcome {
                 Outcome::Redirect(_) | Outcome::Refused | Outcome::Busy => {}
                 Outcome::Written => {
-                    let value = self.asked[&call.key()].expect("it was a write");
+                    let value = self.requests[&call.key()].expect("it was a write");
                     let slot = writes.iter().find(|(_, of)| **of == value);
                     let (slot, _) = slot.expect("what was answered is committed");
-                    self.answered = self.answered.max(*slot);
+                    self.last_acked_index = self.last_acked_index.max(*slot);
                 }
                 Outcome::Read(found) => {
                     // Reads must be linearizable: the value was current at some point after the
@@ -170,19 +170,19 @@ impl RandomRun {
     }
 
     /// Ends all faults: restarts every node, elects a leader and lets the followers catch up.
-    fn calm(&mut self) {
+    fn recover(&mut self) {
         for node in 1..=self.nodes {
             if !self.is_up(node) {
-                self.desk.boot(node);
+                self.cluster.boot(node);
             }
         }
         for turn in 0..50 {
-            let term = |node: &u16| self.desk.state(*node).map(|state| state.term);
+            let term = |node: &u16| self.cluster.state(*node).map(|state| state.term);
             let leader = (1..=self.nodes).filter(|node| self.leads(*node)).max_by_key(term);
-            self.desk.wait(Span::secs(1));
+            self.cluster.wait(Span::secs(1));
             match leader {
-                Some(leader) => self.desk.timeout(leader, Timer::Heartbeat),
-                None => self.desk.timeout(1 + (turn % self.nodes), Timer::Election),
+                Some(leader) => self.cluster.timeout(leader, Timer::Heartbeat),
+                None => self.cluster.timeout(1 + (turn % self.nodes), Timer::Election),
             }
             self.settle();
         }
@@ -190,16 +190,16 @@ impl RandomRun {
 
     fn settle(&mut self) {
         for _ in 0..200 {
-            (1..=self.nodes).for_each(|node| self.desk.sync(node, false));
-            let Some(_) = self.desk.flights.first() else { continue };
-            let flight = self.desk.flights.remove(0);
-            self.desk.deliver(flight);
+            (1..=self.nodes).for_each(|node| self.cluster.sync(node, false));
+            let Some(_) = self.cluster.flights.first() else { continue };
+            let flight = self.cluster.flights.remove(0);
+            self.cluster.deliver(flight);
         }
     }
 }
 
 /// Asserts that a fully synced disk matches its node's in-memory state.
-fn assert_disk_agrees(cluster: &Desk<Raft>, node: u16) {
+fn assert_disk_agrees(cluster: &SteppedCluster<Raft>, node: u16) {
     let (Some(state), disk) = (cluster.state(node), cluster.disk(node)) else { return };
     if disk.written() == disk.synced() {
         let stable = disk.stable().cloned().unwrap_or_default();
@@ -211,33 +211,33 @@ fn assert_disk_agrees(cluster: &Desk<Raft>, node: u16) {
 }
 
 fn play(seed: u64) -> (RandomRun, Vec<u64>) {
-    let mut storm = RandomRun::new(seed);
+    let mut run = RandomRun::new(seed);
     for _ in 0..MOVES {
-        storm.a_move();
-        storm.check_answers();
-        (1..=storm.nodes).for_each(|node| assert_disk_agrees(&storm.desk, node));
-        let text = storm.desk.take_text();
+        run.random_step();
+        run.check_answers();
+        (1..=run.nodes).for_each(|node| assert_disk_agrees(&run.cluster, node));
+        let text = run.cluster.take_text();
         assert!(!text.contains("VIOLATED"), "seed {seed}: {text}");
     }
-    storm.calm();
-    let text = storm.desk.take_text();
+    run.recover();
+    let text = run.cluster.take_text();
     assert!(!text.contains("VIOLATED"), "seed {seed}: {text}");
-    let commits = (1..=storm.nodes).filter_map(|node| storm.desk.state(node));
+    let commits = (1..=run.nodes).filter_map(|node| run.cluster.state(node));
     let commits = commits.map(|state| state.commit).collect();
-    (storm, commits)
+    (run, commits)
 }
 
 #[test]
 fn raft_is_safe_under_random_faults_and_recovers() {
     let (mut answers, mut decided) = (0, 0);
     for seed in 0..SEEDS {
-        let (storm, commits) = play(seed);
-        let length = storm.desk.state(1).expect("all are up").log.last_index();
+        let (run, commits) = play(seed);
+        let length = run.cluster.state(1).expect("all are up").log.last_index();
         assert!(
             commits.iter().all(|commit| *commit == length && length > 0),
             "seed {seed}: after the storm the commit indexes are {commits:?} of {length}"
         );
-        answers += storm.answers;
+        answers += run.answers;
         decided += length;
     }
     // The faults must be mild enough for the runs to make progress.
@@ -246,6 +246,6 @@ fn raft_is_safe_under_random_faults_and_recovers() {
 
 #[test]
 fn random_run_is_deterministic() {
-    let run = || play(3).0.desk.state(1).expect("all are up").clone();
+    let run = || play(3).0.cluster.state(1).expect("all are up").clone();
     assert_eq!(run(), run());
 }

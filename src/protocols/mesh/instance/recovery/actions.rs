@@ -11,7 +11,7 @@ use crate::sim::{Address, InstanceEvent, Instant, Span};
 
 /// How far a team of operators has got through its scripted incident response.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct Response {
+pub(super) struct IncidentResponse {
     has_noticed: bool,
     /// Index of the next action in the operators' `actions` list.
     next: u8,
@@ -19,7 +19,7 @@ pub(super) struct Response {
 
 impl<'a> Step<'a> {
     fn next_action(&self) -> Option<&'a ActionSpec> {
-        self.part.spec.repairs.as_ref()?.actions.get(usize::from(self.s.recovery.response.next))
+        self.service.spec.repairs.as_ref()?.actions.get(usize::from(self.s.recovery.response.next))
     }
 
     /// Starts the operators' scripted incident response. It continues even if the outage ends by

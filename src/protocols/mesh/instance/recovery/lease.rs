@@ -17,7 +17,7 @@ impl Step<'_> {
     /// Initialises the instance's lease. At the start of the run it already holds one; after a
     /// restart it must request a new one.
     pub(super) fn boot_lease(&mut self, is_restart: bool) {
-        if is_restart && self.part.spec.lease.is_some() {
+        if is_restart && self.service.spec.lease.is_some() {
             self.set_impaired(NO_LEASE, true);
             self.arm(Timer::Recovery(Renewal), Span::ZERO);
         } else {
@@ -27,7 +27,7 @@ impl Step<'_> {
 
     /// Gives the lease a random age, so that the instances do not all renew at once.
     pub(super) fn schedule_first_renewal(&mut self) {
-        let Some(lease) = &self.part.spec.lease else { return };
+        let Some(lease) = &self.service.spec.lease else { return };
         let age = self.out.draw(&(0..=lease.renew_after.0));
         self.arm(Timer::Recovery(Renewal), Span(lease.renew_after.0 - age));
         self.arm(Timer::Recovery(Expiry), Span(lease.duration.0 - age));
@@ -40,15 +40,15 @@ impl Step<'_> {
 
     pub(super) fn renew_lease(&mut self) {
         if self.s.is_serving() {
-            self.run(WorkOrigin::Lease);
+            self.start_internal_job(WorkOrigin::Lease);
         } else {
             self.on_renewal(false);
         }
     }
 
     pub(in crate::protocols::mesh::instance) fn on_renewal(&mut self, is_granted: bool) {
-        let Some(lease) = &self.part.spec.lease else { return };
-        let Some(call) = self.part.spec.needs.get(&lease.from) else { return };
+        let Some(lease) = &self.service.spec.lease else { return };
+        let Some(call) = self.service.spec.needs.get(&lease.from) else { return };
         if self.s.recovery.is_paused() {
             return;
         }

@@ -116,7 +116,7 @@ pub(crate) struct Recovery {
     pub workers: Option<u32>,
     /// Number of consecutive failed lease renewals.
     failed_renewals: u32,
-    response: actions::Response,
+    response: actions::IncidentResponse,
     replication: replication::Replication,
     rollout: updates::Rollout,
 }

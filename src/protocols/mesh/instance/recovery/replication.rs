@@ -30,7 +30,7 @@ impl Step<'_> {
     fn is_primary(&self) -> bool {
         let state = &self.s.recovery.replication;
         state.promoted_with.is_some()
-            || self.part.spec.replica_of.is_none() && state.successor.is_none()
+            || self.service.spec.replica_of.is_none() && state.successor.is_none()
     }
 
     pub(in crate::protocols::mesh::instance) fn count_write(&mut self) {
@@ -39,7 +39,7 @@ impl Step<'_> {
     }
 
     pub(super) fn boot_replication(&mut self) {
-        let Some(spec) = &self.part.spec.replica_of else { return };
+        let Some(spec) = &self.service.spec.replica_of else { return };
         let (state, now) = (&mut self.s.recovery.replication, self.out.monotonic());
         (state.as_of, state.applied_at) = (now, now);
         self.out.arm(Timer::Recovery(Replicate), Span::ZERO..=spec.interval);
@@ -53,7 +53,7 @@ impl Step<'_> {
     }
 
     pub(super) fn replicate(&mut self) {
-        let Some(spec) = &self.part.spec.replica_of else { return };
+        let Some(spec) = &self.service.spec.replica_of else { return };
         self.arm(Timer::Recovery(Replicate), spec.interval);
         let promoted_with = self.s.recovery.replication.promoted_with;
         for primary in self.mesh.layout.instances(&spec.primary) {
@@ -82,7 +82,8 @@ impl Step<'_> {
     }
 
     pub(super) fn on_log(&mut self, writes: u32, as_of: Instant) {
-        let Some(spec) = self.part.spec.replica_of.as_ref().filter(|_| !self.is_primary()) else {
+        let Some(spec) = self.service.spec.replica_of.as_ref().filter(|_| !self.is_primary())
+        else {
             return;
         };
         self.s.recovery.replication.writes = writes;

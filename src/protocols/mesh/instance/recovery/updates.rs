@@ -22,14 +22,14 @@ pub(super) struct Rollout {
 
 impl Step<'_> {
     pub(super) fn boot_updates(&mut self, is_restart: bool) {
-        if let Some(release) = self.part.spec.release.as_ref().filter(|_| !is_restart) {
+        if let Some(release) = self.service.spec.release.as_ref().filter(|_| !is_restart) {
             self.arm(Timer::Recovery(Release), release.at);
         }
         self.schedule_first_poll();
     }
 
     pub(super) fn schedule_first_poll(&mut self) {
-        if let Some(updates) = &self.part.spec.updates {
+        if let Some(updates) = &self.service.spec.updates {
             self.out.arm(Timer::Recovery(Poll), Span::ZERO..=updates.interval);
         }
     }
@@ -45,7 +45,7 @@ impl Step<'_> {
     }
 
     pub(super) fn poll(&mut self) {
-        let Some(updates) = &self.part.spec.updates else { return };
+        let Some(updates) = &self.service.spec.updates else { return };
         self.arm(Timer::Recovery(Poll), updates.interval);
         for publisher in self.mesh.layout.instances(&updates.from).filter(|_| self.s.is_serving()) {
             self.out.send(publisher, Message::Control(Control::Poll));
@@ -53,10 +53,10 @@ impl Step<'_> {
     }
 
     pub(super) fn on_poll(&mut self, subscriber: Address) {
-        let (Some(release), state) = (&self.part.spec.release, &self.s.recovery.rollout) else {
+        let (Some(release), state) = (&self.service.spec.release, &self.s.recovery.rollout) else {
             return;
         };
-        let subscribers = &self.part.subscribers;
+        let subscribers = &self.service.subscribers;
         let sizes = release.stages.iter().map(|stage| {
             (u64::from(stage.as_ppm()) * subscribers.len() as u64).div_ceil(1_000_000) as usize
         });
