@@ -40,7 +40,7 @@ fn world(scenario: &Scenario) -> u64 {
 fn run_with_oracles(scenario: &Scenario) {
     let mut trial = Trial::new(scenario, 7, TraceLevel::Milestones);
     trial.run(RUNS_FOR, |_, _| ControlFlow::Continue(()));
-    black_box(trial.panel().verdicts(RUNS_FOR));
+    black_box(trial.oracles().verdicts(RUNS_FOR));
 }
 
 fn best<T>(work: impl Fn() -> T) -> (T, Duration) {

@@ -133,10 +133,10 @@ fn share(session: &Session) -> std::result::Result<Shared, String> {
 /// Builds a portable file name from the first words of a run's title and its digest.
 fn replay_file_name(title: &str, digest: u64) -> String {
     let title = title.to_lowercase();
-    let terms = title.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
-    let terms = terms.take(NAME_WORDS_MAX).collect::<Vec<_>>().join("-");
-    let terms = terms[..terms.floor_char_boundary(NAME_BYTES_MAX)].trim_end_matches('-');
-    format!("{}-{:08x}", if terms.is_empty() { "run" } else { terms }, digest as u32)
+    let words = title.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
+    let words = words.take(NAME_WORDS_MAX).collect::<Vec<_>>().join("-");
+    let words = words[..words.floor_char_boundary(NAME_BYTES_MAX)].trim_end_matches('-');
+    format!("{}-{:08x}", if words.is_empty() { "run" } else { words }, digest as u32)
 }
 
 fn no_folder() -> String {

@@ -71,7 +71,7 @@ fn run_one(file: &ScenarioFile, seed: u64, end: Instant) -> Option<SeedResult> {
             return None;
         }
     }
-    let verdicts = trial.panel().verdicts(end);
+    let verdicts = trial.oracles().verdicts(end);
     let expect = scenario.expect.iter().map(|one| one.is_met(&verdicts));
     let violated = verdicts.iter().filter(|it| it.grade != Severity::Deviation && it.count > 0);
     Some(SeedResult {

@@ -411,7 +411,7 @@ fn count_violations<'a>(
         let until = Instant(scenario.until.0);
         let mut trial = Trial::new(&scenario, seed, TraceLevel::Milestones);
         trial.run(until, |_, _| ControlFlow::Continue(()));
-        let verdicts = trial.panel().verdicts(until);
+        let verdicts = trial.oracles().verdicts(until);
         verdicts.iter().any(|v| v.property == property && v.state == State::Violated)
     });
     broken.iter().filter(|broken| **broken).count() as u64
@@ -429,8 +429,8 @@ fn with_random_faults(scenario: &Scenario, class: &str, seed: u64) -> Scenario {
         liars: Vec::new(),
         amnesia: false,
     };
-    let strikes = storm(seed, &fault_mix).into_iter().zip(1..);
-    let faults = strikes.map(|(strike, k)| PlannedFault {
+    let scheduled = storm(seed, &fault_mix).into_iter().zip(1..);
+    let faults = scheduled.map(|(strike, k)| PlannedFault {
         id: format!("strike-{k}"),
         at: strike.at,
         until: Some(strike.until),

@@ -193,7 +193,7 @@ impl Run {
             run.observe(record, Instant(from.0), &mut called);
             ControlFlow::Continue(())
         });
-        let verdicts = trial.panel().verdicts(end);
+        let verdicts = trial.oracles().verdicts(end);
         let failed = verdicts
             .iter()
             .filter(|verdict| verdict.grade != Severity::Deviation && verdict.state != State::Held);

@@ -45,10 +45,10 @@ pub struct FaultMix {
 
 /// Generates a random fault schedule. The same seed and parameters give the same schedule.
 pub fn storm(seed: u64, fault_mix: &FaultMix) -> Vec<ScheduledFault> {
-    let mut strikes: Vec<ScheduledFault> =
+    let mut scheduled: Vec<ScheduledFault> =
         (0..fault_mix.strikes).map(|k| scheduled_fault(seed, k, fault_mix)).collect();
-    strikes.sort_by_key(|strike| (strike.at, strike.until));
-    strikes
+    scheduled.sort_by_key(|strike| (strike.at, strike.until));
+    scheduled
 }
 
 /// Names of the failure classes that a random fault schedule can be restricted to.

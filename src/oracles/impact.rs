@@ -57,8 +57,8 @@ impl FailureImpact {
                 let waited = called.map_or(Span::ZERO, |at| record.at.since(*at));
                 self.answered = (count + 1, took + waited);
             }
-            EventKind::Pulled { fault, lever } => {
-                let held = lever.held().into_iter().flatten().filter(|who| who.is_node());
+            EventKind::Pulled { fault, lever: primitive } => {
+                let held = primitive.held().into_iter().flatten().filter(|who| who.is_node());
                 let (since, until) = (record.at, Instant(u64::MAX));
                 let extent =
                     FaultExtent { nodes: BTreeSet::new(), since, until, affected_leader: false };

@@ -76,7 +76,7 @@ impl OracleState {
 /// Returns the nodes that become Byzantine at this record.
 pub(super) fn newly_byzantine(record: &Record) -> &[Address] {
     match &record.what {
-        EventKind::Pulled { lever, .. } => match &**lever {
+        EventKind::Pulled { lever: primitive, .. } => match &**primitive {
             FaultPrimitive::Lie { node: NodeSelector::Only(byzantine_nodes), .. } => {
                 byzantine_nodes
             }
@@ -90,7 +90,7 @@ pub(super) fn newly_byzantine(record: &Record) -> &[Address] {
 /// problem: nodes that lie, or that omit or corrupt the messages that they send or receive.
 pub(super) fn new_traitors(record: &Record) -> &[Address] {
     match &record.what {
-        EventKind::Pulled { lever, .. } => match &**lever {
+        EventKind::Pulled { lever: primitive, .. } => match &**primitive {
             FaultPrimitive::Lie { node: NodeSelector::Only(who), .. }
             | FaultPrimitive::Omit { node: NodeSelector::Only(who), .. }
             | FaultPrimitive::Corrupt { node: NodeSelector::Only(who), .. } => who,
@@ -109,7 +109,7 @@ pub struct OracleSet {
     /// For each record kind, a bitmask of the subscribed oracles.
     listeners: [u128; Subscriptions::KINDS],
     /// The nodes that have ever been Byzantine. Their protocol events are ignored.
-    liars: BTreeSet<Address>,
+    byzantine: BTreeSet<Address>,
 }
 
 impl OracleSet {
@@ -143,7 +143,7 @@ impl OracleSet {
             truth: GroundTruth::new(nodes, bounds),
             states,
             listeners,
-            liars: BTreeSet::new(),
+            byzantine: BTreeSet::new(),
         }
     }
 
@@ -156,8 +156,8 @@ impl OracleSet {
     }
 
     /// Returns the nodes that have ever been Byzantine.
-    pub fn liars(&self) -> &BTreeSet<Address> {
-        &self.liars
+    pub fn byzantine(&self) -> &BTreeSet<Address> {
+        &self.byzantine
     }
 
     /// Processes one record and appends the resulting signals to `out`, in catalogue order. Ignores
@@ -168,10 +168,10 @@ impl OracleSet {
             return;
         }
         for byzantine in newly_byzantine(record) {
-            self.liars.insert(*byzantine);
+            self.byzantine.insert(*byzantine);
         }
         let noted = matches!(record.what, EventKind::Noted(_));
-        if noted && record.who.is_some_and(|who| self.liars.contains(&who)) {
+        if noted && record.who.is_some_and(|who| self.byzantine.contains(&who)) {
             return;
         }
         self.truth.observe(record);

@@ -94,7 +94,7 @@ fn question_step(question: &format::Question, tutor: &Tutor, session: &Session) 
 }
 
 /// Creates a step that only pauses at `at` and shows a caption.
-pub(super) fn caption_step(name: &str, at: Span, says: &str) -> Beat {
+pub(super) fn caption_step(name: &str, at: Span, caption: &str) -> Beat {
     Beat {
         name: name.to_owned(),
         run: RUN.to_owned(),
@@ -106,7 +106,7 @@ pub(super) fn caption_step(name: &str, at: Span, says: &str) -> Beat {
         view: View::default(),
         compares: Vec::new(),
         beside: Vec::new(),
-        says: says.to_owned(),
+        says: caption.to_owned(),
         shows: String::new(),
         notes: String::new(),
         takes: DEFAULT_STEP_TIME,

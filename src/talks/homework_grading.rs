@@ -136,7 +136,7 @@ fn why_not_gray(session: &Session, verdicts: &[Verdict]) -> Option<&'static str>
         let was = |cell| active.time_in(cell, now) > Span::ZERO;
         active.ill || was(Cell::Alarm) || was(Cell::Detected)
     });
-    let Some(detection_time) = health.eyes().iter().map(|eye| eye.within).max() else {
+    let Some(detection_time) = health.monitors().iter().map(|eye| eye.within).max() else {
         return Some("the run has no health check");
     };
     // A failure counts as missed by the health checks if it is a wrong value, which they cannot

@@ -29,7 +29,7 @@ fn a_run_is_watched_record_by_record_and_broken_off() {
     let found = found.expect("the old leader goes on believing");
     assert!(!reached && leaders >= 2);
     assert!(found.at > Instant(5_000_000) && found.at <= trial.world().now());
-    let verdicts = trial.panel().verdicts(trial.world().now());
+    let verdicts = trial.oracles().verdicts(trial.world().now());
     assert!(verdicts.iter().any(|verdict| verdict.state == State::Violated));
 }
 

@@ -103,7 +103,7 @@ struct Changes {
     word: Option<String>,
     keep: Option<String>,
     /// The error from opening a link or file.
-    error: Option<String>,
+    wrong: Option<String>,
 }
 
 pub struct Page {

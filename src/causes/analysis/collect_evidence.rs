@@ -86,11 +86,11 @@ impl OriginalRun {
         for proposal in &mut slice.proposals {
             proposal.path = shorten_path::notable(memory, &proposal.path);
         }
-        let pulled = memory.pulled();
+        let applied = memory.pulled();
         let (mut onsets, mut targets) = (BTreeMap::new(), BTreeMap::<_, BTreeSet<_>>::new());
-        for record in &pulled {
-            if let EventKind::Pulled { fault, ref lever } = record.what {
-                targets.entry(fault).or_default().extend(lever.held().unwrap_or_default());
+        for record in &applied {
+            if let EventKind::Pulled { fault, lever: ref primitive } = record.what {
+                targets.entry(fault).or_default().extend(primitive.held().unwrap_or_default());
                 let effect = index.effects.get(&fault).copied().unwrap_or(record.id);
                 onsets.entry(fault).or_insert((record.at, effect));
             }
@@ -108,7 +108,7 @@ impl OriginalRun {
             (&suspects, inputs),
             scenario.nodes,
         ));
-        let journal = pin_targets::pin(inputs, &pulled);
+        let journal = pin_targets::pin(inputs, &applied);
         let contained = contained(memory, finding.at + GRACE);
         OriginalRun { measurements, journal, slice, onsets, targets, containments, contained }
     }

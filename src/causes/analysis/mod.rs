@@ -235,7 +235,7 @@ impl CauseAnalysis {
             });
         match recall.measurements.take_if(|_| is_done) {
             Some(mut measurements) => {
-                measurements.harm.close(self.end, &recall.run.trial.panel().verdicts(self.end));
+                measurements.harm.close(self.end, &recall.run.trial.oracles().verdicts(self.end));
                 self.read_original(&recall.records, measurements);
                 return spent;
             }
@@ -267,7 +267,7 @@ impl CauseAnalysis {
             retrial.watch(events_max, |it, signals| measurements.observe(it, signals));
         if let Some(answer) = answer {
             let (rerun, Retrial { run, .. }, mut measurements) = *running;
-            measurements.harm.close(run.until, &run.trial.panel().verdicts(run.until));
+            measurements.harm.close(run.until, &run.trial.oracles().verdicts(run.until));
             self.results.insert(rerun, (answer, measurements));
         } else {
             self.running = Some(running);

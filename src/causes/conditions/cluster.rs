@@ -89,9 +89,9 @@ impl Cluster {
     pub fn observe(&mut self, record: &Record) {
         self.has_changed = self.configurations.observe(record);
         match (&record.what, record.who) {
-            (EventKind::Pulled { fault, lever }, _) => {
+            (EventKind::Pulled { fault, lever: primitive }, _) => {
                 self.last_fault = Some(record.at);
-                self.primitives.insert(record.id, (*fault, Arc::clone(lever)));
+                self.primitives.insert(record.id, (*fault, Arc::clone(primitive)));
                 self.update_impairments();
             }
             (EventKind::Healed(healed), _) => {

@@ -214,8 +214,8 @@ impl Search<'_> {
         if fault_set != 0 {
             self.fault_set.insert(record.id, fault_set);
         }
-        if let EventKind::Pulled { lever, .. } = &record.what
-            && let FaultPrimitive::Clock { node, .. } = &**lever
+        if let EventKind::Pulled { lever: primitive, .. } = &record.what
+            && let FaultPrimitive::Clock { node, .. } = &**primitive
         {
             for node in node.members() {
                 *self.skewed.entry(*node).or_default() |= fault_set;

@@ -31,13 +31,13 @@ fn placement_containment(
     (fault, domain): (FaultId, Domain),
     nodes: u16,
 ) -> Option<ContainmentEvent> {
-    let pulled = memory.pulled().into_iter().find_map(|record| match &record.what {
+    let applied = memory.pulled().into_iter().find_map(|record| match &record.what {
         EventKind::Pulled { fault: of, lever: primitive } if *of == fault => {
             Some((record.id, primitive))
         }
         _ => None,
     });
-    let (pulled, primitive) = pulled?;
+    let (applied, primitive) = applied?;
     let targets = primitive.groups().0.members();
     if targets.is_empty() || targets.len() >= majority(nodes) {
         return None;
@@ -47,7 +47,7 @@ fn placement_containment(
         let (first, last) = (*notes.first()?, *notes.last()?);
         let returned =
             matches!(memory.record(last)?.what, EventKind::Client(ClientReport::Returned { .. }));
-        (first > pulled && returned).then_some(last)
+        (first > applied && returned).then_some(last)
     });
     let at = answers.min()?;
 

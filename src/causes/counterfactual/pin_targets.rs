@@ -23,24 +23,24 @@ pub fn pinned(session: &Session) -> Vec<TimedInput> {
     }
     let journal = session.journal().to_vec();
     let mut trial = session.trial(journal, TraceLevel::Milestones);
-    let mut pulled = Vec::new();
+    let mut applied = Vec::new();
     trial.run(session.clock(), |record, _| {
         if matches!(record.what, EventKind::Pulled { .. }) {
-            pulled.push(record.clone());
+            applied.push(record.clone());
         }
         ControlFlow::Continue(())
     });
-    pin(session.journal(), &pulled.iter().collect::<Vec<_>>())
+    pin(session.journal(), &applied.iter().collect::<Vec<_>>())
 }
 
 /// Rewrites each fault in `journal` to use the times and target nodes at which it was actually
-/// applied. `pulled` holds the trace records of the applied fault primitives.
-pub fn pin(journal: &[TimedInput], pulled: &[&Record]) -> Vec<TimedInput> {
-    let pulls = applied_by_fault(pulled);
+/// applied. `applied` holds the trace records of the applied fault primitives.
+pub fn pin(journal: &[TimedInput], applied: &[&Record]) -> Vec<TimedInput> {
+    let pulls = applied_by_fault(applied);
     let pin_one = |timed: &TimedInput| match &timed.input {
         Input::Inject(fault, plan) => {
-            let pulled = pulls.get(fault).map_or(&[][..], Vec::as_slice);
-            let input = Input::Inject(*fault, pin_plan(plan, timed.at, pulled));
+            let applied = pulls.get(fault).map_or(&[][..], Vec::as_slice);
+            let input = Input::Inject(*fault, pin_plan(plan, timed.at, applied));
             TimedInput { at: timed.at, input }
         }
         _ => timed.clone(),
@@ -52,18 +52,18 @@ pub fn pin(journal: &[TimedInput], pulled: &[&Record]) -> Vec<TimedInput> {
 /// nodes that they resolved to. Unlike [`pinned`], this keeps the steps of each fault that have not
 /// been applied yet.
 pub fn named(session: &Session) -> Vec<TimedInput> {
-    let pulled = Memory::pulled(session);
-    let pulls = applied_by_fault(&pulled);
+    let applied = Memory::pulled(session);
+    let pulls = applied_by_fault(&applied);
     let mut journal = session.journal().to_vec();
     for timed in &mut journal {
         let Input::Inject(fault, plan) = &mut timed.input else { continue };
-        let pulled = pulls.get(fault).map_or(&[][..], Vec::as_slice);
+        let applied = pulls.get(fault).map_or(&[][..], Vec::as_slice);
         // A fault's primitives are applied in plan order and traced with their actual targets, so
         // zipping the two lists shows which nodes a target such as "the leader" resolved to.
         let known: Vec<(NodeSelector, NodeSelector)> = plan
             .steps
             .iter()
-            .zip(pulled)
+            .zip(applied)
             .flat_map(|((_, written), (_, primitive))| groups(written).zip(groups(primitive)))
             .map(|(role, who)| (role.clone(), who.clone()))
             .collect();
@@ -127,11 +127,11 @@ fn widen(plan: &mut Plan, nodes: u16) {
 }
 
 /// Groups the applied primitives and their times by fault.
-fn applied_by_fault(pulled: &[&Record]) -> BTreeMap<FaultId, Vec<(Instant, FaultPrimitive)>> {
+fn applied_by_fault(applied: &[&Record]) -> BTreeMap<FaultId, Vec<(Instant, FaultPrimitive)>> {
     let mut pulls: BTreeMap<FaultId, Vec<(Instant, FaultPrimitive)>> = BTreeMap::new();
-    for record in pulled {
-        if let EventKind::Pulled { fault, lever } = &record.what {
-            pulls.entry(*fault).or_default().push((record.at, (**lever).clone()));
+    for record in applied {
+        if let EventKind::Pulled { fault, lever: primitive } = &record.what {
+            pulls.entry(*fault).or_default().push((record.at, (**primitive).clone()));
         }
     }
     pulls
@@ -139,7 +139,7 @@ fn applied_by_fault(pulled: &[&Record]) -> BTreeMap<FaultId, Vec<(Instant, Fault
 
 /// Rewrites a fault's plan to the steps that were actually applied, with their actual times and
 /// targets. The other steps had no effect on the run.
-fn pin_plan(plan: &Plan, at: Instant, pulled: &[(Instant, FaultPrimitive)]) -> Plan {
+fn pin_plan(plan: &Plan, at: Instant, applied: &[(Instant, FaultPrimitive)]) -> Plan {
     let begins = plan.steps.iter().filter_map(|(cue, _)| match cue {
         StartCondition::After(after) => Some(*after),
         StartCondition::OnLeader => None,
@@ -149,7 +149,7 @@ fn pin_plan(plan: &Plan, at: Instant, pulled: &[(Instant, FaultPrimitive)]) -> P
     let follow = follow.flat_map(|after| begins.iter().map(move |begin| *begin + after));
     let follow: Vec<Span> = follow.collect();
     let planned = |after: Span| begins.contains(&after) || follow.contains(&after);
-    let steps = pulled.iter().map(|(when, primitive)| {
+    let steps = applied.iter().map(|(when, primitive)| {
         let after = when.since(at);
         // Delay a primitive that waited for a leader by 1 µs to preserve the event order: it ran
         // after the other events of its instant, but as a scheduled input it would run before them.

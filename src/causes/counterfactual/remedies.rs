@@ -145,7 +145,7 @@ impl Remedies {
             if is_done || run.trial.world().events() > self.events * EVENTS_FACTOR + EVENTS_MARGIN {
                 let (index, run, mut harm) = *running;
                 let now = if is_done { self.end } else { run.trial.world().now() };
-                harm.close(now, &run.trial.panel().verdicts(now));
+                harm.close(now, &run.trial.oracles().verdicts(now));
                 self.tried[index].1.push(harm);
                 self.truncated.extend((!is_done).then_some(index));
             } else {

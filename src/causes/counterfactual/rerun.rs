@@ -79,7 +79,7 @@ pub struct Sought {
     with_messages: bool,
     /// Start time of the request, if the finding is about one. A request that starts much earlier
     /// in a rerun does not match, since it is waiting for a different reason.
-    asked: Option<Instant>,
+    requested_at: Option<Instant>,
     /// Earliest time at which a finding in the rerun counts as a match. It is never before the
     /// original run last cleared the same finding.
     since: Instant,
@@ -110,7 +110,7 @@ impl Sought {
             is_mechanism,
             subject,
             with_messages: false,
-            asked: None,
+            requested_at: None,
             since,
             at,
             until,
@@ -123,10 +123,10 @@ impl Sought {
         Sought { with_messages: wanted, ..self }
     }
 
-    /// Restricts matches to requests that started at about the time `asked`, or later.
+    /// Restricts matches to requests that started at about the time `requested_at`, or later.
     #[must_use]
-    pub fn asked(self, asked: Option<Instant>) -> Sought {
-        Sought { asked, ..self }
+    pub fn requested_at(self, requested_at: Option<Instant>) -> Sought {
+        Sought { requested_at, ..self }
     }
 
     /// Sets the latest time at which a finding in the rerun counts as a match.
@@ -298,7 +298,7 @@ impl Retrial {
                     count_failure(finding, calls, answer);
                 }
                 let made = signal.raised().and_then(|finding| calls.started_at(finding.subject));
-                if made.zip(sought.asked).is_none_or(|(made, asked)| made + GRACE >= asked) {
+                if made.zip(sought.requested_at).is_none_or(|(made, asked)| made + GRACE >= asked) {
                     match_signal(sought, signal, active, answer);
                 }
             }
@@ -318,7 +318,7 @@ impl Retrial {
     /// even if no oracle has reported them yet.
     fn conclude(&mut self) -> Answer {
         let mut answer = std::mem::take(&mut self.answer);
-        let open = self.run.trial.panel().truth().history().open();
+        let open = self.run.trial.oracles().truth().history().open();
         let late = open.map(|call| (call.call, call.called_at + self.calls.slo));
         let late = late.filter(|(_, since)| *since < self.run.until);
         answer.failed_at.extend(late.map(|((client, n), since)| (Subject::Call(client, n), since)));
@@ -384,7 +384,8 @@ fn match_signal(
             }
             // The same request may finish sooner in the rerun and still miss its deadline, so
             // accept it even if it is reported before the usual matching period.
-            let is_same = found == Shows::Exactly && sought.asked.is_some_and(|at| at < finding.at);
+            let is_same =
+                found == Shows::Exactly && sought.requested_at.is_some_and(|at| at < finding.at);
             if finding.at >= sought.since || is_same {
                 answer.shows = answer.shows.max(found);
             }

@@ -115,13 +115,13 @@ impl Slice {
         better
     }
 
-    fn propose(&mut self, fault: FaultId, pulled: EventId, level: u8) {
+    fn propose(&mut self, fault: FaultId, applied: EventId, level: u8) {
         if self.proposals.iter().any(|proposal| proposal.fault == fault) {
             return;
         }
-        let path = self.path_from(pulled);
+        let path = self.path_from(applied);
         // The record next to the fault record is the fault's first effect on this path.
-        let via = path.len().checked_sub(2).map_or(pulled, |place| path[place]);
+        let via = path.len().checked_sub(2).map_or(applied, |place| path[place]);
         let strength = if level == 0 { Strength::Strong } else { Strength::Weak };
         self.proposals.push(Proposal { fault, strength, via, path });
     }

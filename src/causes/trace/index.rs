@@ -41,7 +41,7 @@ impl Memory for Session {
 #[derive(Clone, Debug, Default)]
 pub struct Recalled {
     records: VecDeque<Record>,
-    pulled: Vec<Record>,
+    applied: Vec<Record>,
 }
 
 /// Maximum number of regenerated records kept, about 50 MiB. The oldest are dropped first.
@@ -51,7 +51,7 @@ impl Recalled {
     /// Appends a record, dropping the oldest one if the store is full.
     pub fn push(&mut self, record: &Record) {
         if matches!(record.what, EventKind::Pulled { .. }) {
-            self.pulled.push(record.clone());
+            self.applied.push(record.clone());
         }
         if self.records.len() >= RECALLED_MAX {
             self.records.pop_front();
@@ -72,7 +72,7 @@ impl Memory for Recalled {
     }
 
     fn pulled(&self) -> Vec<&Record> {
-        self.pulled.iter().collect()
+        self.applied.iter().collect()
     }
 }
 
@@ -223,8 +223,8 @@ impl Index {
 
     fn note_pause_effect(&mut self, memory: &dyn Memory, since: EventId, until: Instant) {
         let Some(record) = memory.record(since) else { return };
-        let pulled = record.because.iter().find_map(|cause| self.levers.get(&cause.id()));
-        if let Some(fault) = pulled.copied()
+        let applied = record.because.iter().find_map(|cause| self.levers.get(&cause.id()));
+        if let Some(fault) = applied.copied()
             && until.since(record.at) > self.noise
         {
             let first = self.effects.entry(fault).or_insert(since);
@@ -295,7 +295,7 @@ pub fn called(note: &ClientReport) -> Option<(Address, u32)> {
 /// Returns the fault primitive that a record applies, if any.
 pub fn lever_of(record: &Record) -> Option<&FaultPrimitive> {
     match &record.what {
-        EventKind::Pulled { lever, .. } => Some(lever),
+        EventKind::Pulled { lever: primitive, .. } => Some(primitive),
         _ => None,
     }
 }

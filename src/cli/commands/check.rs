@@ -123,7 +123,7 @@ fn unmet(
     let levels = Recorder::measure(scenario, &mut trial);
     let slo = levels.map_or_else(Vec::new, |levels| levels.judge(&scenario.slo));
     let missed = slo.iter().filter(|one| !one.is_met()).map(service_levels::judgement);
-    let verdicts = trial.panel().verdicts(until);
+    let verdicts = trial.oracles().verdicts(until);
     let unmet = scenario.expect.iter().enumerate().filter(|(_, one)| !one.is_met(&verdicts));
     let unmet = unmet.map(|(index, one)| spellings.expect(index, one));
     let unmet_what_ifs = what_if.iter().filter(|what_if| !what_if.is_met(seed));

@@ -192,8 +192,8 @@ fn check(wanted: &str) -> Result<ExitCode> {
     print(format_args!("{}{beats}, {takes} minutes\n\n", paragraph(&talk.title)))?;
     let mut begins = Span::ZERO;
     for (beat, k) in talk.beats.iter().zip(0..) {
-        let stands = shown.iter().find(|s| s.stop.beat == k && s.stop.phase == Phase::Stands);
-        let verdict = stands.map_or("", |shown| &shown.verdict);
+        let settled = shown.iter().find(|s| s.stop.beat == k && s.stop.phase == Phase::Stands);
+        let verdict = settled.map_or("", |shown| &shown.verdict);
         let (at, asks) = (minutes(begins), beat.asks.as_ref().map(|asks| &asks.question));
         print(format_args!("{at:>6}  {verdict:<12}  {}\n", beat.name))?;
         for text in asks.into_iter().chain([&beat.says]) {

@@ -51,11 +51,11 @@ impl Handout<'_> {
         let room = ANSWER_LINES_TOTAL - self.incidents().len().min(1) * TIMELINE_TABLE_LINES;
         let lines = (room / (asked.len() + talk.discussion.len()).max(1)).clamp(1, LINES_MAX);
         blocks.extend((!asked.is_empty()).then(|| "## Questions".to_owned()));
-        for (number, (_, beat, question)) in (1..).zip(&asked) {
+        for (number, (_, step, question)) in (1..).zip(&asked) {
             let answers = ('A'..).zip(&question.answers);
             let answers =
                 answers.map(|(letter, answer)| format!("[ ] {letter}. {}", escape(answer.text())));
-            let run = talk.run(&beat.run).filter(|run| !run.title.is_empty());
+            let run = talk.run(&step.run).filter(|run| !run.title.is_empty());
             let run = run.map(|run| format!(" ({})", escape(&run.title))).unwrap_or_default();
             let stem = format!("**{number}. {}**{run}", escape(&question.question));
             blocks.push(self.together(&[stem, bullets(answers), self.lines("Why?", lines)]));
@@ -120,9 +120,9 @@ impl Handout<'_> {
 
     /// Lists the steps of the talk that ask the audience a question, each with its index.
     fn question_steps(&self) -> Vec<(usize, &Beat, &Question)> {
-        let beats = self.talk.beats.iter().enumerate().filter(|_| !self.is_generated());
-        beats
-            .filter_map(|(step_index, beat)| Some((step_index, beat, beat.asks.as_ref()?)))
+        let steps = self.talk.beats.iter().enumerate().filter(|_| !self.is_generated());
+        steps
+            .filter_map(|(step_index, step)| Some((step_index, step, step.asks.as_ref()?)))
             .collect()
     }
 
@@ -140,26 +140,30 @@ impl Handout<'_> {
     /// Describes the outcome of one step of the talk: its headline and caption, or its comparison
     /// table and caption.
     fn result(&self, step_index: usize) -> String {
-        let beat = &self.talk.beats[step_index];
+        let step = &self.talk.beats[step_index];
         let ends =
             |shown: &Shown| shown.stop.beat == step_index && shown.stop.phase == Phase::Stands;
         let Some(index) = self.screens.iter().position(ends) else { return String::new() };
         let shown = &self.screens[index];
         let link = self.links_screens.then(|| format!(" [Screen]({})", screen_file(index)));
-        let says = escape(&beat.says) + &link.unwrap_or_default();
+        let caption = escape(&step.says) + &link.unwrap_or_default();
         if let Some(Page::Table(rows, _)) = shown.card.as_ref().and_then(|card| card.page.as_ref())
         {
             let texts = rows.iter().map(|row| row.iter().map(|(_, text)| text.clone()).collect());
-            return format!("{}\n\n{says}", table(&texts.collect::<Vec<_>>()));
+            return format!("{}\n\n{caption}", table(&texts.collect::<Vec<_>>()));
         }
         // Omit the verdict if the talk compares several runs here, since it describes only one.
-        if beat.beside.is_empty() { format!("*{}*: {says}", escape(&shown.verdict)) } else { says }
+        if step.beside.is_empty() {
+            format!("*{}*: {caption}", escape(&shown.verdict))
+        } else {
+            caption
+        }
     }
 
     /// Returns the "Other results" section: the outcomes of the talk's steps that ask no question.
     fn summary(&self) -> Vec<String> {
-        let beats = self.talk.beats.iter().enumerate().filter(|_| !self.is_generated());
-        let without_question = beats.filter(|(_, beat)| beat.asks.is_none());
+        let steps = self.talk.beats.iter().enumerate().filter(|_| !self.is_generated());
+        let without_question = steps.filter(|(_, step)| step.asks.is_none());
         let results: Vec<String> =
             without_question.map(|(step_index, _)| self.result(step_index)).collect();
         let heading = (!results.is_empty()).then(|| "### Other results".to_owned());

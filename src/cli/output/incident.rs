@@ -71,9 +71,9 @@ fn cascade(day: &Day, is_real: bool) -> String {
                 (day.plain_time(index), there.unwrap_or_else(|| "no".to_owned()))
             }
         };
-        let says = step.listed(step.listed(false).chars().count() > 45);
+        let description = step.listed(step.listed(false).chars().count() > 45);
         let lead = format!("{time:>width$} {:<14} {:<12} ", step.class_title(), step.role_title());
-        let _ = writeln!(text, "{lead}{says:<45} {last}");
+        let _ = writeln!(text, "{lead}{description:<45} {last}");
     }
     if incident.steps().any(|step| step.scripted) {
         text += "A step with * is scripted. The others follow from the rules of the services.\n";

@@ -111,7 +111,7 @@ impl Measured {
             ControlFlow::Continue(())
         });
         run.in_flight = run.history.open().copied().collect();
-        run.verdicts = trial.panel().verdicts(end);
+        run.verdicts = trial.oracles().verdicts(end);
         // A violation caused only by the passage of time raises no signal during the run, so take
         // it from the final verdicts.
         for first in run.verdicts.iter().filter_map(|verdict| verdict.first.as_ref()) {
@@ -142,12 +142,15 @@ impl Measured {
             {
                 self.bad_attempts.push((record.at, who, *sample));
             }
-            (EventKind::Pulled { fault, lever }, _) => {
-                let mut affected = lever.held().into_iter().flatten();
+            (EventKind::Pulled { fault, lever: primitive }, _) => {
+                let mut affected = primitive.held().into_iter().flatten();
                 let leader = affected.find_map(|node| Some((*node, *self.leaders.get(node)?)));
                 let activity = Activity { began: record.at, ended: None, leader };
                 self.faults.entry(*fault).or_insert(activity);
-                self.targets.entry(*fault).or_default().extend(lever.held().unwrap_or_default());
+                self.targets
+                    .entry(*fault)
+                    .or_default()
+                    .extend(primitive.held().unwrap_or_default());
             }
             (EventKind::Healed(fault), _) => {
                 if let Some(activity) = self.faults.get_mut(fault) {
@@ -219,8 +222,8 @@ impl Measured {
     fn count_election_losses(&mut self, mut trial: Trial) {
         for (event, (at, leader, term)) in &self.lossy_elections {
             trial.run(*at, |_, _| ControlFlow::Continue(()));
-            let truth = trial.panel().truth();
-            let (Some(member), log_tracker) = (truth.member(*leader), truth.ledger()) else {
+            let truth = trial.oracles().truth();
+            let (Some(member), log_tracker) = (truth.member(*leader), truth.logs()) else {
                 continue;
             };
             let last = log_tracker.acknowledged().min(log_tracker.decided_up_to(*term));
@@ -236,7 +239,7 @@ impl Measured {
         // lacked.
         if !self.lossy_elections.is_empty() {
             trial.run(self.end, |_, _| ControlFlow::Continue(()));
-            let truth = trial.panel().truth();
+            let truth = trial.oracles().truth();
             let log = truth.last_led().and_then(|(_, led)| Some(&truth.member(led.by)?.log));
             let entries =
                 log.into_iter().flat_map(|log| (1..=log.len()).filter_map(|it| log.get(it)));

@@ -43,8 +43,8 @@ pub fn vary(scenario: &Scenario, seed: u64) -> Scenario {
         liars: byzantine_candidates(scenario),
         amnesia: false,
     };
-    let strikes = storm(seed, &fault_mix).into_iter().zip(1..);
-    varied.faults.extend(strikes.map(|(strike, k)| PlannedFault {
+    let scheduled = storm(seed, &fault_mix).into_iter().zip(1..);
+    varied.faults.extend(scheduled.map(|(strike, k)| PlannedFault {
         id: format!("strike-{k}"),
         at: strike.at,
         until: Some(strike.until),

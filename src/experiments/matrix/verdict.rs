@@ -45,7 +45,7 @@ pub fn play(scenario: &Scenario, seed: u64) -> Played {
     let until = Instant(scenario.until.0);
     trial.run(until, |_, _| ControlFlow::Continue(()));
     Played {
-        judgement: judgement(scenario, &trial.panel().verdicts(until)),
+        judgement: judgement(scenario, &trial.oracles().verdicts(until)),
         seed,
         end: trial.position(),
         digest: Digest(trial.world().digest()),
@@ -87,7 +87,7 @@ pub fn judge_soon(scenario: &Scenario, seed: u64) -> Judgement {
         }
         ControlFlow::Continue(())
     });
-    judgement(scenario, &trial.panel().verdicts(now))
+    judgement(scenario, &trial.oracles().verdicts(now))
 }
 
 /// Returns whether the scenario expects `property` to be violated. Excludes properties that no

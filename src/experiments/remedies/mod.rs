@@ -369,10 +369,10 @@ impl Playing {
         if next < end {
             return None;
         }
-        impact.close(self.trial.panel().truth(), (end, self.on_time));
+        impact.close(self.trial.oracles().truth(), (end, self.on_time));
         let mut losses = self.losses;
         self.history.open().for_each(|request| losses.add_open(request, end, self.on_time));
-        let verdicts = self.trial.panel().verdicts(end);
+        let verdicts = self.trial.oracles().verdicts(end);
         let violated = || verdicts.iter().filter(|v| v.state != State::Held || v.count > 0);
         let is_safety =
             |v: &Verdict| display_names::for_property(v.property).category() == Category::Safety;

@@ -15,7 +15,7 @@ const SOURCE: &str = "L. Lamport, R. Shostak and M. Pease, The Byzantine general
                       TOPLAS 4(3), 1982";
 const LOST: &str =
     "The integrity of its messages. Its own data is correct, but peers cannot rely on it.";
-const KEPT: &str =
+const INTACT: &str =
     "The signatures of correct nodes: it can sign only for itself and colluding nodes.";
 const HEALS: &str =
     "When you heal it, the node behaves correctly again. Messages already sent stand.";
@@ -38,7 +38,7 @@ pub const EQUIVOCATE: Variant = Variant {
     summary: "The node runs as two copies with one identity and sends conflicting messages to two \
               groups.",
     lost: LOST,
-    kept: KEPT,
+    kept: INTACT,
     observed: "Nothing within either group. The conflict shows only when signed messages from both \
                groups are compared.",
     heals: HEALS,
@@ -54,7 +54,7 @@ pub const CONTRARY: Variant = Variant {
     summary: "The node inverts its votes and acks for some peers and replies correctly to the \
               rest.",
     lost: LOST,
-    kept: KEPT,
+    kept: INTACT,
     observed: "Votes and replies that no correct node in its state would send.",
     heals: HEALS,
     takes: &[TargetKind::Node, TargetKind::Group],
@@ -68,7 +68,7 @@ pub const FALSE_VALUE: Variant = Variant {
     name: "false values",
     summary: "The node sends fabricated values to peers and clients.",
     lost: LOST,
-    kept: KEPT,
+    kept: INTACT,
     observed: "A value that no client wrote. If requests are signed, signature checks detect it.",
     heals: HEALS,
     takes: &[TargetKind::Node, TargetKind::Group],
@@ -83,7 +83,7 @@ pub const DENIAL: Variant = Variant {
     summary: "The node misreports its own history: it votes twice, acknowledges data that it \
               discarded, or claims an empty log.",
     lost: LOST,
-    kept: KEPT,
+    kept: INTACT,
     observed: "Nothing, until another node relies on its vote or ack.",
     heals: HEALS,
     takes: &[TargetKind::Node, TargetKind::Group],
@@ -111,7 +111,7 @@ pub const REPLAY: Variant = Variant {
     name: "replay",
     summary: "The node occasionally resends old messages.",
     lost: "Nothing: old messages are sent in addition to the new ones.",
-    kept: KEPT,
+    kept: INTACT,
     observed: "Messages from old terms, views and ballots, correctly signed.",
     heals: HEALS,
     takes: &[TargetKind::Node, TargetKind::Group],
@@ -119,8 +119,8 @@ pub const REPLAY: Variant = Variant {
     make: |target, _| FaultSpec::Replay { nodes: target.clone(), rate: REPLAYS },
 };
 
-fn lie(target: &Target, says: LieKind) -> FaultSpec {
-    FaultSpec::Lie { nodes: target.clone(), says, to: None }
+fn lie(target: &Target, lie_kind: LieKind) -> FaultSpec {
+    FaultSpec::Lie { nodes: target.clone(), says: lie_kind, to: None }
 }
 
 fn plan(nodes: &Target, lie: Lie) -> Plan {
@@ -139,12 +139,12 @@ pub(crate) fn equivocate(nodes: &Target, second: Option<&Target>) -> Plan {
     plan(nodes, Lie::Equivocate { second: audience(second) })
 }
 
-pub(crate) fn alter_messages(nodes: &Target, says: LieKind, to: Option<&Target>) -> Plan {
-    let to = match (to, says) {
+pub(crate) fn alter_messages(nodes: &Target, lie_kind: LieKind, to: Option<&Target>) -> Plan {
+    let to = match (to, lie_kind) {
         (None, LieKind::Contrary) => Some(NodeSelector::OtherHalf),
         (to, _) => to.map(node_selector),
     };
-    plan(nodes, Lie::Tell { says, to })
+    plan(nodes, Lie::Tell { says: lie_kind, to })
 }
 
 pub(crate) fn withhold(nodes: &Target, from: Option<&Target>) -> Plan {

@@ -21,7 +21,7 @@ pub const WATCHED: Span = Span::secs(1);
 
 const SOURCE: &str = "A. Avižienis et al., Basic concepts and taxonomy, IEEE TDSC 1(1), 2004, on \
                       operational faults";
-const KEPT: &str = "Every component: each works as configured.";
+const INTACT: &str = "Every component: each works as configured.";
 
 /// The catalogue entry for configuration faults.
 pub static CONFIGURATION: Class = Class {
@@ -37,7 +37,7 @@ pub const DROP_PEERS: Variant = Variant {
     name: "drop peers",
     summary: "The node's peer list is wrong: it neither sends to nor accepts from other nodes.",
     lost: "Every message between it and other nodes. Clients still reach it.",
-    kept: KEPT,
+    kept: INTACT,
     observed: "Its peers receive nothing from it. Clients can reach it, but it knows of no leader.",
     heals: "When the change is rolled back.",
     takes: &[TargetKind::Node, TargetKind::Group],
@@ -51,7 +51,7 @@ pub const NO_SYNC: Variant = Variant {
     name: "no sync",
     summary: "The node no longer calls fsync, so its writes reach the disk seconds later.",
     lost: "Nothing yet. A power loss discards seconds of acknowledged writes and votes.",
-    kept: KEPT,
+    kept: INTACT,
     observed: "Only that the node got faster: the fault is latent until the power fails.",
     heals: "When the change is rolled back. Buffered writes are flushed soon after.",
     takes: &[TargetKind::Node, TargetKind::Group],
@@ -65,7 +65,7 @@ pub const SLOW_TIMERS: Variant = Variant {
     name: "slow timers",
     summary: "The node's heartbeat intervals, timeouts and retry delays are many times too long.",
     lost: "Timely heartbeats, and the node's own ability to detect failures quickly.",
-    kept: KEPT,
+    kept: INTACT,
     observed: "A healthy leader that is repeatedly replaced, or a follower that is slow to react.",
     heals: "When the change is rolled back, starting with the next timer.",
     takes: &[TargetKind::Node, TargetKind::Group],
@@ -94,7 +94,7 @@ pub const MIXED: Variant = Variant {
     summary: "One protocol setting differs between this node and the rest, as in an unfinished \
               migration.",
     lost: "Any guarantee that requires the setting on every node.",
-    kept: KEPT,
+    kept: INTACT,
     observed: "Nothing, until the missing mechanism is needed.",
     heals: "When the change is rolled back, all nodes have the same settings again.",
     takes: &[TargetKind::Node, TargetKind::Group],

@@ -112,7 +112,7 @@ pub(crate) fn plan(
     effect: Effect,
     disk: Option<CrashDurability>,
 ) -> Plan {
-    let cue = of.map_or(crate::sim::StartCondition::NOW, start_condition);
+    let start = of.map_or(crate::sim::StartCondition::NOW, start_condition);
     let of = match (name, of) {
         (Some(name), _) => Of::Name(name.to_owned()),
         (None, Some(target)) => {
@@ -139,7 +139,7 @@ pub(crate) fn plan(
         Effect::Poison => vec![FaultPrimitive::Setting { node: peer(), setting: Setting::Poison }],
     };
     Plan {
-        steps: primitives.into_iter().map(|primitive| (cue, primitive)).collect(),
+        steps: primitives.into_iter().map(|primitive| (start, primitive)).collect(),
         ..Plan::default()
     }
 }

@@ -96,7 +96,7 @@ pub const LINK: Variant = Variant {
 };
 
 /// Describes what the stale-read and wrong-read faults leave intact.
-const CONTENT_KEPT: &str = "Its log and its disk, its messages to other nodes, all other keys, and \
+const CONTENT_INTACT: &str = "Its log and its disk, its messages to other nodes, all other keys, and \
     its health check, which keeps passing.";
 /// Describes the symptoms of the stale-read and wrong-read faults.
 const CONTENT_OBSERVED: &str = "Nothing, unless a client compares responses: each is on time and \
@@ -108,7 +108,7 @@ pub const STALE: Variant = Variant {
     name: "stale answers",
     summary: "The node serves stale values for some keys, like a cache that is never invalidated.",
     lost: "Every newer write to those keys, for clients that read from this node.",
-    kept: CONTENT_KEPT,
+    kept: CONTENT_INTACT,
     observed: CONTENT_OBSERVED,
     heals: "When you heal it, the node serves current values again.",
     takes: &[TargetKind::Node, TargetKind::Group],
@@ -126,7 +126,7 @@ pub const WRONG: Variant = Variant {
     name: "wrong answers",
     summary: "The node serves values that no client wrote for some keys.",
     lost: "The values of those keys, for clients that read from this node.",
-    kept: CONTENT_KEPT,
+    kept: CONTENT_INTACT,
     observed: CONTENT_OBSERVED,
     heals: "When you heal it, the node serves correct values again.",
     takes: &[TargetKind::Node, TargetKind::Group],
@@ -179,13 +179,17 @@ pub(crate) fn leak(node: &Target, latent: Span, lasts: Span, delay: Span) -> Pla
 }
 
 pub(crate) fn link(node: &Target, loss: Rate) -> Plan {
-    let fate = Fate { loss, ..Fate::default() };
+    let impairment = Fate { loss, ..Fate::default() };
     let there = FaultPrimitive::Link {
         from: NodeSelector::Clients,
         to: node_selector(node),
-        fate: fate.clone(),
+        fate: impairment.clone(),
     };
-    let back = FaultPrimitive::Link { from: node_selector(node), to: NodeSelector::Clients, fate };
+    let back = FaultPrimitive::Link {
+        from: node_selector(node),
+        to: NodeSelector::Clients,
+        fate: impairment,
+    };
     Plan {
         steps: vec![(start_condition(node), there), (start_condition(node), back)],
         ..Plan::default()

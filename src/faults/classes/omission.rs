@@ -87,7 +87,8 @@ pub(crate) fn plan(node: &Target, way: Direction, rate: Rate) -> Plan {
 }
 
 pub(crate) fn channel(from: &Target, to: &Target, loss: Rate) -> Plan {
-    let fate = Fate { loss, ..Fate::default() };
-    let primitive = FaultPrimitive::Link { from: node_selector(from), to: node_selector(to), fate };
+    let impairment = Fate { loss, ..Fate::default() };
+    let primitive =
+        FaultPrimitive::Link { from: node_selector(from), to: node_selector(to), fate: impairment };
     Plan { steps: vec![(link_start_condition(from, to), primitive)], ..Plan::default() }
 }

@@ -8,7 +8,7 @@ use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
 use crate::faults::to_primitives::{listed_addresses, node_selector, start_condition};
 use crate::sim::{Address, Fate, FaultPrimitive, NodeSelector, Plan};
 
-const KEPT: &str = "Every node with its state, and the links within each side.";
+const INTACT: &str = "Every node with its state, and the links within each side.";
 const HEALS: &str = "When you heal it. Messages dropped in the meantime are not recovered.";
 
 /// The catalogue entry for network partitions.
@@ -25,7 +25,7 @@ pub const COMPLETE: Variant = Variant {
     name: "complete partition",
     summary: "No message passes between the two sides, in either direction.",
     lost: "Every message between the sides.",
-    kept: KEPT,
+    kept: INTACT,
     observed: "To each side, the other side looks crashed.",
     heals: HEALS,
     takes: &[TargetKind::Node, TargetKind::Group],
@@ -39,7 +39,7 @@ pub const PARTIAL: Variant = Variant {
     name: "partial partition",
     summary: "The two sides can't reach each other, but both still reach one bridge node.",
     lost: "Every message between the sides, except to and from the bridge.",
-    kept: KEPT,
+    kept: INTACT,
     observed: "Nodes disagree on which peers are up, and each is right about its own links.",
     heals: HEALS,
     takes: &[TargetKind::Node, TargetKind::Group],
@@ -53,7 +53,7 @@ pub const CANNOT_SEND: Variant = Variant {
     name: "one-way, cannot send",
     summary: "Messages from the isolated side are dropped. Messages to it arrive.",
     lost: "Every message from the isolated side to the others.",
-    kept: KEPT,
+    kept: INTACT,
     observed: "To the others it looks crashed. It receives their messages, but its own requests \
                time out.",
     heals: HEALS,
@@ -68,7 +68,7 @@ pub const CANNOT_RECEIVE: Variant = Variant {
     name: "one-way, cannot receive",
     summary: "Messages to the isolated side are dropped. Messages from it arrive.",
     lost: "Every message from the others to the isolated side.",
-    kept: KEPT,
+    kept: INTACT,
     observed: "The others still receive its heartbeats, so an isolated leader keeps its followers \
                but commits nothing.",
     heals: HEALS,

@@ -12,7 +12,7 @@ use crate::sim::{CorruptionSite, FaultPrimitive, Plan, Rate};
 const HOCHSCHILD: &str = "P. Hochschild et al., Cores that don't count, HotOS 2021";
 const BAIRAVASUNDARAM: &str = "L. Bairavasundaram et al., An analysis of data corruption in the \
                                storage stack, FAST 2008";
-const KEPT: &str = "The process and its links. The node still follows the protocol.";
+const INTACT: &str = "The process and its links. The node still follows the protocol.";
 
 /// Default fraction of a node's outgoing messages that are corrupted.
 pub const FLIPS: Rate = Rate::ppm(100_000);
@@ -31,7 +31,7 @@ pub const MEMORY: Variant = Variant {
     name: "bit flip in memory",
     summary: "One bit of a value in the node's memory flips, once.",
     lost: "One value.",
-    kept: KEPT,
+    kept: INTACT,
     observed: "Nothing, until a client reads the value or the node replicates it.",
     heals: "Not by itself. A restart reloads the correct value from disk.",
     takes: &[TargetKind::Node, TargetKind::Group],
@@ -45,7 +45,7 @@ pub const DISK: Variant = Variant {
     name: "bit flip on disk",
     summary: "One bit of a value on the node's disk flips. The node reads it at its next restart.",
     lost: "One value, unless a mirror has it.",
-    kept: KEPT,
+    kept: INTACT,
     observed: "Nothing, until the node reads its disk: a latent error. A checksum then detects it.",
     heals: "When you heal it, the disk is repaired from its mirror.",
     takes: &[TargetKind::Node, TargetKind::Group],
@@ -59,7 +59,7 @@ pub const TRANSIT: Variant = Variant {
     name: "bit flip in transit",
     summary: "A bit flips in some of the node's messages on the network.",
     lost: "The content of those messages.",
-    kept: KEPT,
+    kept: INTACT,
     observed: "An end-to-end checksum detects it.",
     heals: "When you heal it. Corrupt messages already delivered are not corrected.",
     takes: &[TargetKind::Node, TargetKind::Group],
@@ -73,7 +73,7 @@ pub const CORE: Variant = Variant {
     name: "wrong core",
     summary: "A faulty CPU core corrupts some of the node's results before they are checksummed.",
     lost: "Those results.",
-    kept: KEPT,
+    kept: INTACT,
     observed: "Nothing: the corrupt result has a valid checksum. Only recomputing it reveals the \
                error.",
     heals: "When you heal it. Corrupt results already sent are not corrected.",

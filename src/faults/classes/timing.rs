@@ -125,7 +125,7 @@ pub const EARLY: Variant = Variant {
 };
 
 /// Describes what the slow-disk and disk-stall faults leave intact.
-const DISK_FAULT_KEPT: &str = "Its process, its memory, its links, and its heartbeats: they don't \
+const DISK_FAULT_INTACT: &str = "Its process, its memory, its links, and its heartbeats: they don't \
                               wait for the disk.";
 /// Describes the symptoms of the slow-disk and disk-stall faults.
 const DISK_OBSERVED: &str = "A node that sends heartbeats but completes no writes. A leader stays \
@@ -140,7 +140,7 @@ pub const SLOW_DISK: Variant = Variant {
     name: "slow disk",
     summary: "Each disk write takes longer, which delays the messages that depend on it.",
     lost: "Only time.",
-    kept: DISK_FAULT_KEPT,
+    kept: DISK_FAULT_INTACT,
     observed: DISK_OBSERVED,
     heals: "When you heal it. Writes in progress still finish late.",
     takes: &[TargetKind::Node, TargetKind::Group],
@@ -154,7 +154,7 @@ pub const FROZEN_DISK: Variant = Variant {
     name: "frozen disk",
     summary: "The node's disk hangs: writes neither complete nor return an error.",
     lost: "Nothing, while the node runs.",
-    kept: DISK_FAULT_KEPT,
+    kept: DISK_FAULT_INTACT,
     observed: DISK_OBSERVED,
     heals: "When you heal it, the pending writes complete.",
     takes: &[TargetKind::Node, TargetKind::Group],
@@ -162,9 +162,11 @@ pub const FROZEN_DISK: Variant = Variant {
     make: |target, _| FaultSpec::FrozenDisk { node: target.clone() },
 };
 
-pub(crate) fn disk(node: &Target, trouble: DiskFault) -> Plan {
-    let steps =
-        vec![(start_condition(node), FaultPrimitive::Write { node: node_selector(node), trouble })];
+pub(crate) fn disk(node: &Target, disk_fault: DiskFault) -> Plan {
+    let steps = vec![(
+        start_condition(node),
+        FaultPrimitive::Write { node: node_selector(node), trouble: disk_fault },
+    )];
     Plan { steps, ..Plan::default() }
 }
 
@@ -196,7 +198,8 @@ pub(crate) fn clock(node: &Target, step_us: i64, drift_ppm: i32) -> Plan {
 }
 
 pub(crate) fn slow_link(from: &Target, to: &Target, by: Span, jitter: Span) -> Plan {
-    let fate = Fate { delay: Some(Latency::Uniform(by, by + jitter)), ..Fate::default() };
-    let primitive = FaultPrimitive::Link { from: node_selector(from), to: node_selector(to), fate };
+    let impairment = Fate { delay: Some(Latency::Uniform(by, by + jitter)), ..Fate::default() };
+    let primitive =
+        FaultPrimitive::Link { from: node_selector(from), to: node_selector(to), fate: impairment };
     Plan { steps: vec![(link_start_condition(from, to), primitive)], ..Plan::default() }
 }

@@ -36,8 +36,8 @@ pub fn last_words(session: &Session, members: &[Address]) -> BTreeMap<Address, W
         let EventKind::Delivered { from, detail } = &record.what else { continue };
         let Some(by) = record.who.filter(|who| members.contains(who)) else { continue };
         if from.is_node() && !members.contains(from) {
-            let says = || message_label::without_value(detail, None);
-            latest.entry(*from).or_insert_with(|| Word { by, says: says(), at: record.at });
+            let label = || message_label::without_value(detail, None);
+            latest.entry(*from).or_insert_with(|| Word { by, says: label(), at: record.at });
         }
     }
     latest

@@ -286,7 +286,7 @@ mod tests {
         session
     }
 
-    fn words(session: &Session, paths: &[MessagePath]) -> Vec<String> {
+    fn labels(session: &Session, paths: &[MessagePath]) -> Vec<String> {
         let tell = |path: &MessagePath| format!("{}→{} {}", path.from, path.to, path.word(session));
         paths.iter().map(tell).collect()
     }
@@ -297,7 +297,7 @@ mod tests {
     fn lists_the_messages_of_a_write() {
         let session = steady();
         let window = Instant(634_000)..=Instant(658_000);
-        let labels = words(&session, &between(&session, &window));
+        let labels = labels(&session, &between(&session, &window));
         let write =
             labels.iter().position(|word| word == "c1→n1 write k2=5").expect("the write leaves");
         let copies = [2, 3, 4, 5].map(|node| format!("n1→n{node} AppendEntries"));

@@ -451,26 +451,29 @@ mod tests {
             let read = Replay::from_token(&changed.to_token());
             read.and_then(|replay| replay.open()).expect_err("it was changed").to_string()
         };
-        let says = |change: &dyn Fn(&mut Replay), expected: &str| {
+        let assert_error = |change: &dyn Fn(&mut Replay), expected: &str| {
             let found = error(change);
             assert!(found.contains(expected), "{found}");
         };
-        says(&|r| r.version = 9, &format!("version 9; expected version {VERSION}"));
-        says(&|r| r.digest.0 ^= 1, &format!("diverged at event {}", replay.moves));
-        says(&|r| r.seed += 1, "diverged at event");
-        says(&|r| r.reached = MOVES_MAX + 1, "expected at most 20000000");
-        says(&|r| r.moves = r.reached + 1, "is past its end");
-        says(&|r| r.acts.reverse(), "an action at");
-        says(&|r| r.acts[0].0 = Instant(u64::MAX), "duration");
+        assert_error(&|r| r.version = 9, &format!("version 9; expected version {VERSION}"));
+        assert_error(&|r| r.digest.0 ^= 1, &format!("diverged at event {}", replay.moves));
+        assert_error(&|r| r.seed += 1, "diverged at event");
+        assert_error(&|r| r.reached = MOVES_MAX + 1, "expected at most 20000000");
+        assert_error(&|r| r.moves = r.reached + 1, "is past its end");
+        assert_error(&|r| r.acts.reverse(), "an action at");
+        assert_error(&|r| r.acts[0].0 = Instant(u64::MAX), "duration");
         let hash = Digest(1);
         let named = |name: &str| Source::Embedded { name: name.to_owned(), hash };
-        says(&|r| r.scenario = named("steady"), "`steady` has changed since");
-        says(&|r| r.scenario = named("nowhere"), "`nowhere`, which isn't built");
+        assert_error(&|r| r.scenario = named("steady"), "`steady` has changed since");
+        assert_error(&|r| r.scenario = named("nowhere"), "`nowhere`, which isn't built");
         let mut scenario = steady();
         scenario.nodes = 0;
-        says(&|r| r.scenario = Source::Whole(Box::new(scenario.clone())), "`0` is out of range");
+        assert_error(
+            &|r| r.scenario = Source::Whole(Box::new(scenario.clone())),
+            "`0` is out of range",
+        );
         let nobody = FaultSpec::CrashStop { node: Target::Node(crate::sim::Address::Node(9)) };
-        says(
+        assert_error(
             &|r| r.acts[0].1 = RunCommand::Inject { fault: nobody.clone(), heal_after: None },
             "the replay is invalid",
         );

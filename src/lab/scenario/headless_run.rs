@@ -14,7 +14,7 @@ use crate::sim::{Instant, Record, Sim, TimedInput, TraceLevel, TraceSink};
 #[derive(Clone, Debug)]
 pub struct Trial {
     driver: Driver,
-    panel: OracleSet,
+    oracles: OracleSet,
     sink: TraceSink,
     signals: Vec<Signal>,
 }
@@ -44,8 +44,8 @@ impl Trial {
         keep: TraceLevel,
     ) -> Trial {
         let mut sink = TraceSink::new(keep);
-        let (world, panel) = world_and_oracles(scenario, custom, seed, &mut sink);
-        Trial { driver: Driver::new(world, journal), panel, sink, signals: vec![] }
+        let (world, oracles) = world_and_oracles(scenario, custom, seed, &mut sink);
+        Trial { driver: Driver::new(world, journal), oracles, sink, signals: vec![] }
     }
 
     /// Reseeds the random number generators, so that the run continues differently from its current
@@ -79,7 +79,7 @@ impl Trial {
     ) -> ControlFlow<()> {
         let mut flow = ControlFlow::Continue(());
         for record in &self.sink.records {
-            self.panel.observe(record, &mut self.signals);
+            self.oracles.observe(record, &mut self.signals);
             if flow.is_continue() {
                 flow = watch(record, &self.signals);
             }
@@ -98,7 +98,7 @@ impl Trial {
     }
 
     /// Returns the oracles.
-    pub fn panel(&self) -> &OracleSet {
-        &self.panel
+    pub fn oracles(&self) -> &OracleSet {
+        &self.oracles
     }
 }

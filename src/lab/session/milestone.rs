@@ -225,8 +225,11 @@ impl Milestone {
         }
         let views = truth.views();
         for change in views.changes().iter().filter(|c| Cell::Gray == c.was || Cell::Gray == c.is) {
-            let eye = views.eyes().iter().find(|eye| eye.monitor == change.monitor);
-            let Some(monitor) = eye.map(|eye| (eye.monitor, eye.probe)) else { continue };
+            let observer =
+                views.monitors().iter().find(|observer| observer.monitor == change.monitor);
+            let Some(monitor) = observer.map(|observer| (observer.monitor, observer.probe)) else {
+                continue;
+            };
             // If several monitors are involved in the same change for the same node, list them all
             // in one milestone.
             match found.last_mut().map(|last| &mut last.what) {

@@ -481,7 +481,7 @@ mod tests {
             (Seek::End, 1),
         ] {
             session.seek(to);
-            assert_eq!(session.panel().liars().len(), byzantine_nodes, "{to:?}");
+            assert_eq!(session.panel().byzantine().len(), byzantine_nodes, "{to:?}");
         }
     }
 }

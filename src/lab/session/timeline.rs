@@ -237,8 +237,10 @@ impl Timeline {
                 EventKind::Healed(fault) => {
                     self.status_changes.push_back((record.id, *fault, FaultStatus::Healed));
                 }
-                EventKind::Pulled { fault, lever } if !self.fault_targets.contains_key(fault) => {
-                    let held = lever.held().map(|held| (record.id, held.to_vec()));
+                EventKind::Pulled { fault, lever: primitive }
+                    if !self.fault_targets.contains_key(fault) =>
+                {
+                    let held = primitive.held().map(|held| (record.id, held.to_vec()));
                     self.fault_targets.extend(held.map(|held| (*fault, held)));
                 }
                 _ => {}

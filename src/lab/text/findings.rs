@@ -104,7 +104,7 @@ pub(crate) fn for_lesson(session: &Session, finding: &Finding) -> String {
 
 /// Returns the log index that a record committed or acknowledged.
 fn slot_of(session: &Session, event: EventId) -> Option<u64> {
-    let log_tracker = session.panel().truth().ledger();
+    let log_tracker = session.panel().truth().logs();
     (1..=log_tracker.len()).find(|slot| {
         log_tracker.get(*slot).is_some_and(|it| it.event == event || it.acknowledged == Some(event))
     })

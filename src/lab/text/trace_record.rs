@@ -36,11 +36,11 @@ pub fn describe(record: &Record, terms: &Terminology) -> String {
 /// Describes a record, without its time.
 pub(crate) fn sentence(record: &Record, terms: &Terminology, tense: Tense) -> String {
     let who = record.who.map_or_else(|| "the lab".to_owned(), |who| who.to_string());
-    let says = |present, past| format!("{who} {}", tense.pick(present, past));
+    let sentence = |present, past| format!("{who} {}", tense.pick(present, past));
     let (is, is_past) = (tense.pick("is", "was"), tense == Tense::Past);
     let kind = |summary: &MessageSummary| message_label::of_kind(summary.kind.name);
     match &record.what {
-        EventKind::Booted => says("starts", "restarted"),
+        EventKind::Booted => sentence("starts", "restarted"),
         EventKind::Sent { to, detail: summary } if is_past => {
             format!("{who} sent {} to {to}", kind(summary))
         }
@@ -61,7 +61,9 @@ pub(crate) fn sentence(record: &Record, terms: &Terminology, tense: Tense) -> St
         EventKind::Fired { timer } => {
             format!("{who}'s {} {}", timer_title(timer), tense.pick("expires", "expired"))
         }
-        EventKind::Saved { ticket } => format!("{} #{ticket} to its disk", says("writes", "wrote")),
+        EventKind::Saved { ticket } => {
+            format!("{} #{ticket} to its disk", sentence("writes", "wrote"))
+        }
         EventKind::Synced { ticket } => {
             format!("{who}'s disk {} writes up to #{ticket}", tense.pick("has synced", "synced"))
         }
@@ -84,12 +86,12 @@ pub(crate) fn sentence(record: &Record, terms: &Terminology, tense: Tense) -> St
             (_, None) => format!("{who} {}", client_reports::terse(report)),
         },
         EventKind::Life(ProcessState::Up) => format!("{who} {is} running again"),
-        EventKind::Life(ProcessState::Paused) => says("is paused", "paused"),
-        EventKind::Life(ProcessState::Down) => says("crashes", "crashed"),
+        EventKind::Life(ProcessState::Paused) => sentence("is paused", "paused"),
+        EventKind::Life(ProcessState::Down) => sentence("crashes", "crashed"),
         EventKind::Injected(fault) => format!("{fault} {is} injected"),
         EventKind::Pulled { fault, .. } if is_past => format!("{fault} took effect"),
-        EventKind::Pulled { fault, lever } => {
-            format!("{fault} {}", fault_primitives::effect(lever))
+        EventKind::Pulled { fault, lever: primitive } => {
+            format!("{fault} {}", fault_primitives::effect(primitive))
         }
         EventKind::Healed(fault) => format!("{fault} {is} healed"),
         EventKind::Switched { switch, on } => switched(switch, *on, tense),
@@ -104,41 +106,46 @@ pub(crate) fn switched(switch: &str, on: bool, tense: Tense) -> String {
 }
 
 fn protocol_event(who: &str, event: &ProtocolEvent, terms: &Terminology, tense: Tense) -> String {
-    let says = |present, past| format!("{who} {}", tense.pick(present, past));
+    let sentence = |present, past| format!("{who} {}", tense.pick(present, past));
     let (is, is_past) = (tense.pick("is", "was"), tense == Tense::Past);
     match event {
         ProtocolEvent::Role { role, epoch } => {
-            format!("{} {}{}", says("is", "became"), terms.role(*role), terms.within(*epoch))
+            format!("{} {}{}", sentence("is", "became"), terms.role(*role), terms.within(*epoch))
         }
         ProtocolEvent::Voted { epoch, candidate } => {
             let votes = tense.pick(terms.votes[0], terms.votes[1]);
             format!("{who} {votes} {candidate}{}", terms.within(*epoch))
         }
-        ProtocolEvent::Suspects(node) => format!("{} {node}", says("suspects", "suspected")),
-        ProtocolEvent::Trusts(node) => format!("{} suspecting {node}", says("stops", "stopped")),
-        ProtocolEvent::Buries(node) => format!("{} {node} dead", says("declares", "declared")),
+        ProtocolEvent::Suspects(node) => format!("{} {node}", sentence("suspects", "suspected")),
+        ProtocolEvent::Trusts(node) => {
+            format!("{} suspecting {node}", sentence("stops", "stopped"))
+        }
+        ProtocolEvent::Buries(node) => format!("{} {node} dead", sentence("declares", "declared")),
         ProtocolEvent::TransactionBegan { transaction, participants } => {
             let nodes = counted(*participants, "node");
             format!(
                 "{} {nodes} to vote on {}",
-                says("asks", "asked"),
+                sentence("asks", "asked"),
                 transaction_name(*transaction)
             )
         }
         ProtocolEvent::TransactionVoted { transaction, yes } => {
             let vote = if *yes { "YES" } else { "NO" };
-            format!("{} {vote} on {}", says("votes", "voted"), transaction_name(*transaction))
+            format!("{} {vote} on {}", sentence("votes", "voted"), transaction_name(*transaction))
         }
         ProtocolEvent::TransactionEnded { transaction, commit } => {
-            let ends =
-                if *commit { says("commits", "committed") } else { says("aborts", "aborted") };
+            let ends = if *commit {
+                sentence("commits", "committed")
+            } else {
+                sentence("aborts", "aborted")
+            };
             format!("{ends} {}", transaction_name(*transaction))
         }
         ProtocolEvent::Contained { by, from } => {
             contained(who, by, *from, tense.pick("stops", "stopped"))
         }
         ProtocolEvent::Accuses { culprit, slot, proof } => {
-            let proves = says("proves", "proved");
+            let proves = sentence("proves", "proved");
             format!("{proves} that {culprit} is Byzantine at height {slot}: {}", note_text(proof))
         }
         ProtocolEvent::Overloaded { waiting } => {
@@ -150,10 +157,10 @@ fn protocol_event(who: &str, event: &ProtocolEvent, terms: &Terminology, tense: 
             )
         }
         ProtocolEvent::Impaired { by } => format!("{who}: {}", note_text(by)),
-        ProtocolEvent::Mended { .. } => says("recovers", "recovered"),
+        ProtocolEvent::Mended { .. } => sentence("recovers", "recovered"),
         ProtocolEvent::Relieved => format!("{who} {is} no longer overloaded"),
         ProtocolEvent::Instance(event) => service_events::instance(who, *event),
-        ProtocolEvent::Repairs => says("repairs all faults", "rolled back all changes"),
+        ProtocolEvent::Repairs => sentence("repairs all faults", "rolled back all changes"),
         ProtocolEvent::Other(name, numbers) => remark(who, name, *numbers).unwrap_or_else(|| {
             let figures = if is_past { String::new() } else { format_arguments(*numbers) };
             format!("{who}: {}{figures}", note_text(name))

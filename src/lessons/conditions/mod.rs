@@ -102,8 +102,10 @@ impl<'a> Look<'a> {
 
     /// Returns a context for evaluating predicates in the run called `name`.
     fn in_side_run(&self, name: &str) -> Option<Look<'a>> {
-        let aside = self.side_runs?.get(name)?;
-        let look = Look::new(&aside.session).with(&aside.marks).since(aside.since.0, aside.since.1);
+        let side_run = self.side_runs?.get(name)?;
+        let look = Look::new(&side_run.session)
+            .with(&side_run.marks)
+            .since(side_run.since.0, side_run.since.1);
         Some(Look { side_runs: self.side_runs, ..look })
     }
 
@@ -420,7 +422,9 @@ fn target_of(session: &Session, fault: &Fault) -> Option<Address> {
     let mut after =
         (from..from + TARGET_SEARCH_RECORDS).filter_map(|id| session.record(EventId(id)));
     after.find_map(|record| match &record.what {
-        EventKind::Pulled { fault: of, lever } if *of == fault.id => first_target(lever),
+        EventKind::Pulled { fault: of, lever: primitive } if *of == fault.id => {
+            first_target(primitive)
+        }
         _ => None,
     })
 }

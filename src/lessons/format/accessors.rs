@@ -228,7 +228,7 @@ impl Key {
         // The selected node replaces the fault's target, unless the lesson aimed the fault at a
         // group of nodes.
         let named = self.does.target().filter(|target| !matches!(target, Target::Nodes(_)));
-        let aim = |end: &Target| selected.filter(|_| Some(end) == named).cloned();
-        RunCommand::Inject { fault: self.does.clone().aimed(aim), heal_after: self.lasts }
+        let selection = |end: &Target| selected.filter(|_| Some(end) == named).cloned();
+        RunCommand::Inject { fault: self.does.clone().aimed(selection), heal_after: self.lasts }
     }
 }

@@ -89,7 +89,7 @@ pub fn play(lesson: &Lesson, choices: Choices) -> Transcript {
     let mut transcript = Transcript::default();
     while !tutor.is_over() {
         let at = tutor.at();
-        let trouble = |what| Trouble { beat: at, what };
+        let problem = |what| Trouble { beat: at, what };
         if !play_step(&mut tutor, &mut session, choices, &mut transcript) {
             break;
         }
@@ -98,10 +98,10 @@ pub fn play(lesson: &Lesson, choices: Choices) -> Transcript {
         }
         if choices.answers == Answers::Right {
             let replies = check_wrong_answer_feedback(&tutor, &session);
-            transcript.troubles.extend(replies.into_iter().map(trouble));
+            transcript.troubles.extend(replies.into_iter().map(problem));
         }
         let (page, missing) = tutor.write(&session);
-        let missing = missing.into_iter().map(|slot| trouble(TroubleKind::Missing(slot)));
+        let missing = missing.into_iter().map(|slot| problem(TroubleKind::Missing(slot)));
         if !tutor.is_missed() {
             transcript.troubles.extend(missing);
         }
@@ -110,7 +110,7 @@ pub fn play(lesson: &Lesson, choices: Choices) -> Transcript {
             break;
         }
         if let Err(why) = tutor.step(&mut session, Input::Next) {
-            transcript.troubles.push(trouble(TroubleKind::Stuck(why)));
+            transcript.troubles.push(problem(TroubleKind::Stuck(why)));
             break;
         }
     }
@@ -130,14 +130,14 @@ pub(super) fn play_step(
     transcript: &mut Transcript,
 ) -> bool {
     let (at, step) = (tutor.at(), tutor.current_step().clone());
-    let trouble = |what| Trouble { beat: at, what };
+    let problem = |what| Trouble { beat: at, what };
     match &step {
         LessonStep::Say(_) | LessonStep::Explain(_) | LessonStep::End(_) => {}
         LessonStep::Predict(_) | LessonStep::Quiz(_) | LessonStep::Compare(_) => {
             if tutor.is_comparison_running() {
                 let _ = tutor.step(session, Input::Skip);
                 if tutor.is_missed() {
-                    transcript.troubles.push(trouble(TroubleKind::Unseen));
+                    transcript.troubles.push(problem(TroubleKind::Unseen));
                 }
             }
             let probes = (0..step.probes().len()).map(Input::Probe);
@@ -149,7 +149,7 @@ pub(super) fn play_step(
                     transcript.pages.push(tutor.screen(session));
                 }
                 if let Err(why) = tutor.step(session, input) {
-                    transcript.troubles.push(trouble(TroubleKind::Stuck(why)));
+                    transcript.troubles.push(problem(TroubleKind::Stuck(why)));
                 }
             }
             if tutor.runs() && tutor.at() == at {
@@ -158,33 +158,33 @@ pub(super) fn play_step(
         }
         LessonStep::Label(label) => {
             if tutor.is_missed() {
-                transcript.troubles.push(trouble(TroubleKind::NoEvent));
+                transcript.troubles.push(problem(TroubleKind::NoEvent));
             } else {
                 let input = label_input(label.answer, choices.answers);
                 if let Err(why) = tutor.step(session, input) {
-                    transcript.troubles.push(trouble(TroubleKind::Stuck(why)));
+                    transcript.troubles.push(problem(TroubleKind::Stuck(why)));
                 }
             }
         }
         LessonStep::Do(task) => {
             tutor.judge(session);
             if tutor.is_closed() {
-                transcript.troubles.push(trouble(TroubleKind::DoneBefore));
+                transcript.troubles.push(problem(TroubleKind::DoneBefore));
             }
             let solution = choices.solution.min(task.solutions.len().saturating_sub(1));
             if tutor.show(session, solution).is_err() {
-                transcript.troubles.push(trouble(TroubleKind::Unsolved(solution)));
+                transcript.troubles.push(problem(TroubleKind::Unsolved(solution)));
                 return false;
             }
         }
         LessonStep::Classify(_) | LessonStep::Choose(_) => {
             transcript
                 .troubles
-                .extend(play_incident_step(tutor, session, choices.answers).map(trouble));
+                .extend(play_incident_step(tutor, session, choices.answers).map(problem));
         }
         LessonStep::Watch(_) => {
             if tutor.step(session, Input::Skip).is_err() || tutor.is_missed() {
-                transcript.troubles.push(trouble(TroubleKind::Unseen));
+                transcript.troubles.push(problem(TroubleKind::Unseen));
             }
         }
     }
@@ -224,7 +224,7 @@ fn check_wrong_answer_feedback(tutor: &Tutor, session: &Session) -> Vec<TroubleK
     let troubles = wrong.flat_map(|(choice, _)| {
         let mut tutor = tutor.clone();
         let answer = Answer { choice: Some(choice), ..Answer::default() };
-        tutor.given.insert(asked.name.to_owned(), answer);
+        tutor.answers.insert(asked.name.to_owned(), answer);
         tutor.write(session).1
     });
     troubles.map(TroubleKind::Missing).collect()

@@ -129,11 +129,11 @@ fn check_playthroughs(lesson: &Lesson, problems: &mut Vec<Problem>) {
     }
 }
 
-fn to_problem(lesson: &Lesson, choices: Choices, trouble: &Trouble) -> Problem {
-    let step = [Field("beats"), Item(trouble.beat)];
+fn to_problem(lesson: &Lesson, choices: Choices, problem: &Trouble) -> Problem {
+    let step = [Field("beats"), Item(problem.beat)];
     let at = |inside: &[Step]| [&step[..], inside].concat();
     let solution = choices.solution + 1;
-    match (&trouble.what, &lesson.beats[trouble.beat]) {
+    match (&problem.what, &lesson.beats[problem.beat]) {
         (TroubleKind::DoneBefore, LessonStep::Do(task)) => {
             let message = format!("the goal is already met when the task begins: {}", task.goal);
             Problem::at(&at(&[Field("goal")]), message, "a goal that does not hold yet")
@@ -172,7 +172,7 @@ fn to_problem(lesson: &Lesson, choices: Choices, trouble: &Trouble) -> Problem {
             TroubleKind::Missing(what),
             LessonStep::Explain(_) | LessonStep::Quiz(_) | LessonStep::Compare(_),
         ) => {
-            let path = path_of_missing_event(lesson, trouble.beat, what)
+            let path = path_of_missing_event(lesson, problem.beat, what)
                 .unwrap_or_else(|| at(&[Field("text")]));
             let message = format!("{what} is not in the run with solution {solution}");
             Problem::at(&path, message, "an event that every run of the lesson has")

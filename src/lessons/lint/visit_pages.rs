@@ -55,7 +55,7 @@ fn visit_alternative_pages(
             let answer =
                 Answer { choice: Some(index), right: option.is_right(), ..Answer::default() };
             let mut tutor = tutor.clone();
-            tutor.given.insert(prediction.name.clone(), answer);
+            tutor.answers.insert(prediction.name.clone(), answer);
             visit(&tutor, &session);
         }
     }

@@ -175,9 +175,9 @@ impl Tutor {
                     stood
                 },
             );
-            let aside =
+            let side_run =
                 Aside { stood, session: ahead, since, marks: self.current_run_marks.clone() };
-            self.side_runs.insert(run.name.clone(), aside);
+            self.side_runs.insert(run.name.clone(), side_run);
         }
         *session = runs.remove(0);
         let others =

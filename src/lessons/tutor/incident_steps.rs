@@ -197,10 +197,11 @@ impl PageWriter<'_> {
             _ => {
                 let right = right_answer(incident, &asked.step).unwrap_or_default();
                 let choice = tutor.given(&asked.name).and_then(|answer| answer.choice);
-                let given = choice.map(|choice| (choice / Tag::ALL.len(), choice % Tag::ALL.len()));
-                let (to, verdict) = match given {
+                let response =
+                    choice.map(|choice| (choice / Tag::ALL.len(), choice % Tag::ALL.len()));
+                let (to, verdict) = match response {
                     None => (Reply::Told, ""),
-                    Some(given) if given == right => (Reply::Right, ""),
+                    Some(response) if response == right => (Reply::Right, ""),
                     Some((class, _)) if class == right.0 => {
                         (Reply::Wrong, "You had the class, but not the role. ")
                     }

@@ -73,7 +73,7 @@ pub struct Tutor {
     /// The runs that are shown side by side in the current step, if any.
     pub(super) beside: Option<Beside>,
     /// The answers given in this attempt, by step name.
-    pub(super) given: BTreeMap<String, Answer>,
+    pub(super) answers: BTreeMap<String, Answer>,
     pub(super) saved_progress: LessonProgress,
     pub(super) hints: usize,
     /// The experiments that the learner has run in this lesson step, by index, with their results.
@@ -121,7 +121,7 @@ impl Tutor {
             steps: Vec::new(),
             side_runs: BTreeMap::new(),
             beside: None,
-            given: BTreeMap::new(),
+            answers: BTreeMap::new(),
             saved_progress: LessonProgress { lesson: resume::hash(&lesson), ..kept },
             hints: 0,
             tried: BTreeMap::new(),
@@ -312,7 +312,7 @@ impl Tutor {
     }
 
     pub(super) fn answer(&mut self, name: String, answer: Answer) {
-        self.given.insert(name.clone(), answer.clone());
+        self.answers.insert(name.clone(), answer.clone());
         self.saved_progress.answers.entry(name).or_insert(answer);
     }
 
@@ -342,7 +342,7 @@ impl Tutor {
         let plain = text.chars().filter(|c| !c.is_control()).take(REASON_CHARS_MAX);
         let reason = Some(plain.collect::<String>().trim().to_owned()).filter(|r| !r.is_empty());
         let name = self.current_step().name().to_owned();
-        for answers in [&mut self.given, &mut self.saved_progress.answers] {
+        for answers in [&mut self.answers, &mut self.saved_progress.answers] {
             if let Some(answer) = answers.get_mut(&name)
                 && answer.reason.is_none()
             {

@@ -22,7 +22,7 @@ impl Tutor {
         let stored = kept.lesson;
         let (mut tutor, mut session) = Tutor::begin(lesson, kept);
         let Some(place) = place else { return (tutor, session) };
-        tutor.given.clone_from(&tutor.saved_progress.answers);
+        tutor.answers.clone_from(&tutor.saved_progress.answers);
         let is_same = stored == tutor.saved_progress.lesson;
         if !is_same && !tutor.has_steps_of(&place) {
             let step = tutor.step_after(&place);
@@ -46,7 +46,7 @@ impl Tutor {
         let is_answered = |step: &LessonStep| {
             self.saved_progress.finished == 0
                 && step.is_question()
-                && self.given.contains_key(step.name())
+                && self.answers.contains_key(step.name())
         };
         let is_known =
             move |step: &LessonStep| place.marks.contains_key(step.name()) || is_answered(step);
@@ -177,7 +177,7 @@ impl Tutor {
                 break;
             }
         }
-        tutor.given.append(&mut self.given);
+        tutor.answers.append(&mut self.answers);
         tutor.saved_progress.answers.clone_from(&self.saved_progress.answers);
         (*self, *session) = (tutor, run);
     }

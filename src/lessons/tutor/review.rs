@@ -153,7 +153,7 @@ impl Tutor {
 
     /// Returns the answer given in this attempt to the lesson step with this name.
     pub fn given(&self, step: &str) -> Option<&Answer> {
-        self.given.get(step)
+        self.answers.get(step)
     }
 
     /// Fast-forwards to the lesson step at index `until`, completing each task with its first
@@ -196,7 +196,7 @@ mod tests {
     use super::*;
     use crate::lessons::progress::schedule::Due;
 
-    fn kept(answers: &[(&str, u8, bool)]) -> LessonProgress {
+    fn progress_with(answers: &[(&str, u8, bool)]) -> LessonProgress {
         let answers = answers.iter().map(|(name, sure, right)| {
             let answer = Answer { confidence: Some(*sure), right: *right, ..Answer::default() };
             ((*name).to_owned(), answer)
@@ -207,8 +207,11 @@ mod tests {
     #[test]
     fn confident_mistakes_come_first_and_lessons_are_mixed() {
         let lessons = BTreeMap::from([
-            ("a".to_owned(), kept(&[("guess", 1, false), ("sure", 3, false), ("known", 3, true)])),
-            ("b".to_owned(), kept(&[("lucky", 1, true), ("sure", 3, false)])),
+            (
+                "a".to_owned(),
+                progress_with(&[("guess", 1, false), ("sure", 3, false), ("known", 3, true)]),
+            ),
+            ("b".to_owned(), progress_with(&[("lucky", 1, true), ("sure", 3, false)])),
         ]);
         let cards = due(&lessons, 100);
         let names: Vec<String> = cards.iter().map(|c| format!("{}.{}", c.lesson, c.beat)).collect();
@@ -217,7 +220,7 @@ mod tests {
 
     #[test]
     fn the_gap_grows_with_right_answers_and_a_wrong_one_asks_again_tomorrow() {
-        let mut kept = kept(&[("sure", 3, false)]);
+        let mut kept = progress_with(&[("sure", 3, false)]);
         let mut today = 100;
         for gap in [1, 2, 4] {
             kept.reviewed("sure", true, today);

@@ -189,10 +189,10 @@ impl Tutor {
         else {
             return false;
         };
-        let stands = |(known, stage): &(Fault, lab::FaultStatus)| {
+        let has_status = |(known, stage): &(Fault, lab::FaultStatus)| {
             known.spec == *fault && *stage != lab::FaultStatus::Healed
         };
-        self.saved_run.is_none() && self.acted && session.faults().iter().any(stands)
+        self.saved_run.is_none() && self.acted && session.faults().iter().any(has_status)
     }
 
     pub(super) fn carry_out(

@@ -30,7 +30,7 @@ impl Tutor {
                 _ => return &self.beginning,
             },
         };
-        self.side_runs.get(name).map_or(&self.beginning, |aside| &aside.stood)
+        self.side_runs.get(name).map_or(&self.beginning, |side_run| &side_run.stood)
     }
 
     /// Returns the time at which the run in which the predicate `event` is evaluated branched off

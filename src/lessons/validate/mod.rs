@@ -239,7 +239,7 @@ impl<'a> Validator<'a> {
                 continue;
             }
             if let Some(other) = field.strip_prefix(SINCE) {
-                names::told(other, path, &self.scope, &mut self.problems);
+                names::check_event_name(other, path, &self.scope, &mut self.problems);
             } else {
                 let fields = FIELDS.iter().map(|(known, _)| *known);
                 names::require_one_of(field, "field of an event", fields, path, &mut self.problems);
@@ -249,7 +249,7 @@ impl<'a> Validator<'a> {
                 let expected = "`seen` only in the reply of an answer that names an event";
                 self.problems.push(Problem::at(path, message, expected));
             } else if name != SEEN {
-                names::told(name, path, &self.scope, &mut self.problems);
+                names::check_event_name(name, path, &self.scope, &mut self.problems);
             }
         }
     }

@@ -193,7 +193,7 @@ pub(crate) fn event(name: &str, path: &[Step], scope: &Scope, problems: &mut Pro
 }
 
 /// Checks that an earlier lesson step recorded an event called `name`, in any run.
-pub(crate) fn told(name: &str, path: &[Step], scope: &Scope, problems: &mut Problems) {
+pub(crate) fn check_event_name(name: &str, path: &[Step], scope: &Scope, problems: &mut Problems) {
     let names = scope.all_events.iter().map(String::as_str);
     require_one_of(name, "event that an earlier step named", names, path, problems);
 }

@@ -97,8 +97,8 @@ impl Accountability {
                 ProcessState::Up => drop(self.down.remove(&who)),
                 process_state => drop(self.down.insert(who, *process_state)),
             },
-            (EventKind::Pulled { fault, lever }, _) => {
-                let byzantine_nodes = byzantine_targets(lever);
+            (EventKind::Pulled { fault, lever: primitive }, _) => {
+                let byzantine_nodes = byzantine_targets(primitive);
                 if byzantine_nodes.is_empty() {
                     self.disruptive_faults.insert(*fault);
                 }

@@ -77,7 +77,7 @@ impl DivergedLog {
         out: &mut Vec<Signal>,
     ) {
         let Some(member) = truth.member(who) else { return };
-        let against_decided = member.log.held() < member.log.len().min(truth.ledger().len());
+        let against_decided = member.log.held() < member.log.len().min(truth.logs().len());
         let tail = self.tails.get(&who);
         if !member.lives() || (!against_decided && tail.is_none()) {
             if !self.divergent.is_empty() && self.divergent.remove(&who) {
@@ -94,7 +94,7 @@ impl DivergedLog {
         };
         let Some(entry) = member.log.get(slot) else { return };
         let (what, epoch) = (describe_entry(entry.slot), entry.slot.epoch);
-        let (text, against) = match (tail, truth.ledger().get(slot)) {
+        let (text, against) = match (tail, truth.logs().get(slot)) {
             (_, Some(decision)) if against_decided => {
                 let [what, decided] =
                     describe_distinctly(entry.slot, decision.entry, describe_entry);

@@ -100,8 +100,8 @@ impl Oracle for Integrity {
                 outcome: Outcome::Read(Some(value)),
                 ..
             }) if !self.has_byzantine_fault => self.read(record, op.key(), *value, out),
-            EventKind::Pulled { lever, .. } => {
-                self.has_byzantine_fault |= matches!(**lever, FaultPrimitive::Lie { .. });
+            EventKind::Pulled { lever: primitive, .. } => {
+                self.has_byzantine_fault |= matches!(**primitive, FaultPrimitive::Lie { .. });
             }
             EventKind::Noted(ProtocolEvent::Holds(held)) => self.held(record, held, out),
             EventKind::Noted(ProtocolEvent::Found(copies)) => {

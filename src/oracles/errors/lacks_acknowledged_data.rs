@@ -58,7 +58,7 @@ impl LacksAcknowledgedData {
     /// Updates `due`, the log index that every replica must have by now: the highest one
     /// acknowledged more than the lag bound ago. Returns whether it increased.
     fn advance_due(&mut self, record: &Record, truth: &GroundTruth) -> bool {
-        let acknowledged = truth.ledger().acknowledged();
+        let acknowledged = truth.logs().acknowledged();
         if acknowledged > self.newest {
             self.newest = acknowledged;
             self.recent.push_back((record.at, acknowledged));
@@ -86,7 +86,7 @@ impl LacksAcknowledgedData {
         if held >= up_to || !is_asked || self.lagging.contains_key(&who) {
             return;
         }
-        let log_tracker = truth.ledger();
+        let log_tracker = truth.logs();
         let missing = log_tracker.acknowledged_in(held, up_to).next();
         let named = missing.or_else(|| log_tracker.get(up_to).map(|decision| (up_to, decision)));
         let Some((slot, decision)) = named else { return };
@@ -143,7 +143,7 @@ impl Oracle for LacksAcknowledgedData {
             }
         }
         if let Some(who) = truth.reborn() {
-            self.check_replica(record, truth, (who, truth.ledger().acknowledged()), out);
+            self.check_replica(record, truth, (who, truth.logs().acknowledged()), out);
         }
         if let (Some(_), Some(who)) = (truth.cut(), record.who) {
             self.check_replica(record, truth, (who, self.due), out);

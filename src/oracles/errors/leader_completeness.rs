@@ -49,7 +49,7 @@ impl LeaderCompleteness {
     ) {
         let Some(member) = truth.member(who) else { return };
         let slot = member.log.held() + 1;
-        let Some(decision) = truth.ledger().get(slot).filter(|_| slot <= up_to) else { return };
+        let Some(decision) = truth.logs().get(slot).filter(|_| slot <= up_to) else { return };
         if self.broken.insert(member.epoch) {
             let (epoch, earlier) = (member.epoch, decision.epoch);
             let what = describe_entry(decision.entry);
@@ -75,7 +75,7 @@ impl Oracle for LeaderCompleteness {
                 // committed in that term.
                 let again = *self.first_leaders.entry(*epoch).or_insert(who) == who;
                 let term = if again { *epoch } else { epoch.saturating_sub(1) };
-                self.check_leader(record, truth, (who, truth.ledger().decided_up_to(term)), out);
+                self.check_leader(record, truth, (who, truth.logs().decided_up_to(term)), out);
             }
             // A leader of an earlier term may commit an entry after its successor was elected, so
             // check the later leaders again on every new commit.
@@ -88,7 +88,7 @@ impl Oracle for LeaderCompleteness {
                         self.check_leader(
                             record,
                             truth,
-                            (who, truth.ledger().decided_up_to(epoch)),
+                            (who, truth.logs().decided_up_to(epoch)),
                             out,
                         );
                     }

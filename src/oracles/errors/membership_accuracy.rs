@@ -64,7 +64,7 @@ impl Oracle for Accuracy {
         self.byzantine.extend(newly_byzantine(record));
         match (&record.what, record.who) {
             (EventKind::Life(ProcessState::Down), Some(who)) => {
-                drop(self.crashed.insert(who, None))
+                self.crashed.insert(who, None);
             }
             (EventKind::Life(ProcessState::Up), Some(who)) => {
                 if let Some(back) = self.crashed.get_mut(&who) {

@@ -63,7 +63,7 @@ impl Durable {
         (who, epoch): (Address, u64),
         out: &mut Vec<Signal>,
     ) {
-        let (Some(member), log_tracker) = (truth.member(who), truth.ledger()) else { return };
+        let (Some(member), log_tracker) = (truth.member(who), truth.logs()) else { return };
         // A leader that is elected late, in an old epoch, need not have the entries of later
         // epochs.
         let up_to = log_tracker.acknowledged().min(log_tracker.decided_up_to(epoch));

@@ -45,15 +45,15 @@ struct NoLostWrite {
 }
 
 impl NoLostWrite {
-    /// Removes and returns the acknowledged writes that are missing from `copies`, a new primary's
+    /// Removes and returns the acknowledged writes that are missing from `stored`, a new primary's
     /// state. A write counts as lost only if it began after the write that the primary stores had
     /// completed, since a concurrent write may legitimately have been overwritten.
-    fn take_lost_writes(&mut self, copies: &[Held]) -> Vec<Operation> {
+    fn take_lost_writes(&mut self, stored: &[Held]) -> Vec<Operation> {
         let mut lost = Vec::new();
         let keys: Vec<u64> = self.acked.keys().copied().collect();
         for key in keys {
             let Some(acked) = self.acked.get_mut(&key) else { continue };
-            let held = copies.iter().find(|copy| copy.key == key).map(|copy| copy.value);
+            let held = stored.iter().find(|copy| copy.key == key).map(|copy| copy.value);
             let wrote = |call: &Operation| match call.op {
                 Op::Write { value, .. } => Some(value),
                 Op::Read { .. } => None,
@@ -87,8 +87,8 @@ impl Oracle for NoLostWrite {
                 }
                 acked.push_back(*closed);
             }
-            (EventKind::Noted(ProtocolEvent::Found(copies)), Some(who)) => {
-                let lost = self.take_lost_writes(copies);
+            (EventKind::Noted(ProtocolEvent::Found(stored)), Some(who)) => {
+                let lost = self.take_lost_writes(stored);
                 out.extend(report_loss(who, &lost, record));
             }
             _ => {}

@@ -174,12 +174,12 @@ impl Converges {
 
     /// Checks whether a partition has split the replicas into two diverging sides.
     fn check_partition(&mut self, record: &Record, out: &mut Vec<Signal>) {
-        let apart = self.partitioned_key(record.at);
-        let was = std::mem::replace(&mut self.divergent_key, apart);
-        if !self.reported.is_empty() || was.is_some() == apart.is_some() {
+        let partitioned = self.partitioned_key(record.at);
+        let was = std::mem::replace(&mut self.divergent_key, partitioned);
+        if !self.reported.is_empty() || was.is_some() == partitioned.is_some() {
             return;
         }
-        match self.behind.iter().find(|(.., key)| Some(*key) == apart).copied() {
+        match self.behind.iter().find(|(.., key)| Some(*key) == partitioned).copied() {
             Some((_, who, key)) => {
                 let text = format!("the two sides of a partition have different values of k{key}");
                 self.raise(record, (who, key), text, out);

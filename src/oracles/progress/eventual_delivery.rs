@@ -133,13 +133,18 @@ impl EventualDelivery {
             });
         }
         let key = divergent_key?;
-        let copies = self.keys.get(&key)?;
-        Some(Undelivered { key, since: copies.lagging_since?, event: copies.event, lacked: None })
+        let replicas = self.keys.get(&key)?;
+        Some(Undelivered {
+            key,
+            since: replicas.lagging_since?,
+            event: replicas.event,
+            lacked: None,
+        })
     }
 
     fn partitioned_key(&self, now: Instant) -> Option<u64> {
         let unlike =
-            self.keys.iter().filter_map(|(key, copies)| Some((copies.lagging_since?, *key)));
+            self.keys.iter().filter_map(|(key, replicas)| Some((replicas.lagging_since?, *key)));
         let up = (1..).map(Address::Node).zip(&self.up).filter(|(_, up)| **up);
         self.sides.longest_divergence(unlike, up.map(|(who, _)| who), now)
     }
@@ -157,14 +162,14 @@ impl EventualDelivery {
             due: Vec::new(),
             lagging_since: None,
         };
-        let copies = self.keys.entry(key).or_insert_with(blank);
-        let before = std::mem::replace(&mut copies.held[index], version);
-        if version > copies.newest {
-            (copies.newest, copies.event) = (version, record.id);
+        let replicas = self.keys.entry(key).or_insert_with(blank);
+        let before = std::mem::replace(&mut replicas.held[index], version);
+        if version > replicas.newest {
+            (replicas.newest, replicas.event) = (version, record.id);
             // Count all running nodes as lacking the new version for now. The node that stored it
             // is subtracted below.
             if self.count > 1 {
-                copies.due.push((version, record.at));
+                replicas.due.push((version, record.at));
                 let due = Due { event: record.id, missing: self.count };
                 self.due.insert((record.at, key, version), due);
             }
@@ -177,24 +182,25 @@ impl EventualDelivery {
     /// Updates how many nodes lack each version of `key`, after one running node's version changes
     /// from `before` to `after`.
     fn update_missing_counts(&mut self, key: u64, before: Version, after: Version, now: Instant) {
-        let Some(copies) = self.keys.get_mut(&key) else { return };
+        let Some(replicas) = self.keys.get_mut(&key) else { return };
         if before == after {
             return;
         }
-        if after < copies.newest && copies.due.last().is_none_or(|(v, _)| *v < copies.newest) {
-            copies.due.push((copies.newest, now));
-            let due = Due { event: copies.event, missing: 0 };
-            self.due.insert((now, key, copies.newest), due);
+        if after < replicas.newest && replicas.due.last().is_none_or(|(v, _)| *v < replicas.newest)
+        {
+            replicas.due.push((replicas.newest, now));
+            let due = Due { event: replicas.event, missing: 0 };
+            self.due.insert((now, key, replicas.newest), due);
         }
         let (low, high) = (before.min(after), before.max(after));
-        for (version, since) in copies.due.iter().filter(|(v, _)| (low..=high).contains(v)) {
+        for (version, since) in replicas.due.iter().filter(|(v, _)| (low..=high).contains(v)) {
             let Some(due) = self.due.get_mut(&(*since, key, *version)) else { continue };
             if *version > low {
                 due.missing = if after > before { due.missing - 1 } else { due.missing + 1 };
             }
         }
         let all = &mut self.due;
-        copies.due.retain(|(version, since)| {
+        replicas.due.retain(|(version, since)| {
             let at = (*since, key, *version);
             let lacked = all.get(&at).is_some_and(|due| due.missing > 0);
             if !lacked {
@@ -202,32 +208,31 @@ impl EventualDelivery {
             }
             lacked
         });
-        copies.lagging_since =
-            (!copies.due.is_empty()).then(|| copies.lagging_since.unwrap_or(now));
+        replicas.lagging_since =
+            (!replicas.due.is_empty()).then(|| replicas.lagging_since.unwrap_or(now));
     }
 
-    fn on_process_state(&mut self, who: Address, process_state: ProcessState, now: Instant) {
-        let process_state =
-            if self.byzantine.contains(&who) { ProcessState::Down } else { process_state };
+    fn on_process_state(&mut self, who: Address, lifetime: ProcessState, now: Instant) {
+        let lifetime = if self.byzantine.contains(&who) { ProcessState::Down } else { lifetime };
         let index = who.index();
         let Some(up) = self.up.get_mut(index) else { return };
-        let was = std::mem::replace(up, process_state == ProcessState::Up);
+        let was = std::mem::replace(up, lifetime == ProcessState::Up);
         let keys: Vec<u64> = self.keys.keys().copied().collect();
-        if was && process_state != ProcessState::Up {
+        if was && lifetime != ProcessState::Up {
             self.count -= 1;
             for key in &keys {
                 let (held, newest) = self.stored_and_newest(*key, index);
                 self.update_missing_counts(*key, held, newest.max(held), now);
             }
         }
-        if process_state == ProcessState::Down {
+        if lifetime == ProcessState::Down {
             for key in &keys {
-                if let Some(copies) = self.keys.get_mut(key) {
-                    copies.held[index] = NOTHING;
+                if let Some(replicas) = self.keys.get_mut(key) {
+                    replicas.held[index] = NOTHING;
                 }
             }
         }
-        if !was && process_state == ProcessState::Up {
+        if !was && lifetime == ProcessState::Up {
             self.count += 1;
             self.sides.record_up(who, now);
             for key in &keys {
@@ -242,8 +247,9 @@ impl EventualDelivery {
     }
 
     fn fold(&mut self, record: &Record) {
-        if let EventKind::Pulled { lever, .. } = &record.what
-            && let FaultPrimitive::Lie { node: NodeSelector::Only(byzantine_nodes), .. } = &**lever
+        if let EventKind::Pulled { lever: primitive, .. } = &record.what
+            && let FaultPrimitive::Lie { node: NodeSelector::Only(byzantine_nodes), .. } =
+                &**primitive
         {
             for byzantine in byzantine_nodes {
                 self.byzantine.insert(*byzantine);
@@ -256,10 +262,10 @@ impl EventualDelivery {
                 self.sides.record_write(who, held.version.1, record.at);
                 self.holds(record, who.index(), held);
             }
-            EventKind::Noted(ProtocolEvent::Found(copies)) => {
-                copies.iter().for_each(|held| self.holds(record, who.index(), held));
+            EventKind::Noted(ProtocolEvent::Found(replicas)) => {
+                replicas.iter().for_each(|held| self.holds(record, who.index(), held));
             }
-            EventKind::Life(process_state) => self.on_process_state(who, *process_state, record.at),
+            EventKind::Life(lifetime) => self.on_process_state(who, *lifetime, record.at),
             _ => {}
         }
     }
@@ -272,7 +278,7 @@ impl EventualDelivery {
                 "replicas of k{key} on the two sides of a partition have differed since {since}"
             );
         };
-        let held = self.keys.get(&key).map(|copies| copies.held.iter());
+        let held = self.keys.get(&key).map(|replicas| replicas.held.iter());
         let up = held.into_iter().flatten().zip(&self.up).zip(1..);
         let lack = up.filter(|((held, up), _)| **up && **held < version);
         let names: Vec<String> = lack.map(|(_, k)| Address::Node(k).to_string()).collect();
@@ -396,9 +402,9 @@ mod tests {
     fn two_pairs(linked: bool) -> String {
         let written = (1..=40_u64).map(|k| {
             let (at, one, two) = if k % 2 == 0 { (k * 250, 1, 2) } else { (k * 250, 3, 4) };
-            let heard = |who| format!("; {at} n{who} holds 2 {k}.n{one} {k}");
-            let far = if linked && k % 8 == 0 { heard(3) } else { String::new() };
-            format!("{at} n{one} holds 2 {k}.n{one} {k}{}{far}", heard(two))
+            let received = |who| format!("; {at} n{who} holds 2 {k}.n{one} {k}");
+            let far = if linked && k % 8 == 0 { received(3) } else { String::new() };
+            format!("{at} n{one} holds 2 {k}.n{one} {k}{}{far}", received(two))
         });
         written.collect::<Vec<String>>().join("; ")
     }

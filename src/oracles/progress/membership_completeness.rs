@@ -191,7 +191,9 @@ impl Oracle for Completeness {
             (EventKind::Life(process_state), Some(who)) => {
                 self.on_process_state(record, who, *process_state)
             }
-            (EventKind::Pulled { lever, .. }, _) => self.exclude_byzantine_nodes(lever, now),
+            (EventKind::Pulled { lever: primitive, .. }, _) => {
+                self.exclude_byzantine_nodes(primitive, now)
+            }
             _ => {}
         }
         match (self.unmet(now), self.reported) {
@@ -258,8 +260,8 @@ mod tests {
                      5000 n2 up; 5000 n2 boots";
         assert_eq!(verdict(NAME, 3, script, 6_999), State::Held);
         assert_eq!(verdict(NAME, 3, script, 7_000), State::Stalled);
-        let heard = format!("{script}; 6000 n2 buries n3");
-        assert_eq!(verdict(NAME, 3, &heard, 9_000), State::Held);
+        let declared = format!("{script}; 6000 n2 buries n3");
+        assert_eq!(verdict(NAME, 3, &declared, 9_000), State::Held);
     }
 
     #[test]

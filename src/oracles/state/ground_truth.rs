@@ -92,7 +92,7 @@ pub struct GroundTruth {
     /// must then make progress.
     tolerance: (u16, Span),
     settled_since: Option<Instant>,
-    ledger: LogTracker,
+    logs: LogTracker,
     history: History,
     views: ObservedHealth,
     /// The nodes that each fault affects, directly or through their links.
@@ -120,7 +120,7 @@ impl GroundTruth {
             stable_since: Some(Instant::ZERO),
             tolerance: (0, bounds.progress_within),
             settled_since: Some(Instant::ZERO),
-            ledger: LogTracker::default(),
+            logs: LogTracker::default(),
             history: History::default(),
             views: ObservedHealth::new(nodes, bounds.on_time),
             affected_nodes: BTreeMap::new(),
@@ -205,8 +205,8 @@ impl GroundTruth {
     }
 
     /// Returns the committed log.
-    pub fn ledger(&self) -> &LogTracker {
-        &self.ledger
+    pub fn logs(&self) -> &LogTracker {
+        &self.logs
     }
 
     /// Returns the history of client requests.
@@ -270,8 +270,8 @@ impl GroundTruth {
                 self.active.insert(*fault, record.id);
                 self.settle_stable(record.at);
             }
-            (EventKind::Pulled { fault, lever }, _) => {
-                let (one, two) = lever.groups();
+            (EventKind::Pulled { fault, lever: primitive }, _) => {
+                let (one, two) = primitive.groups();
                 let groups = || std::iter::once(one).chain(two).map(NodeSelector::members);
                 // A fault on a monitor's link affects the monitor, not the node at the other end.
                 let watches =
@@ -361,7 +361,7 @@ impl GroundTruth {
         if let ClientReport::Returned { outcome: Outcome::Written, op: Op::Write { .. }, .. } = note
             && let Some(slot) = self.history.closed().and_then(|operation| operation.slot)
         {
-            self.ledger.acknowledge(slot, record.id);
+            self.logs.acknowledge(slot, record.id);
         }
     }
 
@@ -385,7 +385,7 @@ impl GroundTruth {
                     let cut = member.log.cut(len);
                     self.cut = cut.map(|entry| Cut { slot: *slot, entry });
                     self.appended = Some(member.log.push(*entry, record.id));
-                    member.log.extend_match(&self.ledger);
+                    member.log.extend_match(&self.logs);
                 }
             }
             ProtocolEvent::Truncated { from } => {
@@ -394,7 +394,7 @@ impl GroundTruth {
             }
             ProtocolEvent::Restored(slots) => {
                 member.log.restore(slots, record.id);
-                member.log.recompute_match(&self.ledger);
+                member.log.recompute_match(&self.logs);
             }
             ProtocolEvent::Decided { slot, entry } if *slot > 0 => {
                 let epoch = member.epoch;
@@ -405,19 +405,19 @@ impl GroundTruth {
     }
 
     fn decide(&mut self, slot: u64, decision: Decision) {
-        let before = self.ledger.len();
-        if let Some(first) = self.ledger.find(slot) {
+        let before = self.logs.len();
+        if let Some(first) = self.logs.find(slot) {
             self.decision = Some(*first);
             return;
         }
-        self.ledger.decide(slot, decision);
+        self.logs.decide(slot, decision);
         (self.first_decided, self.decision) = (Some(slot), Some(decision));
         if decision.entry.value != 0 {
             self.history.decided(decision.entry.value, slot);
         }
-        for _ in before..self.ledger.len() {
+        for _ in before..self.logs.len() {
             for member in &mut self.members {
-                member.log.extend_match(&self.ledger);
+                member.log.extend_match(&self.logs);
             }
         }
     }

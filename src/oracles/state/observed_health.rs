@@ -137,7 +137,7 @@ pub struct Change {
 pub struct ObservedHealth {
     on_time: Span,
     nodes: u16,
-    eyes: Vec<Eye>,
+    monitors: Vec<Eye>,
     /// Recent request attempts, oldest first, as (time, node index, whether the response was late
     /// or missing).
     window: VecDeque<(Instant, u16, bool)>,
@@ -170,7 +170,7 @@ impl ObservedHealth {
         ObservedHealth {
             on_time,
             nodes,
-            eyes: Vec::new(),
+            monitors: Vec::new(),
             window: VecDeque::new(),
             users: Vec::new(),
             health_records: Vec::new(),
@@ -190,7 +190,7 @@ impl ObservedHealth {
         let (EventKind::Client(note), Some(who)) = (&record.what, record.who) else { return };
         match note {
             ClientReport::Watches { probe, within } => self.watch(who, probe, *within),
-            ClientReport::Saw(sample) if !self.eyes.is_empty() => {
+            ClientReport::Saw(sample) if !self.monitors.is_empty() => {
                 self.expire(record);
                 let Some(index) = self.node_index(sample.node) else { return };
                 let bad = self.is_bad(sample);
@@ -206,9 +206,11 @@ impl ObservedHealth {
             }
             ClientReport::Judged { node, healthy, .. } => {
                 self.expire(record);
-                let eye = self.eyes.iter().position(|eye| eye.monitor == who);
-                let (Some(eye), Some(index)) = (eye, self.node_index(*node)) else { return };
-                self.health_records[eye * usize::from(self.nodes) + index].ill = !healthy;
+                let observer = self.monitors.iter().position(|observer| observer.monitor == who);
+                let (Some(observer), Some(index)) = (observer, self.node_index(*node)) else {
+                    return;
+                };
+                self.health_records[observer * usize::from(self.nodes) + index].ill = !healthy;
                 self.update_cells(index, record);
             }
             _ => {}
@@ -216,7 +218,7 @@ impl ObservedHealth {
     }
 
     fn watch(&mut self, monitor: Address, probe: &'static str, within: Span) {
-        if self.eyes.iter().any(|eye| eye.monitor == monitor) {
+        if self.monitors.iter().any(|observer| observer.monitor == monitor) {
             return;
         }
         let count = usize::from(self.nodes);
@@ -227,7 +229,7 @@ impl ObservedHealth {
             let usual = vec![UsualLatency::default(); count];
             self.services = Some(ServiceBaselines { usual, ..ServiceBaselines::default() });
         }
-        self.eyes.push(Eye { monitor, probe, within });
+        self.monitors.push(Eye { monitor, probe, within });
         self.health_records.extend(std::iter::repeat_n(Standing::default(), count));
     }
 
@@ -254,10 +256,10 @@ impl ObservedHealth {
     /// Recomputes a node's state for each monitor and records any transitions.
     fn update_cells(&mut self, index: usize, record: &Record) {
         let (users, node) = (self.users[index], Address::Node(index as u16 + 1));
-        for (k, eye) in self.eyes.iter().enumerate() {
+        for (k, observer) in self.monitors.iter().enumerate() {
             let unhealthy_to_users = users.find_ill()
                 && self.services.as_ref().is_none_or(|services| {
-                    services.called.contains(&(eye.monitor, node))
+                    services.called.contains(&(observer.monitor, node))
                         && users.bad * 100 >= users.all * SERVICE_BAD_PERCENT
                 });
             let at = k * usize::from(self.nodes) + index;
@@ -271,13 +273,13 @@ impl ObservedHealth {
             let health = &mut self.health_records[at];
             health.spent[was as usize] = health.time_in(was, record.at);
             (health.cell, health.since, health.began) = (is, record.at, record.id);
-            self.changes.push(Change { monitor: eye.monitor, node, was, is });
+            self.changes.push(Change { monitor: observer.monitor, node, was, is });
         }
     }
 
     /// Returns the monitors in registration order.
-    pub fn eyes(&self) -> &[Eye] {
-        &self.eyes
+    pub fn monitors(&self) -> &[Eye] {
+        &self.monitors
     }
 
     /// Returns the transitions caused by the last observed record.
@@ -295,10 +297,9 @@ impl ObservedHealth {
     pub fn of(&self, node: Address) -> impl Iterator<Item = (&Eye, &Standing)> {
         let nodes = usize::from(self.nodes);
         let index = self.node_index(node);
-        self.eyes
-            .iter()
-            .enumerate()
-            .filter_map(move |(k, eye)| Some((eye, self.health_records.get(k * nodes + index?)?)))
+        self.monitors.iter().enumerate().filter_map(move |(k, observer)| {
+            Some((observer, self.health_records.get(k * nodes + index?)?))
+        })
     }
 
     /// Returns whether a request attempt got no response or exceeded this run's latency bound. In a

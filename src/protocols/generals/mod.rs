@@ -422,7 +422,7 @@ impl Protocol for Generals {
         signer: &ByzantineSigner,
     ) -> Option<Message> {
         let truth = msg.order();
-        let forged = match (signer.tells(), truth) {
+        let forged = match (signer.lie_kind(), truth) {
             (LieKind::Contrary | LieKind::Denial, Some(_)) => None,
             (LieKind::Contrary, None) => Some(state.forged_attack_order(msg.slot())?),
             (LieKind::Denial, None) => return None,

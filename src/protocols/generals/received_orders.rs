@@ -15,21 +15,21 @@ pub struct Hearing {
     /// The current round, starting at 1. Messages from earlier rounds are ignored as late.
     pub round: u16,
     /// The unsigned orders received so far, keyed by the path of generals that relayed each one.
-    told: BTreeMap<Path, Option<Order>>,
+    oral: BTreeMap<Path, Option<Order>>,
     /// The distinct orders signed by the commander.
     signed: Vec<SignedOrder>,
 }
 
 impl Hearing {
     pub(super) fn new() -> Hearing {
-        Hearing { round: 1, told: BTreeMap::new(), signed: Vec::new() }
+        Hearing { round: 1, oral: BTreeMap::new(), signed: Vec::new() }
     }
 
     /// Records an unsigned order, unless one was already received on `path`. Returns whether it was
     /// recorded.
     pub(super) fn record_oral(&mut self, path: Path, order: Option<Order>) -> bool {
-        let is_new = !self.told.contains_key(&path);
-        self.told.entry(path).or_insert(order);
+        let is_new = !self.oral.contains_key(&path);
+        self.oral.entry(path).or_insert(order);
         is_new
     }
 
@@ -45,13 +45,13 @@ impl Hearing {
     }
 
     /// Returns the value received on `path`. A missing message counts as "retreat".
-    pub fn told(&self, path: &[u16]) -> Option<Order> {
-        self.told.get(path).copied().flatten()
+    pub fn oral(&self, path: &[u16]) -> Option<Order> {
+        self.oral.get(path).copied().flatten()
     }
 
     /// Returns the number of oral messages recorded.
     pub(super) fn count(&self) -> usize {
-        self.told.len()
+        self.oral.len()
     }
 
     /// Returns the order that general `me` attributes to the last general on `path`, by taking
@@ -62,7 +62,7 @@ impl Hearing {
         path: &Path,
         (me, nodes, depth): (u16, u16, u16),
     ) -> Option<Order> {
-        let direct = self.told(path);
+        let direct = self.oral(path);
         if path.len() > usize::from(depth) {
             return direct; // OM(0): use the value that was received.
         }
@@ -93,7 +93,7 @@ impl Hearing {
 
     /// Formats up to `limit` received orders for display, shortest relay path first.
     pub(super) fn describe_values(&self, limit: usize) -> impl Iterator<Item = String> + '_ {
-        let mut oral: Vec<_> = self.told.iter().collect();
+        let mut oral: Vec<_> = self.oral.iter().collect();
         oral.sort_by_key(|(path, _)| path.len());
         let oral = oral.into_iter().map(|(path, order)| {
             let names: Vec<String> =

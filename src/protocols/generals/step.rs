@@ -279,7 +279,7 @@ impl Step<'_> {
             let shape = (me, generals.nodes, generals.depth());
             let root = Path::from_slice(&[commander]);
             let order = received.majority_order(&root, shape);
-            if received.told(&root) != order {
+            if received.oral(&root) != order {
                 self.report_outvoted(commander);
             }
             if generals.depth() > 0 {

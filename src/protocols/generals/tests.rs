@@ -210,7 +210,7 @@ fn inputs_of(me: u16, ordered: bool, reported: bool) -> Inputs {
     generals.step(&mut state, Event::Deliver { from: Address::Node(1), msg }, &mut outbox(me));
     // Read the commander's order now, because the lieutenant decides and discards the received
     // values when the second message arrives.
-    let direct = state.hearing(1).map(|hearing| hearing.told(&ours).is_some());
+    let direct = state.hearing(1).map(|hearing| hearing.oral(&ours).is_some());
     let msg = Message::Oral { slot: 1, order: to_order(reported), path: theirs };
     let mut out = outbox(me);
     generals.step(&mut state, Event::Deliver { from: Address::Node(other), msg }, &mut out);

@@ -19,7 +19,7 @@ const BITS: u64 = 40;
 
 /// Returns the message that a Byzantine node sends instead of `msg`, if any.
 pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
-    if signer.tells() == LieKind::Denial {
+    if signer.lie_kind() == LieKind::Denial {
         return deny(msg);
     }
     let lie = |update: &Update| forge_update(signer, update);
@@ -46,7 +46,7 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
 /// `LieKind::Contrary` instead turns a live value into a tombstone.
 fn forge_update(signer: &ByzantineSigner, update: &Update) -> Update {
     let Claim { version, value } = update.claim;
-    let contrary = signer.tells() == LieKind::Contrary && value != DELETED;
+    let contrary = signer.lie_kind() == LieKind::Contrary && value != DELETED;
     let value = if contrary { DELETED } else { value % FORGED_VALUE_OFFSET + FORGED_VALUE_OFFSET };
     let by = signer.me().node().unwrap_or(version.by);
     // Do not add the offset again to a version that is already forged.

@@ -16,7 +16,7 @@ use crate::sim::{ByzantineSigner, Flip, LieKind};
 ///
 /// It cannot forge a certificate, which needs other replicas' signatures.
 pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
-    match (msg, signer.tells()) {
+    match (msg, signer.lie_kind()) {
         (Message::Prepare { block, .. }, lie_kind) => {
             let last = state.chain.last().map(|decided| &decided.block);
             let other = match (lie_kind, last) {

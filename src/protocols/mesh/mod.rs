@@ -342,7 +342,7 @@ impl Protocol for Mesh {
         signer: &ByzantineSigner,
     ) -> Option<Message> {
         let Message::Answer { call, with } = *msg else { return None };
-        let with = match signer.tells() {
+        let with = match signer.lie_kind() {
             LieKind::Contrary if with.serves() => Answer::Failed,
             LieKind::Contrary => Answer::Whole,
             LieKind::Value => Answer::Old,

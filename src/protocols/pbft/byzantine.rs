@@ -26,7 +26,7 @@ impl Pbft {
         msg: &Message,
         signer: &ByzantineSigner,
     ) -> Option<Message> {
-        match signer.tells() {
+        match signer.lie_kind() {
             LieKind::Contrary => self.forge_conflicting(s, msg, signer),
             LieKind::Value => self.forge_value(s, msg, signer),
             LieKind::Denial => Pbft::forge_denial(msg, signer),
@@ -44,17 +44,17 @@ impl Pbft {
     ) -> Option<Message> {
         match msg {
             Message::PrePrepare(order) => {
-                let said = order.said.value();
-                let request = self.other_request(s, said)?;
+                let signed = order.said.value();
+                let request = self.other_request(s, signed)?;
                 let digest = Digest::of(Some(&request));
-                let said = signer.sign(order.said.by(), Statement { digest, ..*said })?;
-                Some(Message::PrePrepare(Order { said, request: Some(request) }))
+                let signed = signer.sign(order.said.by(), Statement { digest, ..*signed })?;
+                Some(Message::PrePrepare(Order { said: signed, request: Some(request) }))
             }
             Message::Vote(vote) => {
                 let other = self.other_request(s, vote.value()).map(|r| Digest::of(Some(&r)));
                 let digest = other.unwrap_or(Digest(mix(vote.value().digest.0).max(1)));
-                let said = Statement { digest, ..*vote.value() };
-                signer.sign(vote.by(), said).map(Message::Vote)
+                let signed = Statement { digest, ..*vote.value() };
+                signer.sign(vote.by(), signed).map(Message::Vote)
             }
             Message::Checkpoint(mark) => {
                 let mut value = *mark.value();
@@ -64,8 +64,8 @@ impl Pbft {
             Message::NewView(new) => {
                 let NewView { view, changes, orders } = new.value();
                 let nothing = |order: &Signed<Statement>| {
-                    let said = Statement { digest: Digest::NULL, ..*order.value() };
-                    signer.sign(new.by(), said)
+                    let signed = Statement { digest: Digest::NULL, ..*order.value() };
+                    signer.sign(new.by(), signed)
                 };
                 let orders = orders.iter().map(nothing).collect::<Option<_>>()?;
                 let new_view = NewView { view: *view, changes: changes.clone(), orders };
@@ -75,13 +75,13 @@ impl Pbft {
         }
     }
 
-    /// Returns the request that an equivocating replica substitutes in `said`: the one at the
+    /// Returns the request that an equivocating replica substitutes in `signed`: the one at the
     /// previous sequence number in the same view. Returns `None` if that request is unknown or the
     /// same.
-    fn other_request(&self, s: &State, said: &Statement) -> Option<Request> {
-        let slot = s.slots.get(&said.seq.checked_sub(1)?)?;
-        let digest = slot.order(self.primary(said.view), said.view)?;
-        slot.request(digest).flatten().filter(|_| digest != said.digest)
+    fn other_request(&self, s: &State, signed: &Statement) -> Option<Request> {
+        let slot = s.slots.get(&signed.seq.checked_sub(1)?)?;
+        let digest = slot.order(self.primary(signed.view), signed.view)?;
+        slot.request(digest).flatten().filter(|_| digest != signed.digest)
     }
 
     /// Forges a value: a request that no client made, a state that no replica has, or a certificate
@@ -93,16 +93,16 @@ impl Pbft {
             Message::PrePrepare(order) => {
                 let request = forge_request(order.request.as_ref()?, signer)?;
                 let digest = Digest::of(Some(&request));
-                let said = Statement { digest, ..*order.said.value() };
-                let said = signer.sign(order.said.by(), said)?;
-                Some(Message::PrePrepare(Order { said, request: Some(request) }))
+                let signed = Statement { digest, ..*order.said.value() };
+                let signed = signer.sign(order.said.by(), signed)?;
+                Some(Message::PrePrepare(Order { said: signed, request: Some(request) }))
             }
             Message::ViewChange(change) => {
                 let ViewChange { view, stable, .. } = change.value();
                 let prepared = self.forge_certificate(s, change.value(), signer);
                 let prepared = prepared.map(Arc::new).into_iter().collect();
-                let said = ViewChange { view: *view, stable: stable.clone(), prepared };
-                signer.sign(change.by(), said).map(|change| Message::ViewChange(Arc::new(change)))
+                let signed = ViewChange { view: *view, stable: stable.clone(), prepared };
+                signer.sign(change.by(), signed).map(|change| Message::ViewChange(Arc::new(change)))
             }
             Message::Decision(decision) => {
                 let request = Some(forge_request(decision.request.as_ref()?, signer)?);
@@ -133,14 +133,14 @@ impl Pbft {
         let requests = s.slots.iter().filter(|(number, _)| **number != seq);
         let request = requests.flat_map(|(_, slot)| slot.requests.values()).next().copied()?;
         let digest = Digest::of(Some(&request));
-        let said = |phase| Statement { phase, view, seq, digest };
+        let signed = |phase| Statement { phase, view, seq, digest };
         let nodes = (1..=self.nodes).map(crate::sim::Address::Node);
         let primary = crate::sim::Address::Node(self.primary(view));
-        let signs = |by| signer.sign(by, said(Phase::Prepare));
+        let signs = |by| signer.sign(by, signed(Phase::Prepare));
         let prepares = nodes.filter(|node| *node != primary).filter_map(signs).collect();
         let order = signer
-            .sign(primary, said(Phase::PrePrepare))
-            .or_else(|| signer.sign(signer.me(), said(Phase::PrePrepare)))?;
+            .sign(primary, signed(Phase::PrePrepare))
+            .or_else(|| signer.sign(signer.me(), signed(Phase::PrePrepare)))?;
         Some(Prepared { order: Order { said: order, request: Some(request) }, prepares })
     }
 
@@ -151,8 +151,8 @@ impl Pbft {
             Message::ViewChange(change) => {
                 let ViewChange { view, stable, .. } = change.value();
                 let (stable, prepared) = (stable.clone(), Vec::new());
-                let said = ViewChange { view: *view, stable, prepared };
-                signer.sign(change.by(), said).map(|change| Message::ViewChange(Arc::new(change)))
+                let signed = ViewChange { view: *view, stable, prepared };
+                signer.sign(change.by(), signed).map(|change| Message::ViewChange(Arc::new(change)))
             }
             Message::NewView(new) => {
                 // Remove the prepared certificates from colluding replicas' view-change messages
@@ -169,17 +169,17 @@ impl Pbft {
                 };
                 let changes: Vec<_> = changes.iter().map(deny).collect();
                 let opening = Opening::of(&changes);
-                let said = |mut said: Statement| {
-                    said.digest = Digest::NULL;
-                    signer.sign(new.by(), said)
+                let signed = |mut signed: Statement| {
+                    signed.digest = Digest::NULL;
+                    signer.sign(new.by(), signed)
                 };
-                let orders = opening.statements(*view).map(said).collect::<Option<_>>()?;
+                let orders = opening.statements(*view).map(signed).collect::<Option<_>>()?;
                 let new_view = NewView { view: *view, changes, orders };
                 signer.sign(new.by(), new_view).map(|new| Message::NewView(Arc::new(new)))
             }
             Message::Vote(vote) if vote.value().phase == Phase::Prepare => {
-                let said = Statement { phase: Phase::Commit, ..*vote.value() };
-                signer.sign(vote.by(), said).map(Message::Vote)
+                let signed = Statement { phase: Phase::Commit, ..*vote.value() };
+                signer.sign(vote.by(), signed).map(Message::Vote)
             }
             Message::Status(status) => {
                 let mut status = *status;

@@ -33,7 +33,7 @@ impl Step<'_> {
         match msg {
             Message::Request(request) => self.on_forwarded_request(from, request),
             Message::PrePrepare(order) => self.on_pre_prepare(node, &order),
-            Message::Vote(said) => self.on_vote(from, said),
+            Message::Vote(signed) => self.on_vote(from, signed),
             Message::Checkpoint(mark) => self.on_checkpoint(from, mark),
             Message::ViewChange(change) => self.on_view_change(from, change),
             Message::NewView(new) => self.on_new_view(from, new),
@@ -64,14 +64,14 @@ impl Step<'_> {
             let prepared = kept.prepared.iter().map(|p| (Phase::Commit, p.order));
             let order = kept.order.iter().map(|order| (Phase::Prepare, *order));
             for (phase, order) in order.chain(prepared) {
-                let said = order.said.value();
-                let primary = self.pbft.primary(said.view);
+                let signed = order.said.value();
+                let primary = self.pbft.primary(signed.view);
                 self.store_pre_prepare(primary, &order);
                 if phase == Phase::Commit || primary != me {
-                    let again = self.out.sign(Statement { phase, ..*said });
+                    let again = self.out.sign(Statement { phase, ..*signed });
                     self.slot(*seq).put(me, again);
                 }
-                if said.view == self.s.view && primary == me {
+                if signed.view == self.s.view && primary == me {
                     self.s.given = self.s.given.max(*seq);
                 }
                 if let Some(request) = order.request {
@@ -128,10 +128,10 @@ impl Step<'_> {
 
     /// Signs a prepare or commit, stores it locally and broadcasts it.
     pub fn cast_vote(&mut self, statement: Statement) {
-        let said: Signed<Statement> = self.out.sign(statement);
+        let signed: Signed<Statement> = self.out.sign(statement);
         let me = self.s.me;
-        self.slot(statement.seq).put(me, said);
-        self.broadcast(&Message::Vote(said));
+        self.slot(statement.seq).put(me, signed);
+        self.broadcast(&Message::Vote(signed));
     }
 
     /// Records in the trace that the safeguard named `by`, such as "signature", rejected a message

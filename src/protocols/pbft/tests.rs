@@ -43,8 +43,8 @@ fn statement(phase: Phase, view: u64, seq: u64, serial: u32) -> Statement {
 /// Builds the pre-prepare from the primary of `view` in a cluster of four.
 fn order(view: u64, seq: u64, serial: u32) -> Order {
     let primary = (view % 4) as u16 + 1;
-    let said = sign(primary, statement(Phase::PrePrepare, view, seq, serial));
-    Order { said, request: Some(request(serial)) }
+    let signed = sign(primary, statement(Phase::PrePrepare, view, seq, serial));
+    Order { said: signed, request: Some(request(serial)) }
 }
 
 fn vote(by: u16, phase: Phase, view: u64, seq: u64, serial: u32) -> Message {
@@ -64,7 +64,8 @@ fn change(by: u16, view: u64, prepared: Vec<Arc<Prepared>>) -> Arc<Signed<ViewCh
 
 fn new_view(view: u64, changes: Vec<Arc<Signed<ViewChange>>>) -> Message {
     let primary = (view % 4) as u16 + 1;
-    let orders = Opening::of(&changes).statements(view).map(|said| sign(primary, said)).collect();
+    let orders =
+        Opening::of(&changes).statements(view).map(|signed| sign(primary, signed)).collect();
     Message::NewView(Arc::new(sign(primary, NewView { view, changes, orders })))
 }
 
@@ -101,15 +102,15 @@ impl Node {
     }
 
     fn votes_sent(&self, phase: Phase) -> Vec<Statement> {
-        let said = self.effects.iter().filter_map(|effect| match effect {
-            Effect::Send { to: Address::Node(to), msg: Message::Vote(said) }
+        let signed = self.effects.iter().filter_map(|effect| match effect {
+            Effect::Send { to: Address::Node(to), msg: Message::Vote(signed) }
                 if *to == self.me % 4 + 1 =>
             {
-                Some(*said.value())
+                Some(*signed.value())
             }
             _ => None,
         });
-        said.filter(|said| said.phase == phase).collect()
+        signed.filter(|signed| signed.phase == phase).collect()
     }
 
     fn contained(&self) -> Vec<&'static str> {
@@ -161,8 +162,8 @@ fn pre_prepares_without_primary_and_client_signatures_are_rejected() {
     node.deliver(3, Message::PrePrepare(order));
     assert_eq!((node.votes_sent(Phase::Prepare).len(), node.contained()), (0, vec!["signature"]));
     let fabricate = sign(1, *request(7).value());
-    let said = sign(1, statement(Phase::PrePrepare, 0, 1, 7));
-    node.deliver(1, Message::PrePrepare(Order { said, request: Some(fabricate) }));
+    let signed = sign(1, statement(Phase::PrePrepare, 0, 1, 7));
+    node.deliver(1, Message::PrePrepare(Order { said: signed, request: Some(fabricate) }));
     assert_eq!(
         (node.votes_sent(Phase::Prepare).len(), node.contained()),
         (0, vec!["client signature"])

@@ -481,7 +481,7 @@ impl Protocol for PhiAccrual {
         _: Address,
         signer: &ByzantineSigner,
     ) -> Option<Heartbeat> {
-        match signer.tells() {
+        match signer.lie_kind() {
             LieKind::Denial => Some(Heartbeat { life: !msg.life, ..*msg }),
             LieKind::Value => {
                 Some(Heartbeat { number: msg.number.saturating_add(1 << 32), ..*msg })

@@ -11,7 +11,7 @@ const FORGED_BIT: u64 = 7;
 /// Returns the message that a Byzantine replica sends instead of `msg`, or `None` if its `LieKind`
 /// does not affect this message.
 pub(super) fn forge(msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
-    Some(match (signer.tells(), msg) {
+    Some(match (signer.lie_kind(), msg) {
         // Replace the key-value data in the message with a corrupted copy.
         (LieKind::Contrary | LieKind::Value, Message::Update { version, store }) => {
             Message::Update { version: *version, store: falsified(store) }

@@ -353,7 +353,9 @@ impl Step<'_> {
             Message::Granted { epoch, at } if from_lock => self.on_granted(epoch, at),
             Message::Denied { epoch, holder } if from_lock => self.on_denied(epoch, holder),
             Message::Fence { epoch } => self.on_fence(from, epoch),
-            Message::Copy { epoch, version, store } => self.on_copy(node, epoch, version, store),
+            Message::Copy { epoch, version, store } => {
+                self.on_replica_state(node, epoch, version, store)
+            }
             Message::Update { version, store } => self.on_update(from, version, store),
             Message::Ack { version } => self.on_ack(node, version),
             Message::Confirm { epoch, round } => self.on_confirm(from, epoch, round),

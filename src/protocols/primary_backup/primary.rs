@@ -133,10 +133,16 @@ impl Step<'_> {
         }
     }
 
-    pub(super) fn on_copy(&mut self, node: u16, epoch: u64, version: Version, store: Store) {
+    pub(super) fn on_replica_state(
+        &mut self,
+        node: u16,
+        epoch: u64,
+        version: Version,
+        store: Store,
+    ) {
         let Some(lead) = self.s.lead.as_mut().filter(|lead| lead.epoch == epoch) else { return };
-        if let Some(copies) = &mut lead.copies {
-            copies.insert(node, (version, store));
+        if let Some(stored) = &mut lead.copies {
+            stored.insert(node, (version, store));
             self.try_finish_catch_up();
         }
     }
@@ -144,13 +150,13 @@ impl Step<'_> {
     /// Finishes a new primary's catch-up once it has the data of a majority of replicas, counting
     /// its own: adopts the newest version and replicates it.
     fn try_finish_catch_up(&mut self) {
-        let Some(copies) = self.s.lead.as_ref().and_then(|lead| lead.copies.as_ref()) else {
+        let Some(stored) = self.s.lead.as_ref().and_then(|lead| lead.copies.as_ref()) else {
             return;
         };
-        if copies.len() + 1 < self.p.majority() {
+        if stored.len() + 1 < self.p.majority() {
             return;
         }
-        let theirs = copies.iter().max_by_key(|(_, (version, _))| *version);
+        let theirs = stored.iter().max_by_key(|(_, (version, _))| *version);
         let newest = theirs.filter(|(_, (version, _))| *version > self.s.version);
         let Some((node, (_, store))) = newest else {
             return self.begin_epoch(self.s.store.clone(), false);
@@ -170,8 +176,8 @@ impl Step<'_> {
             lead.committed = store.clone();
         }
         let (me, epoch) = (Address::Node(self.s.me), lead.epoch);
-        let copies = store.values().map(|(key, value)| Held { key, version: (epoch, me), value });
-        let found = copies.collect();
+        let stored = store.values().map(|(key, value)| Held { key, version: (epoch, me), value });
+        let found = stored.collect();
         self.replicate(None, store);
         self.out.note(ProtocolEvent::Found(found));
     }
@@ -311,8 +317,8 @@ impl Step<'_> {
         let Some(lead) = &self.s.lead else { return };
         let (epoch, round) = (lead.epoch, lead.round);
         let others = self.p.replicas().filter(|node| *node != me);
-        if let Some(copies) = &lead.copies {
-            let silent: Vec<u16> = others.filter(|node| !copies.contains_key(node)).collect();
+        if let Some(stored) = &lead.copies {
+            let silent: Vec<u16> = others.filter(|node| !stored.contains_key(node)).collect();
             for node in silent {
                 self.out.send(Address::Node(node), Message::Fence { epoch });
             }

@@ -18,7 +18,7 @@ impl Step<'_> {
         }
         let peer = self.next_peer();
         let from = self.s.next_key;
-        let run: Vec<(u64, Copy)> = self.s.shelf.from(from).take(DIGEST_MAX + 1).collect();
+        let run: Vec<(u64, Copy)> = self.s.store.from(from).take(DIGEST_MAX + 1).collect();
         // A digest holds at most `DIGEST_MAX` keys. If there are more, end this range just before
         // the first key left out, where the next range will start.
         let next = run.get(DIGEST_MAX).map(|(key, _)| *key);
@@ -28,7 +28,7 @@ impl Step<'_> {
             self.s.next_key = next.unwrap_or(0);
         }
         let run = run.iter().take(DIGEST_MAX);
-        let versions = run.map(|(key, copy)| (*key, copy.version)).collect();
+        let versions = run.map(|(key, versioned)| (*key, versioned.version)).collect();
         self.out.send(Address::Node(peer), Message::Digest { from, to, versions });
     }
 
@@ -57,34 +57,37 @@ impl Step<'_> {
         versions: &[(u64, Version)],
     ) {
         let theirs: BTreeMap<u64, Version> = versions.iter().take(DIGEST_MAX).copied().collect();
-        let ours = self.s.shelf.from(first).take_while(|(key, _)| *key <= last);
-        let newer = |(key, copy): &(u64, Copy)| {
-            theirs.get(key).is_none_or(|version| *version < copy.version)
+        let ours = self.s.store.from(first).take_while(|(key, _)| *key <= last);
+        let newer = |(key, versioned): &(u64, Copy)| {
+            theirs.get(key).is_none_or(|version| *version < versioned.version)
         };
-        let copies: Vec<(u64, Copy)> = ours.filter(newer).take(DIGEST_MAX).collect();
+        let values: Vec<(u64, Copy)> = ours.filter(newer).take(DIGEST_MAX).collect();
         let lacks = |(key, version): &(&u64, &Version)| {
-            self.s.shelf.get(**key).is_none_or(|copy| copy.version < **version)
+            self.s.store.get(**key).is_none_or(|versioned| versioned.version < **version)
         };
         let wanted: Vec<u64> = theirs.iter().filter(lacks).map(|(key, _)| *key).collect();
-        if !copies.is_empty() || !wanted.is_empty() {
-            self.out.send(Address::Node(from), Message::Differences { copies, wanted });
+        if !values.is_empty() || !wanted.is_empty() {
+            self.out.send(Address::Node(from), Message::Differences { copies: values, wanted });
         }
     }
 
     /// Stores the entries received from a peer and sends the ones that it requested.
-    pub(super) fn on_differences(&mut self, from: u16, copies: Vec<(u64, Copy)>, wanted: &[u64]) {
+    pub(super) fn on_differences(&mut self, from: u16, values: Vec<(u64, Copy)>, wanted: &[u64]) {
         let mut repaired = false;
-        for (key, copy) in copies.into_iter().take(DIGEST_MAX) {
-            repaired |= self.store_if_newer(key, copy);
+        for (key, versioned) in values.into_iter().take(DIGEST_MAX) {
+            repaired |= self.store_if_newer(key, versioned);
         }
         if repaired {
             let from = Address::Node(from);
             self.out.note(ProtocolEvent::Contained { by: "reconciliation", from });
         }
-        let held = |key: &u64| Some((*key, self.s.shelf.get(*key)?));
-        let copies: Vec<(u64, Copy)> = wanted.iter().take(DIGEST_MAX).filter_map(held).collect();
-        if !copies.is_empty() {
-            self.out.send(Address::Node(from), Message::Differences { copies, wanted: Vec::new() });
+        let held = |key: &u64| Some((*key, self.s.store.get(*key)?));
+        let values: Vec<(u64, Copy)> = wanted.iter().take(DIGEST_MAX).filter_map(held).collect();
+        if !values.is_empty() {
+            self.out.send(
+                Address::Node(from),
+                Message::Differences { copies: values, wanted: Vec::new() },
+            );
         }
     }
 }

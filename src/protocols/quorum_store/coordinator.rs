@@ -34,7 +34,7 @@ impl Step<'_> {
         if self.s.pending.contains_key(&call) || self.s.pending.len() >= PENDING_MAX {
             return;
         }
-        let own = self.s.shelf.get(op.key());
+        let own = self.s.store.get(op.key());
         let is_write = matches!(op, Op::Write { .. });
         let known = if is_write { self.earlier_version(call) } else { None };
         let pending = Pending {
@@ -56,7 +56,7 @@ impl Step<'_> {
     /// Returns the version assigned to an earlier attempt of this write, if this replica knows it.
     fn earlier_version(&self, call: CallId) -> Option<Version> {
         let once = self.store.spec.idempotency;
-        self.s.shelf.version_of(call.key()).filter(|_| once)
+        self.s.store.version_of(call.key()).filter(|_| once)
     }
 
     fn others(&self) -> impl Iterator<Item = u16> + use<> {
@@ -75,14 +75,14 @@ impl Step<'_> {
         let sender = Address::Node(from);
         match msg {
             Message::Ask { call, key } => {
-                let (copy, made) = (self.s.shelf.get(key), self.earlier_version(call));
-                self.out.send(sender, Message::Tell { call, key, copy, made });
+                let (versioned, made) = (self.s.store.get(key), self.earlier_version(call));
+                self.out.send(sender, Message::Tell { call, key, copy: versioned, made });
             }
-            Message::Tell { call, key, copy, made } => {
-                self.on_query_reply(from, call, (key, copy), made)
+            Message::Tell { call, key, copy: versioned, made } => {
+                self.on_query_reply(from, call, (key, versioned), made)
             }
-            Message::Put { call, key, copy, repairs } => {
-                let is_newer = self.store_if_newer(key, copy);
+            Message::Put { call, key, copy: versioned, repairs } => {
+                let is_newer = self.store_if_newer(key, versioned);
                 if repairs && is_newer {
                     let waits = self.store.spec.wait_for_repair;
                     let by = if waits { "write-back" } else { "read repair" };
@@ -90,7 +90,7 @@ impl Step<'_> {
                 }
                 // Ack even if nothing was stored, because the replica then already has this version
                 // or a newer one.
-                self.out.send(sender, Message::Kept { call, version: copy.version });
+                self.out.send(sender, Message::Kept { call, version: versioned.version });
             }
             Message::Kept { call, version } => self.on_put_ack(from, call, version),
             Message::Digest { from: first, to, versions } => {
@@ -102,16 +102,16 @@ impl Step<'_> {
 
     /// Stores a versioned value in memory and on disk. Returns whether it was newer than the stored
     /// one.
-    pub(super) fn store_if_newer(&mut self, key: u64, copy: Copy) -> bool {
-        self.s.highest_stamp = self.s.highest_stamp.max(copy.version.stamp);
-        let is_newer = self.s.shelf.is_news(key, &copy);
+    pub(super) fn store_if_newer(&mut self, key: u64, versioned: Copy) -> bool {
+        self.s.highest_stamp = self.s.highest_stamp.max(versioned.version.stamp);
+        let is_newer = self.s.store.is_news(key, &versioned);
         if is_newer {
             self.s.writes_stored += 1;
-            self.out.note(ProtocolEvent::Holds(copy.held(key)));
+            self.out.note(ProtocolEvent::Holds(versioned.held(key)));
         }
-        if is_newer || self.s.shelf.version_of(copy.call).is_none() {
-            self.s.shelf.keep(key, copy);
-            self.out.save(Delta { key, copy });
+        if is_newer || self.s.store.version_of(versioned.call).is_none() {
+            self.s.store.keep(key, versioned);
+            self.out.save(Delta { key, versioned });
         }
         is_newer
     }
@@ -121,14 +121,14 @@ impl Step<'_> {
         &mut self,
         from: u16,
         call: CallId,
-        (key, copy): (u64, Option<Copy>),
+        (key, versioned): (u64, Option<Copy>),
         made: Option<Version>,
     ) {
         let Some(pending) = self.s.pending.get_mut(&call) else { return };
         if key != pending.op.key() || pending.replies.contains_key(&from) {
             return;
         }
-        pending.replies.insert(from, copy);
+        pending.replies.insert(from, versioned);
         pending.earlier_version =
             pending.earlier_version.max(made.filter(|_| self.store.spec.idempotency));
         match pending.phase {
@@ -161,8 +161,8 @@ impl Step<'_> {
         let Op::Write { key, value } = pending.op else { return };
         let (made, reported) = (pending.earlier_version, self.newest(call));
         let version = made.unwrap_or_else(|| self.next_version(key, reported));
-        let copy = Copy { version, value, call: call.key() };
-        self.send_puts(call, key, copy);
+        let versioned = Copy { version, value, call: call.key() };
+        self.send_puts(call, key, versioned);
     }
 
     /// Generates the version for a write. With `ask_first`, the new version is higher than those
@@ -170,7 +170,7 @@ impl Step<'_> {
     /// coordinator may have raised in the meantime. Two writes to a key from one node get different
     /// versions, even within one clock tick.
     fn next_version(&mut self, key: u64, reported: Option<Copy>) -> Version {
-        let held = self.s.shelf.get(key);
+        let held = self.s.store.get(key);
         let above = |stamp: u64| stamp.saturating_add(1);
         let own = match self.store.spec.stamps {
             Stamps::Clock => self.out.now().0,
@@ -183,26 +183,27 @@ impl Step<'_> {
             version.stamp = above(known.version.stamp);
             self.contained.push(("version query", Address::Node(known.version.by)));
         }
-        let is_taken = held.is_some_and(|copy| copy.version == version);
+        let is_taken = held.is_some_and(|versioned| versioned.version == version);
         if is_taken { Version { stamp: above(version.stamp), ..version } } else { version }
     }
 
     /// Sends a versioned value to the replicas and waits for W acks.
-    fn send_puts(&mut self, call: CallId, key: u64, copy: Copy) {
+    fn send_puts(&mut self, call: CallId, key: u64, versioned: Copy) {
         let me = self.s.me;
         let Some(pending) = self.s.pending.get_mut(&call) else { return };
-        pending.phase = Phase::Storing(copy);
+        pending.phase = Phase::Storing(versioned);
         pending.acked.insert(me);
         let is_read = matches!(pending.op, Op::Read { .. });
         // When a read writes its result back, replicas that already reported this version or a
         // newer one count as having acked, and are sent no `Put`.
-        let has =
-            |reported: &Option<Copy>| reported.is_some_and(|held| held.version >= copy.version);
+        let has = |reported: &Option<Copy>| {
+            reported.is_some_and(|held| held.version >= versioned.version)
+        };
         let having = pending.replies.iter().filter(|(_, reported)| is_read && has(reported));
         pending.acked.extend(having.map(|(node, _)| *node));
         let kept = pending.acked.clone();
-        self.store_if_newer(key, copy);
-        let msg = Message::Put { call, key, copy, repairs: is_read };
+        self.store_if_newer(key, versioned);
+        let msg = Message::Put { call, key, copy: versioned, repairs: is_read };
         for node in self.others().filter(|node| !kept.contains(node)) {
             self.out.send(Address::Node(node), msg.clone());
         }
@@ -221,13 +222,13 @@ impl Step<'_> {
 
     fn respond_if_acked(&mut self, call: CallId) {
         let Some(pending) = self.s.pending.get(&call) else { return };
-        let Phase::Storing(copy) = pending.phase else { return };
+        let Phase::Storing(versioned) = pending.phase else { return };
         if pending.acked.len() < self.store.write_quorum() {
             return;
         }
         let outcome = match pending.op {
             Op::Write { .. } => Outcome::Written,
-            Op::Read { .. } => Outcome::Read(Some(copy.value)),
+            Op::Read { .. } => Outcome::Read(Some(versioned.value)),
         };
         self.finish(call, outcome);
     }
@@ -247,7 +248,7 @@ impl Step<'_> {
     /// Responds to a read with the newest value, then starts read repair.
     fn answer_read(&mut self, call: CallId) {
         let newest = self.newest(call);
-        self.out.answer(call, Outcome::Read(newest.map(|copy| copy.value)));
+        self.out.answer(call, Outcome::Read(newest.map(|versioned| versioned.value)));
         let Some(pending) = self.s.pending.get_mut(&call) else { return };
         pending.phase = Phase::Repairing;
         self.repair(call);
@@ -266,7 +267,7 @@ impl Step<'_> {
         let key = pending.op.key();
         let mut old = Vec::new();
         for (node, reported) in &mut pending.replies {
-            if reported.is_none_or(|copy| copy.version < newest.version) {
+            if reported.is_none_or(|versioned| versioned.version < newest.version) {
                 *reported = Some(newest);
                 old.push(*node);
             }
@@ -329,7 +330,7 @@ impl Step<'_> {
             (Op::Write { .. }, _) => self.finish(call, Outcome::Written),
             (Op::Read { .. }, _) => {
                 let newest = self.newest(call);
-                self.finish(call, Outcome::Read(newest.map(|copy| copy.value)));
+                self.finish(call, Outcome::Read(newest.map(|versioned| versioned.value)));
             }
         }
     }

@@ -106,18 +106,18 @@ pub enum Message {
 impl Message {
     /// Returns the message's kind and key fields, for display.
     pub(super) fn detail(&self) -> MessageSummary {
-        let of_copy = |key: u64, copy: &Copy| {
-            let Copy { version, value, .. } = copy;
+        let of_copy = |key: u64, versioned: &Copy| {
+            let Copy { version, value, .. } = versioned;
             [key, *value, version.stamp, u64::from(version.by)]
         };
         match self {
             Message::Ask { key, .. } => MessageSummary::new(&ASK, [*key, 0, 0, 0]),
-            Message::Tell { key, copy: Some(copy), .. } => {
-                MessageSummary::new(&TELL, of_copy(*key, copy))
+            Message::Tell { key, copy: Some(versioned), .. } => {
+                MessageSummary::new(&TELL, of_copy(*key, versioned))
             }
             Message::Tell { key, copy: None, .. } => MessageSummary::new(&TELL, [*key, 0, 0, 0]),
-            Message::Put { key, copy, repairs, .. } => {
-                MessageSummary::new(if *repairs { &REPAIR } else { &PUT }, of_copy(*key, copy))
+            Message::Put { key, copy: versioned, repairs, .. } => {
+                MessageSummary::new(if *repairs { &REPAIR } else { &PUT }, of_copy(*key, versioned))
             }
             Message::Kept { version, .. } => {
                 MessageSummary::new(&KEPT, [version.stamp, u64::from(version.by), 0, 0])
@@ -132,11 +132,13 @@ impl Message {
     }
 
     /// Returns the first versioned value in the message, if any.
-    pub(super) fn copy_mut(&mut self) -> Option<&mut Copy> {
+    pub(super) fn versioned_mut(&mut self) -> Option<&mut Copy> {
         match self {
-            Message::Tell { copy, .. } => copy.as_mut(),
-            Message::Put { copy, .. } => Some(copy),
-            Message::Differences { copies, .. } => copies.first_mut().map(|(_, copy)| copy),
+            Message::Tell { copy: versioned, .. } => versioned.as_mut(),
+            Message::Put { copy: versioned, .. } => Some(versioned),
+            Message::Differences { copies, .. } => {
+                copies.first_mut().map(|(_, versioned)| versioned)
+            }
             Message::Ask { .. } | Message::Kept { .. } | Message::Digest { .. } => None,
         }
     }

@@ -223,7 +223,7 @@ pub type Stable = Shelf;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Delta {
     key: u64,
-    copy: Copy,
+    versioned: Copy,
 }
 
 /// The phase of a request on its coordinator.
@@ -255,7 +255,7 @@ pub struct Pending {
 pub struct State {
     me: u16,
     // The replica's stored values, and a count of the writes that it has stored.
-    shelf: Shelf,
+    store: Shelf,
     writes_stored: u64,
     // State for coordinating client requests.
     highest_stamp: u64,
@@ -269,8 +269,8 @@ pub struct State {
 
 impl State {
     /// Returns the replica's local storage.
-    pub fn shelf(&self) -> &Shelf {
-        &self.shelf
+    pub fn store(&self) -> &Shelf {
+        &self.store
     }
 }
 
@@ -302,7 +302,8 @@ impl Protocol for QuorumStore {
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<QuorumStore>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
         if let Some(shelf) = disk {
-            let held: Vec<Held> = shelf.from(0).map(|(key, copy)| copy.held(key)).collect();
+            let held: Vec<Held> =
+                shelf.from(0).map(|(key, versioned)| versioned.held(key)).collect();
             out.note(ProtocolEvent::Found(held.into()));
         }
         out.note(ProtocolEvent::Role { role: Role::Member, epoch: 0 });
@@ -312,7 +313,7 @@ impl Protocol for QuorumStore {
             me,
             writes_stored: held.len() as u64,
             highest_stamp: held.highest_stamp(),
-            shelf: held,
+            store: held,
             pending: BTreeMap::new(),
             sloppy_responses: 0,
             next_peer: me,
@@ -333,7 +334,7 @@ impl Protocol for QuorumStore {
     }
 
     fn persist(stable: &mut Stable, delta: &Delta) {
-        stable.keep(delta.key, delta.copy);
+        stable.keep(delta.key, delta.versioned);
     }
 
     fn glance(&self, state: &State) -> NodeStatus {
@@ -353,13 +354,13 @@ impl Protocol for QuorumStore {
             ("quorums", format!("R = {read}, W = {write} of {nodes}: they {meet} overlap")),
             ("versions", stamps.to_owned()),
             ("max version", state.highest_stamp.to_string()),
-            ("keys", state.shelf.len().to_string()),
+            ("keys", state.store.len().to_string()),
             ("open requests", state.pending.len().to_string()),
         ];
         if state.sloppy_responses > 0 {
             rows.push(("sloppy replies", state.sloppy_responses.to_string()));
         }
-        let store = state.shelf.from(0).map(|(key, copy)| (key, copy.value)).collect();
+        let store = state.store.from(0).map(|(key, versioned)| (key, versioned.value)).collect();
         Report { glance: self.glance(state), rows, log: Vec::new(), store }
     }
 
@@ -397,30 +398,30 @@ impl Protocol for QuorumStore {
         signer: &ByzantineSigner,
     ) -> Option<Message> {
         let mut lie = msg.clone();
-        if signer.tells() == LieKind::Denial {
+        if signer.lie_kind() == LieKind::Denial {
             match &mut lie {
-                Message::Tell { copy, made, .. } => (*copy, *made) = (None, None),
+                Message::Tell { copy: versioned, made, .. } => (*versioned, *made) = (None, None),
                 Message::Digest { versions, .. } => versions.clear(),
                 Message::Differences { copies, .. } => copies.clear(),
                 Message::Ask { .. } | Message::Put { .. } | Message::Kept { .. } => return None,
             }
             return Some(lie);
         }
-        let copy = lie.copy_mut()?;
-        copy.value = copy.value.wrapping_add(1 << 40);
-        if signer.tells() == LieKind::Value {
-            copy.version.stamp = copy.version.stamp.saturating_add(1);
+        let versioned = lie.versioned_mut()?;
+        versioned.value = versioned.value.wrapping_add(1 << 40);
+        if signer.lie_kind() == LieKind::Value {
+            versioned.version.stamp = versioned.version.stamp.saturating_add(1);
         }
         Some(lie)
     }
 
     fn flip(what: Flip<'_, QuorumStore>, bit: u64) -> bool {
         match what {
-            Flip::Msg(msg) => msg.copy_mut().is_some_and(|copy| {
-                copy.value ^= 1 << (bit % 32);
+            Flip::Msg(msg) => msg.versioned_mut().is_some_and(|versioned| {
+                versioned.value ^= 1 << (bit % 32);
                 true
             }),
-            Flip::State(state) => state.shelf.flip(bit),
+            Flip::State(state) => state.store.flip(bit),
             Flip::Stable(shelf) => shelf.flip(bit),
         }
     }

@@ -49,7 +49,7 @@ impl Shelf {
 
     /// Iterates over the entries from `key` onward, in ascending order.
     pub fn from(&self, key: u64) -> impl Iterator<Item = (u64, Copy)> + '_ {
-        self.values.range(key..).map(|(key, copy)| (*key, *copy))
+        self.values.range(key..).map(|(key, versioned)| (*key, *versioned))
     }
 
     /// Returns the number of keys.
@@ -67,25 +67,25 @@ impl Shelf {
         calls.iter().rev().find(|(known, _)| *known == call).map(|(_, version)| *version)
     }
 
-    /// Returns whether `copy` would be stored: it is newer than the current value, or the key is
+    /// Returns whether `versioned` would be stored: it is newer than the current value, or the key is
     /// new and the store is not full.
-    pub fn is_news(&self, key: u64, copy: &Copy) -> bool {
+    pub fn is_news(&self, key: u64, versioned: &Copy) -> bool {
         match self.values.get(&key) {
-            Some(held) => copy.version > held.version,
+            Some(held) => versioned.version > held.version,
             None => self.values.len() < KEYS_MAX,
         }
     }
 
-    /// Stores `copy` if it is newer than the current value, and records its request ID either way.
-    pub fn keep(&mut self, key: u64, copy: Copy) {
-        if self.is_news(key, &copy) {
-            self.values.insert(key, copy);
+    /// Stores `versioned` if it is newer than the current value, and records its request ID either way.
+    pub fn keep(&mut self, key: u64, versioned: Copy) {
+        if self.is_news(key, &versioned) {
+            self.values.insert(key, versioned);
         }
-        if self.version_of(copy.call).is_some() {
+        if self.version_of(versioned.call).is_some() {
             return;
         }
-        let calls = self.recent_writes.entry(copy.call >> 32).or_default();
-        calls.push_back((copy.call, copy.version));
+        let calls = self.recent_writes.entry(versioned.call >> 32).or_default();
+        calls.push_back((versioned.call, versioned.version));
         if calls.len() > CALLS_KEPT {
             calls.pop_front();
         }
@@ -93,7 +93,7 @@ impl Shelf {
 
     /// Returns the highest timestamp among the stored values.
     pub fn highest_stamp(&self) -> u64 {
-        self.values.values().map(|copy| copy.version.stamp).max().unwrap_or(0)
+        self.values.values().map(|versioned| versioned.version.stamp).max().unwrap_or(0)
     }
 
     /// Simulates corruption by flipping one bit of one stored value. Returns `false` if the store
@@ -102,9 +102,9 @@ impl Shelf {
         let count = self.len() as u64;
         let Some(key) = (bit / 32).checked_rem(count) else { return false };
         let Some(key) = self.values.keys().nth(key as usize).copied() else { return false };
-        let copy = self.values.get_mut(&key);
-        copy.is_some_and(|copy| {
-            copy.value ^= 1 << (bit % 32);
+        let versioned = self.values.get_mut(&key);
+        versioned.is_some_and(|versioned| {
+            versioned.value ^= 1 << (bit % 32);
             true
         })
     }

@@ -66,7 +66,7 @@ impl TestCluster {
     }
 
     fn value(&self, node: u16, key: u64) -> Option<u64> {
-        self.states[usize::from(node) - 1].shelf().get(key).map(|copy| copy.value)
+        self.states[usize::from(node) - 1].store().get(key).map(|versioned| versioned.value)
     }
 }
 
@@ -144,8 +144,8 @@ fn concurrent_writes_on_one_node_get_distinct_versions() {
         cluster.step(2, Event::Request { call: call(2, 1), op: write(20) });
         cluster.step(2, Event::Request { call: call(3, 1), op: write(30) });
         cluster.settle();
-        let mut versions = cluster.states[1].shelf().from(0);
-        let newest = versions.next().map(|(_, copy)| copy.version.by);
+        let mut versions = cluster.states[1].store().from(0);
+        let newest = versions.next().map(|(_, versioned)| versioned.version.by);
         assert_eq!(newest, Some(if ask_first { 2 } else { 1 }));
         let held = [1, 2, 3].map(|node| cluster.value(node, 1));
         assert_eq!(held, [Some(if ask_first { 30 } else { 10 }); 3], "ask first: {ask_first}");
@@ -221,7 +221,7 @@ fn anti_entropy_covers_many_keys_over_several_rounds() {
         cluster.settle();
     }
     for node in [2, 3] {
-        assert_eq!(cluster.states[node - 1].shelf().len() as u64, count);
+        assert_eq!(cluster.states[node - 1].store().len() as u64, count);
     }
 }
 

@@ -143,13 +143,13 @@ pub struct Lists {
     lists: Vec<(Span, Vec<Address>)>,
     /// Index of the currently requested configuration.
     #[serde(skip)]
-    asked: usize,
+    requested: usize,
 }
 
 impl Lists {
     /// Creates a schedule from (start time, members) pairs.
     pub fn new(lists: Vec<(Span, Vec<Address>)>) -> Lists {
-        Lists { lists, asked: 0 }
+        Lists { lists, requested: 0 }
     }
 
     /// Returns whether no configurations are scheduled, in which case all nodes are permanent
@@ -170,15 +170,15 @@ impl Lists {
 
     /// Returns the currently requested configuration.
     pub fn wanted(&self) -> Group {
-        self.at(self.asked)
+        self.at(self.requested)
     }
 
     /// Requests the next configuration in the schedule if `on` is true, or the previous one
     /// otherwise. Returns `false`, and changes nothing, if there is no such configuration.
     pub fn ask(&mut self, on: bool) -> bool {
-        let index = if on { self.asked.checked_add(1) } else { self.asked.checked_sub(1) };
+        let index = if on { self.requested.checked_add(1) } else { self.requested.checked_sub(1) };
         let index = index.filter(|index| *index < self.lists.len());
-        self.asked = index.unwrap_or(self.asked);
+        self.requested = index.unwrap_or(self.requested);
         index.is_some()
     }
 
@@ -240,9 +240,9 @@ mod tests {
     fn majorities_overlap_after_one_change_but_not_always_after_two() {
         for now in groups(5) {
             for next in groups(5) {
-                let apart = now.but(next).len() + next.but(now).len();
+                let differing = now.but(next).len() + next.but(now).len();
                 let parts = have_disjoint_majorities(Members::only(now), Members::only(next));
-                assert!(apart > 1 || !parts, "{now:?} {next:?}");
+                assert!(differing > 1 || !parts, "{now:?} {next:?}");
             }
         }
         let [four, five, three] =

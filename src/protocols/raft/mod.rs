@@ -451,7 +451,7 @@ impl Protocol for Raft {
         _: Address,
         signer: &ByzantineSigner,
     ) -> Option<Message> {
-        byzantine::forge(state, msg, signer.tells())
+        byzantine::forge(state, msg, signer.lie_kind())
     }
 
     fn flip(what: Flip<'_, Raft>, bit: u64) -> bool {

@@ -25,7 +25,7 @@ pub(super) fn forge(
     let mut forged = msg.clone();
     let after = |of: u16| of % swim.nodes + 1;
     let me = signer.me().node()?;
-    let (of, claim) = match signer.tells() {
+    let (of, claim) = match signer.lie_kind() {
         LieKind::Denial => {
             forged.news.retain(|update| update.claim.health == Health::Alive);
             return (forged != *msg).then_some(forged);

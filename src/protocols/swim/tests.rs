@@ -125,12 +125,12 @@ fn unrefuted_suspect_is_declared_dead_after_the_timeout() {
 fn expiring_suspect_is_pinged_with_its_suspicion() {
     let mut harness = Harness::new(50, SwimSpec::default());
     harness.receive_update(3, 0, Health::Suspect);
-    let told = |effects: &[Effect<Swim>]| {
+    let gossiped = |effects: &[Effect<Swim>]| {
         let about = |msg: &Message| msg.news.iter().any(|updates| updates.of == 3);
         sends(effects).iter().any(|(to, msg)| *to == 3 && about(msg))
     };
     let asked: Vec<bool> = (1..harness.swim.patience())
-        .map(|_| told(&harness.step(Event::Timeout(Timer::Period))))
+        .map(|_| gossiped(&harness.step(Event::Timeout(Timer::Period))))
         .collect();
     let (before, last) = asked.split_at(asked.len() - LAST_PERIODS as usize);
     assert!(last.iter().all(|asked| *asked), "{asked:?}");
@@ -183,13 +183,13 @@ fn gossip_is_limited_and_a_suspect_always_gets_its_own_status() {
     harness.receive_update(4, 3, Health::Alive);
     let enough = harness.swim.tellings();
     assert_eq!(enough, 9);
-    let mut told = 1; // on the ack of the ping that brought it
+    let mut gossiped = 1; // on the ack of the ping that brought it
     for _ in 0..20 {
         let msg = Message { body: Body::Ping { by: 2, number: 1 }, news: SmallVec::new() };
         let effects = harness.step(Event::Deliver { from: Address::Node(2), msg });
-        told += sends(&effects)[0].1.news.iter().filter(|updates| updates.of == 4).count();
+        gossiped += sends(&effects)[0].1.news.iter().filter(|updates| updates.of == 4).count();
     }
-    assert_eq!(told, usize::from(enough));
+    assert_eq!(gossiped, usize::from(enough));
     let msg = Message { body: Body::Ping { by: 3, number: 1 }, news: SmallVec::new() };
     let effects = harness.step(Event::Deliver { from: Address::Node(3), msg });
     assert_eq!(sends(&effects)[0].1.news[0].of, 3, "the suspect is told, however old the news");

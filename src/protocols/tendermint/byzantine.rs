@@ -23,7 +23,7 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
     match msg {
         Message::Propose(signed) => {
             let proposal = signed.value();
-            let block = match signer.tells() {
+            let block = match signer.lie_kind() {
                 LieKind::Contrary => proposal.block.contrary(),
                 LieKind::Value => replay(state, &proposal.block),
                 LieKind::Denial => return None,
@@ -37,7 +37,7 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
             let proposed =
                 received.and_then(|received| received.proposals.first()).map(Signed::value);
             let proposed = proposed.filter(|proposal| proposal.height == vote.height);
-            let other = match signer.tells() {
+            let other = match signer.lie_kind() {
                 LieKind::Contrary => forge_conflicting_vote(vote, proposed),
                 LieKind::Value => {
                     let invented = BlockId(!vote.block.unwrap_or_default().0);
@@ -47,7 +47,7 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
             };
             signer.sign(signed.by(), other).map(Message::Vote)
         }
-        Message::Decisions(_) | Message::Known { .. } if signer.tells() == LieKind::Denial => {
+        Message::Decisions(_) | Message::Known { .. } if signer.lie_kind() == LieKind::Denial => {
             Some(Message::Decisions(Arc::default()))
         }
         _ => None,

@@ -7,7 +7,7 @@ use crate::sim::{ByzantineSigner, Flip, LieKind};
 
 /// Returns the message that a Byzantine node sends instead of `msg`, if any.
 pub(super) fn forge(msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
-    Some(match (signer.tells(), *msg) {
+    Some(match (signer.lie_kind(), *msg) {
         // Invert the outcome, the vote or the reported phase.
         (LieKind::Contrary, Message::Outcome(t, commit)) => Message::Outcome(t, !commit),
         (LieKind::Contrary, Message::Vote(t, yes)) => Message::Vote(t, !yes),

@@ -117,7 +117,7 @@ impl Kernel {
             return;
         }
         let leads = || self.leader().is_none_or(|leader| leader == self.public_address(me));
-        let occasion = match note {
+        let event = match note {
             ProtocolEvent::Voted { candidate, .. } if *candidate != me => TriggerEvent::Votes,
             ProtocolEvent::TransactionVoted { yes: true, .. } => TriggerEvent::Votes,
             ProtocolEvent::Role { role, .. } if role.leads() => TriggerEvent::Leads,
@@ -133,7 +133,7 @@ impl Kernel {
             ProtocolEvent::Suspects(_) => TriggerEvent::Suspects,
             _ => return,
         };
-        self.count_trigger(occasion);
+        self.count_trigger(event);
     }
 
     /// Counts a client's retry or acknowledged write towards the faults that are waiting for such
@@ -150,9 +150,9 @@ impl Kernel {
 
     /// Counts one occurrence of a trigger event. Faults whose count is reached start after the
     /// events already queued for this instant.
-    pub(crate) fn count_trigger(&mut self, occasion: TriggerEvent) {
+    pub(crate) fn count_trigger(&mut self, event: TriggerEvent) {
         for awaited in &mut self.awaiting_trigger {
-            if awaited.remaining.occasion == occasion {
+            if awaited.remaining.occasion == event {
                 awaited.remaining.times = awaited.remaining.times.saturating_sub(1);
             }
         }

@@ -164,11 +164,11 @@ impl Kernel {
             self.respond(&envelope, response, &[id, fault], sink);
             return self.discard_payload(payload);
         }
-        self.hand_to_receiver((from, to), payload, (id, identity), sink);
+        self.dispatch_to_receiver((from, to), payload, (id, identity), sink);
     }
 
     #[inline]
-    fn hand_to_receiver(
+    fn dispatch_to_receiver(
         &mut self,
         (from, to): (Address, Address),
         load: Payload,
@@ -178,13 +178,13 @@ impl Kernel {
         match load {
             Payload::Peer(handle) => {
                 self.pass_bulkhead(to, from, id, sink);
-                let told = HostEvent::Deliver { from, handle };
-                self.step_node(to, &told, (id, identity), Some(from), sink);
+                let host_event = HostEvent::Deliver { from, handle };
+                self.step_node(to, &host_event, (id, identity), Some(from), sink);
             }
             Payload::Request(call, op) => {
                 self.track_read(to, call, op);
-                let told = HostEvent::Request { call, op };
-                self.step_node(to, &told, (id, identity), Some(from), sink);
+                let host_event = HostEvent::Request { call, op };
+                self.step_node(to, &host_event, (id, identity), Some(from), sink);
             }
             Payload::Response(call, outcome) => {
                 let event = ClientEvent::Answer { from, call, outcome };

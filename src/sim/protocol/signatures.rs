@@ -63,14 +63,14 @@ impl LieKind {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ByzantineSigner {
     me: Address,
-    tells: LieKind,
+    lie_kind: LieKind,
     colluders: Vec<Address>,
 }
 
 impl ByzantineSigner {
     /// Creates a signer for the Byzantine node `me` and the nodes in `colluders`.
-    pub fn new(me: Address, tells: LieKind, colluders: Vec<Address>) -> ByzantineSigner {
-        ByzantineSigner { me, tells, colluders }
+    pub fn new(me: Address, lie_kind: LieKind, colluders: Vec<Address>) -> ByzantineSigner {
+        ByzantineSigner { me, lie_kind, colluders }
     }
 
     /// Returns the address of the Byzantine node.
@@ -79,8 +79,8 @@ impl ByzantineSigner {
     }
 
     /// Returns how the node falsifies messages.
-    pub const fn tells(&self) -> LieKind {
-        self.tells
+    pub const fn lie_kind(&self) -> LieKind {
+        self.lie_kind
     }
 
     /// Returns whether this signer can sign for `who`: the node itself or one that colludes with

@@ -166,12 +166,12 @@ pub(super) fn move_selection(state: &mut State, direction: Arrow) {
     }
     let hits = std::mem::take(&mut state.drawn.hits);
     if let Some(lab) = state.shown_lab() {
-        let aside = matches!(direction, Arrow::Left | Arrow::Right);
+        let is_horizontal = matches!(direction, Arrow::Left | Arrow::Right);
         // Choose the pane to move in. List panes have no columns, so in them left and right move
         // between the cluster's nodes instead.
         let pane = match lab.focus {
             Pane::Grid | Pane::Chain => lab.focus,
-            _ if aside => Pane::Grid,
+            _ if is_horizontal => Pane::Grid,
             other => other,
         };
         let rows = lab.shows_rows();
@@ -247,13 +247,13 @@ fn nearest<'a>(
     let (x, y) = middle(from);
     let cost = |hit: &Hit| {
         let (right, down) = (middle(hit.area).0 - x, middle(hit.area).1 - y);
-        let (along, aside) = match direction {
+        let (along, is_horizontal) = match direction {
             Arrow::Up => (-down, right),
             Arrow::Down => (down, right),
             Arrow::Left => (-right, down),
             Arrow::Right => (right, down),
         };
-        (along > 0).then(|| along + 2 * aside.abs())
+        (along > 0).then(|| along + 2 * is_horizontal.abs())
     };
     let ahead = hits.filter_map(|hit| cost(hit).map(|cost| (cost, hit.target)));
     ahead.min_by_key(|(cost, _)| *cost).map(|(_, target)| target)

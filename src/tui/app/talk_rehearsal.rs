@@ -88,14 +88,14 @@ fn satisfies(headline: &str, expected: &str) -> bool {
 /// status headline differs from the one that the talk expects.
 fn check_variant_headlines(talk: &Talk) -> Vec<String> {
     let mut found = Vec::new();
-    for (k, beat) in talk.beats.iter().enumerate() {
+    for (k, step) in talk.beats.iter().enumerate() {
         let sessions = VariantRuns::default().at(talk, Stop::stands(k), false);
-        for (variant, (name, session)) in beat.beside.iter().zip(sessions) {
+        for (variant, (name, session)) in step.beside.iter().zip(sessions) {
             let (headline, expected) = (verdict(&Lab::new(session, String::new())), &variant.shows);
             if !expected.is_empty() && !satisfies(&headline, expected) {
                 found.push(format!(
                     "{}: the headline of `{name}` is {headline}; the talk expects {expected}",
-                    beat.name
+                    step.name
                 ));
             }
         }
@@ -221,18 +221,18 @@ fn numbers_not_on_screen<'a>(
 pub fn surprises(talk: &Talk, shown: &[Shown]) -> Vec<String> {
     let mut found = Vec::new();
     for shown in shown {
-        let beat = &talk.beats[shown.stop.beat];
-        let name = &beat.name;
-        let has_expectation = shown.stop.phase == Phase::Stands && !beat.shows.is_empty();
-        if has_expectation && !satisfies(&shown.verdict, &beat.shows) {
-            let (headline, expected) = (&shown.verdict, &beat.shows);
+        let step = &talk.beats[shown.stop.beat];
+        let name = &step.name;
+        let has_expectation = shown.stop.phase == Phase::Stands && !step.shows.is_empty();
+        if has_expectation && !satisfies(&shown.verdict, &step.shows) {
+            let (headline, expected) = (&shown.verdict, &step.shows);
             found.push(format!("{name}: the headline is {headline}; the talk expects {expected}"));
         }
         // The talk's caption must fit between the one-column margins on each side of the screen.
         let width = usize::from(SCREEN.0) - 2;
         let rows = shown.card.as_ref().map(|card| card.rows(width)).unwrap_or_default();
         if shown.stop.phase == Phase::Stands {
-            found.extend(numbers_not_on_screen(&beat.says, shown, &rows).into_iter().map(
+            found.extend(numbers_not_on_screen(&step.says, shown, &rows).into_iter().map(
                 |number| format!("{name}: the text mentions {number}, which is not on the screen"),
             ));
         }
@@ -252,8 +252,8 @@ pub fn surprises(talk: &Talk, shown: &[Shown]) -> Vec<String> {
         }
     }
     found.extend(check_variant_headlines(talk));
-    for beat in talk.beats.iter().filter(|beat| beat.notes.trim().is_empty()) {
-        found.push(format!("{}: no speaker notes", beat.name));
+    for step in talk.beats.iter().filter(|step| step.notes.trim().is_empty()) {
+        found.push(format!("{}: no speaker notes", step.name));
     }
     found
 }
@@ -267,8 +267,8 @@ pub fn rehearse(talk: &Talk, salt: u64) -> (Vec<Shown>, Vec<String>) {
     let again = give(talk, Pace::Hurried, tries);
     for (first, second) in shown.iter().zip(&again).filter(|(first, second)| first != second) {
         let name = &talk.beats[first.stop.beat].name;
-        let says = "the screen differs after random key presses";
-        surprises.push(format!("{name}: {says}; it shows {}", second.verdict));
+        let problem = "the screen differs after random key presses";
+        surprises.push(format!("{name}: {problem}; it shows {}", second.verdict));
     }
     (shown, surprises)
 }

@@ -94,7 +94,7 @@ impl Board {
             Code::Char('t') => return Request::Show(Action::Table),
             Code::Char('L') => return Request::Show(Action::Lattice),
             Code::Char('R') => return Request::Show(Action::Remedies),
-            _ => return Request::Say("That key does nothing here. Press Esc to go back."),
+            _ => return Request::Notify("That key does nothing here. Press Esc to go back."),
         };
         self.step(way, switches);
         Request::Nothing
@@ -175,7 +175,7 @@ fn title(theme: &Theme, title: &str, note: &str, area: Rect, buf: &mut Buffer) -
 /// What a full-screen page asks the application to do in response to a key.
 pub(super) enum Request {
     Nothing,
-    Say(&'static str),
+    Notify(&'static str),
     Close,
     /// Switch to the full-screen page that this action opens.
     Show(Action),

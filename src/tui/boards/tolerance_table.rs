@@ -82,7 +82,7 @@ impl Table {
         let next = world.next_at().map_or(until, |at| at.max(world.now() + SLICE).min(until));
         trial.run(next, |_, _| ControlFlow::Continue(()));
         if next == until {
-            self.results[index] = Some(judgement(scenario, &trial.panel().verdicts(until)));
+            self.results[index] = Some(judgement(scenario, &trial.oracles().verdicts(until)));
         } else {
             self.playing = Some((index, trial));
         }

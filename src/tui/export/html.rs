@@ -11,20 +11,20 @@ use unicode_width::UnicodeWidthStr;
 
 use super::svg::{CellStyle, Paper, escaped};
 
-/// Returns one HTML string per row of a frame, using the colours in `paper`.
-pub fn rows(buffer: &Buffer, paper: &Paper) -> Vec<String> {
+/// Returns one HTML string per row of a frame, using the colours in `palette`.
+pub fn rows(buffer: &Buffer, palette: &Paper) -> Vec<String> {
     let columns = usize::from(buffer.area.width).max(1);
-    buffer.content.chunks(columns).map(|cells| row(cells, paper)).collect()
+    buffer.content.chunks(columns).map(|cells| row(cells, palette)).collect()
 }
 
 /// Returns the HTML for one row. Non-ASCII glyphs get a fixed width, because a fallback font may
 /// draw them wider.
-fn row(cells: &[Cell], paper: &Paper) -> String {
+fn row(cells: &[Cell], palette: &Paper) -> String {
     let mut out = String::new();
     let joins = |a: &Cell, b: &Cell| {
         let is_plain = a.symbol().is_ascii() && b.symbol().is_ascii();
         let is_same = a.symbol() == b.symbol() && a.symbol().width() == 1;
-        (is_plain || is_same) && CellStyle::resolve(a, paper) == CellStyle::resolve(b, paper)
+        (is_plain || is_same) && CellStyle::resolve(a, palette) == CellStyle::resolve(b, palette)
     };
     let mut covered = 0;
     for run in cells.chunk_by(joins) {
@@ -36,8 +36,8 @@ fn row(cells: &[Cell], paper: &Paper) -> String {
         let text: String = run.iter().map(Cell::symbol).collect();
         let wide = text.width();
         covered = wide.saturating_sub(run.len());
-        let print = CellStyle::resolve(first, paper);
-        let mut style = filled(first, print).unwrap_or_else(|| style(print, paper));
+        let print = CellStyle::resolve(first, palette);
+        let mut style = filled(first, print).unwrap_or_else(|| style(print, palette));
         if !text.is_ascii() {
             write!(style, "width:{wide}ch").expect("writing to a string never fails");
         }
@@ -66,11 +66,11 @@ fn filled(cell: &Cell, print: CellStyle) -> Option<String> {
 }
 
 /// Returns CSS for the properties that differ from the default text style.
-fn style(print: CellStyle, paper: &Paper) -> String {
+fn style(print: CellStyle, palette: &Paper) -> String {
     let mut style = String::new();
     let colours = [
-        ("color", print.foreground, paper.foreground),
-        ("background", print.background, paper.background),
+        ("color", print.foreground, palette.foreground),
+        ("background", print.background, palette.background),
     ];
     for (name, colour, _) in colours.iter().filter(|(_, colour, plain)| colour != plain) {
         write!(style, "{name}:#{colour:06x};").expect("writing to a string never fails");

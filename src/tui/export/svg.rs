@@ -60,13 +60,13 @@ impl Paper {
     /// Returns the light or dark palette that suits the theme, with the theme's own default text
     /// and background colours.
     pub fn of(theme: &Theme) -> Paper {
-        let (plain, paper) = (theme.ink(StyleRole::Text), Paper::under(theme));
+        let (plain, palette) = (theme.ink(StyleRole::Text), Paper::under(theme));
         let colour =
-            |colour: Option<Color>, fallback| paper.colour(colour.unwrap_or_default(), fallback);
+            |colour: Option<Color>, fallback| palette.colour(colour.unwrap_or_default(), fallback);
         Paper {
-            foreground: colour(plain.fg, paper.foreground),
-            background: colour(plain.bg, paper.background),
-            ..paper
+            foreground: colour(plain.fg, palette.foreground),
+            background: colour(plain.bg, palette.background),
+            ..palette
         }
     }
 
@@ -117,9 +117,9 @@ pub(crate) struct CellStyle {
 }
 
 impl CellStyle {
-    pub(crate) fn resolve(cell: &Cell, paper: &Paper) -> CellStyle {
-        let foreground = paper.colour(cell.fg, paper.foreground);
-        let background = paper.colour(cell.bg, paper.background);
+    pub(crate) fn resolve(cell: &Cell, palette: &Paper) -> CellStyle {
+        let foreground = palette.colour(cell.fg, palette.foreground);
+        let background = palette.colour(cell.bg, palette.background);
         let reversed = cell.modifier.contains(Modifier::REVERSED);
         let (foreground, background) =
             if reversed { (background, foreground) } else { (foreground, background) };
@@ -143,7 +143,7 @@ impl CellStyle {
 }
 
 /// Renders a frame as an SVG document.
-pub fn svg(buffer: &Buffer, paper: &Paper) -> String {
+pub fn svg(buffer: &Buffer, palette: &Paper) -> String {
     let (columns, lines) = (usize::from(buffer.area.width), usize::from(buffer.area.height));
     let (width, height) = (columns * CELL_WIDTH, lines * CELL_HEIGHT);
     let mut out = String::new();
@@ -156,13 +156,13 @@ pub fn svg(buffer: &Buffer, paper: &Paper) -> String {
              font-size=\"{TEXT_SIZE}\">"
         ),
     );
-    let background = paper.background;
+    let background = palette.background;
     let whole =
         format_args!("<rect width=\"{width}\" height=\"{height}\" fill=\"#{background:06x}\"/>");
     line(&mut out, whole);
     for (k, cells) in buffer.content.chunks(columns.max(1)).take(lines).enumerate() {
-        backgrounds(&mut out, k, cells, paper);
-        texts(&mut out, k, cells, paper);
+        backgrounds(&mut out, k, cells, palette);
+        texts(&mut out, k, cells, palette);
     }
     out.push_str("</svg>\n");
     out
@@ -173,13 +173,13 @@ fn line(out: &mut String, text: std::fmt::Arguments<'_>) {
 }
 
 /// Draws a row's non-default backgrounds, merging adjacent cells of the same colour.
-fn backgrounds(out: &mut String, line_number: usize, cells: &[Cell], paper: &Paper) {
+fn backgrounds(out: &mut String, line_number: usize, cells: &[Cell], palette: &Paper) {
     let y = line_number * CELL_HEIGHT;
     let mut start = 0;
-    let print = |cell: &Cell| CellStyle::resolve(cell, paper).background;
+    let print = |cell: &Cell| CellStyle::resolve(cell, palette).background;
     for run in cells.chunk_by(|a, b| print(a) == print(b)) {
         let background = print(&run[0]);
-        if background != paper.background {
+        if background != palette.background {
             let (x, width) = (start * CELL_WIDTH, run.len() * CELL_WIDTH);
             line(
                 out,
@@ -195,18 +195,18 @@ fn backgrounds(out: &mut String, line_number: usize, cells: &[Cell], paper: &Pap
 
 /// Draws a row's text, with one element per run of equally styled cells. Non-ASCII glyphs get their
 /// own elements, because a fallback font may draw them wider.
-fn texts(out: &mut String, line_number: usize, cells: &[Cell], paper: &Paper) {
+fn texts(out: &mut String, line_number: usize, cells: &[Cell], palette: &Paper) {
     let y = line_number * CELL_HEIGHT + BASELINE;
     let mut start = 0;
     let joins = |a: &Cell, b: &Cell| {
         let same = a.symbol() == b.symbol();
         let plain = a.symbol().is_ascii() && b.symbol().is_ascii();
-        CellStyle::resolve(a, paper) == CellStyle::resolve(b, paper) && (plain || same)
+        CellStyle::resolve(a, palette) == CellStyle::resolve(b, palette) && (plain || same)
     };
     for run in cells.chunk_by(joins) {
         let glyph = run[0].symbol().chars().next().unwrap_or(' ');
         if svg_glyphs::is_shape(glyph) {
-            let style = CellStyle::resolve(&run[0], paper).foreground;
+            let style = CellStyle::resolve(&run[0], palette).foreground;
             svg_glyphs::draw(
                 out,
                 glyph,
@@ -221,7 +221,7 @@ fn texts(out: &mut String, line_number: usize, cells: &[Cell], paper: &Paper) {
         let trimmed = text.trim_end_matches(' ');
         if !trimmed.trim_start().is_empty() {
             let (x, columns) = (start * CELL_WIDTH, trimmed.chars().count());
-            let attributes = CellStyle::resolve(&run[0], paper).attributes();
+            let attributes = CellStyle::resolve(&run[0], palette).attributes();
             let length = columns * CELL_WIDTH;
             let text = escaped(trimmed);
             line(

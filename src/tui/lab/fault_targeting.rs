@@ -234,8 +234,8 @@ mod tests {
             assert!(lab.session.advance_to(lab.session.clock() + Span::secs(2), u64::MAX));
             lab.refresh();
             assert_eq!(lab.aimed(), aimed, "{name}");
-            let said = lab.inject(&crash_stop::HALTING).expect("the same key says why not");
-            assert!(said.contains("has already crashed"), "{said}");
+            let notice = lab.inject(&crash_stop::HALTING).expect("the same key says why not");
+            assert!(notice.contains("has already crashed"), "{notice}");
             let down =
                 lab.scene.nodes.iter().filter(|node| node.life == ProcessState::Down).count();
             assert_eq!(down, 1, "{name}");
@@ -296,8 +296,8 @@ mod tests {
         let mut lab = opened("steady");
         assert!(lab.session.advance_to(Instant(2_000_000), u64::MAX));
         lab.seek(Seek::Time(Instant(1_000_000)));
-        let said = lab.inject(&crash_stop::HALTING).expect("a future has begun");
-        assert!(said.contains("search for `switch branch`"), "{said}");
+        let notice = lab.inject(&crash_stop::HALTING).expect("a future has begun");
+        assert!(notice.contains("search for `switch branch`"), "{notice}");
     }
 
     #[test]

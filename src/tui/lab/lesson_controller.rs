@@ -78,8 +78,8 @@ impl LessonController {
 
     /// Returns whether the learner correctly answered the question of the lesson step with this
     /// name.
-    pub(crate) fn is_right(&self, beat: &str) -> bool {
-        self.tutor.given(beat).is_some_and(|answer| answer.right)
+    pub(crate) fn is_right(&self, step: &str) -> bool {
+        self.tutor.given(step).is_some_and(|answer| answer.right)
     }
 
     /// Rebuilds the page from the current state of the run.
@@ -265,10 +265,10 @@ impl Lab {
     pub(crate) fn step_lesson(&mut self, input: Input) -> Option<String> {
         let lesson = self.guide.as_mut()?;
         let refused = lesson.tutor.step(&mut self.session, input).err();
-        let (beat, beats) = (lesson.tutor.at() + 1, lesson.tutor.lesson().beats.len());
+        let (step, beats) = (lesson.tutor.at() + 1, lesson.tutor.lesson().beats.len());
         let name = lesson.name.clone();
         self.reset_view();
-        log::info!(target: "lesson", "{name}: beat {beat} of {beats}");
+        log::info!(target: "lesson", "{name}: beat {step} of {beats}");
         refused.map(Into::into)
     }
 

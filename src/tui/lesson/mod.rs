@@ -24,7 +24,7 @@ const COLUMNS_MAX: u16 = 76;
 /// previous word, as punctuation does after bold text.
 #[derive(Clone, Debug)]
 struct Word {
-    ink: StyleRole,
+    style: StyleRole,
     text: String,
     is_continuation: bool,
 }
@@ -106,7 +106,7 @@ fn body<'a>(
 }
 
 fn word(style: StyleRole, text: &str) -> Word {
-    Word { ink: style, text: text.to_owned(), is_continuation: false }
+    Word { style: style, text: text.to_owned(), is_continuation: false }
 }
 
 impl<'a> Sheet<'a> {
@@ -252,8 +252,10 @@ impl<'a> Sheet<'a> {
             let may_start = !word.is_continuation && !is_unit(word);
             for (index, text) in fragments(&word.text, room).into_iter().enumerate() {
                 let (text, is_continuation) = (text.to_owned(), word.is_continuation || index > 0);
-                pieces
-                    .push((Word { ink: word.ink, text, is_continuation }, may_start || index > 0));
+                pieces.push((
+                    Word { style: word.style, text, is_continuation },
+                    may_start || index > 0,
+                ));
             }
         }
         let measure = |group: &&[(Word, bool)]| {
@@ -271,7 +273,7 @@ impl<'a> Sheet<'a> {
                 if index > 0 && !word.is_continuation {
                     row.add(StyleRole::Text, " ");
                 }
-                row.add(word.ink, word.text.clone());
+                row.add(word.style, word.text.clone());
             }
             self.rows.push(row);
             indent = others;
@@ -290,7 +292,7 @@ fn inline(text: &str, style: StyleRole) -> Vec<Word> {
         let begins_blank = inside.starts_with(char::is_whitespace);
         for (k, piece) in inside.split_whitespace().enumerate() {
             let is_continuation = k == 0 && !parted && !begins_blank;
-            words.push(Word { ink: style, text: piece.to_owned(), is_continuation });
+            words.push(Word { style: style, text: piece.to_owned(), is_continuation });
         }
         parted = inside.ends_with(char::is_whitespace);
         rest = after;

@@ -144,9 +144,9 @@ mod tests {
             ..Options::default()
         };
         let state = State::new(Start::Home, options).expect("an empty keymap");
-        let said = rebinding_help(&state.context()).expect("there is a file");
-        assert!(said.starts_with("To change keys, edit /my/keys.ron."), "{said}");
-        let example = &said[said.find('{').expect("it begins")..=said.find('}').expect("it ends")];
+        let text = rebinding_help(&state.context()).expect("there is a file");
+        assert!(text.starts_with("To change keys, edit /my/keys.ron."), "{text}");
+        let example = &text[text.find('{').expect("it begins")..=text.find('}').expect("it ends")];
         assert_eq!(crate::tui::input::keymap::Keymap::default().take("help", example), []);
     }
 }

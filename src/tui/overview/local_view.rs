@@ -74,8 +74,9 @@ pub fn side_by_side(
     // Pass no faults to the bar of failure classes. Highlighting the injected class would reveal
     // something that the observers cannot know.
     super::classes(&[], options, controls, &mut rows, buf);
-    let said = controls.said.as_deref().filter(|said| !said.is_empty()).unwrap_or(&observers.told);
-    draw_prompt(Some(said), &Next::default(), options, rows.bottom(2), buf);
+    let notice =
+        controls.said.as_deref().filter(|notice| !notice.is_empty()).unwrap_or(&observers.told);
+    draw_prompt(Some(notice), &Next::default(), options, rows.bottom(2), buf);
     rows.bottom(1);
     let count = lanes.len() as u16;
     let is_wide = area.width / count >= LANE_MIN;
@@ -147,19 +148,19 @@ pub(super) fn draw(
     }
     // List each observer's client status, except for a monitor that is the only observer: its
     // health reports already appear beside each node.
-    let is_listed = |told: &client_status::ClientStatus| {
-        members.contains(&told.client) && !(monitor.is_some() && members.len() == 1)
+    let is_listed = |status: &client_status::ClientStatus| {
+        members.contains(&status.client) && !(monitor.is_some() && members.len() == 1)
     };
-    for told in
+    for status in
         client_status::clients_and_monitors(&RunSummary::read(run)).into_iter().filter(is_listed)
     {
         if y < area.bottom() {
-            canvas.put(area.x, y, &told.client.to_string(), StyleRole::Title);
+            canvas.put(area.x, y, &status.client.to_string(), StyleRole::Title);
             put_fitting(
                 &mut canvas,
                 (area.x + NAMES.min(area.width / 6), y),
-                [&told.text],
-                told.style,
+                [&status.text],
+                status.style,
             );
         }
         y += 1;

@@ -96,8 +96,8 @@ pub fn draw(
     header(first, options, controls, rows.top(1), buf);
     keys(controls, options, rows.bottom(1), buf);
     super::classes(first.moment.faults, options, controls, &mut rows, buf);
-    let said = controls.said.as_deref().filter(|said| !said.is_empty()).unwrap_or(text);
-    draw_prompt(Some(said), &suggestion::Next::default(), options, rows.bottom(2), buf);
+    let notice = controls.said.as_deref().filter(|notice| !notice.is_empty()).unwrap_or(text);
+    draw_prompt(Some(notice), &suggestion::Next::default(), options, rows.bottom(2), buf);
     draw_lanes(lanes, &summaries, options, controls.picture, rows.remaining, buf, hits);
 }
 
@@ -256,8 +256,9 @@ fn draw_headline(verdict: &Headline, options: &ViewOptions<'_>, area: Rect, buf:
     } else {
         canvas.put(letters.x, letters.y + 1, &format!("[ {} ]", verdict.word), verdict.ink);
     }
-    let told = verdict.says.each_ref().map(|text| options.theme.tell(text).into_owned());
-    let lines = wrap_explanation(&told, usize::from(says.width), usize::from(EXPLANATION_ROWS));
+    let sentences = verdict.says.each_ref().map(|text| options.theme.tell(text).into_owned());
+    let lines =
+        wrap_explanation(&sentences, usize::from(says.width), usize::from(EXPLANATION_ROWS));
     for (row, (style, line)) in (says.y..).zip(lines) {
         canvas.put(says.x, row, &line, style);
     }

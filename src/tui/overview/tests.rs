@@ -60,9 +60,9 @@ fn healthy_cluster_is_reported_at_every_size() {
 
 #[test]
 fn a_sentence_is_never_cut() {
-    let says = ["n1's rack lost power.".to_owned(), "n4 noticed. It took over.".to_owned()];
-    let rows = |room, rows| wrap_explanation(&says, room, rows).into_iter().map(|(_, row)| row);
-    assert_eq!(rows(30, 2).collect::<Vec<_>>(), [says[0].clone(), says[1].clone()]);
-    assert_eq!(rows(22, 2).collect::<Vec<_>>(), [says[0].as_str(), "n4 noticed."]);
-    assert_eq!(rows(22, 1).collect::<Vec<_>>(), [says[0].as_str()]);
+    let captions = ["n1's rack lost power.".to_owned(), "n4 noticed. It took over.".to_owned()];
+    let rows = |room, rows| wrap_explanation(&captions, room, rows).into_iter().map(|(_, row)| row);
+    assert_eq!(rows(30, 2).collect::<Vec<_>>(), [captions[0].clone(), captions[1].clone()]);
+    assert_eq!(rows(22, 2).collect::<Vec<_>>(), [captions[0].as_str(), "n4 noticed."]);
+    assert_eq!(rows(22, 1).collect::<Vec<_>>(), [captions[0].as_str()]);
 }

@@ -152,16 +152,16 @@ pub fn lesson(room: EntryKind, name: &str) -> Option<Start> {
 /// # Errors
 /// Fails if the token is invalid or the name is unknown. The message suggests a similar name if
 /// there is one.
-pub fn named(word: &str) -> Result<Start, String> {
-    let given = if token::is_meant(word) {
-        Replay::from_token(word).map(|replay| RunSource::Replay(Box::new(replay)))
+pub fn named(argument: &str) -> Result<Start, String> {
+    let source = if token::is_meant(argument) {
+        Replay::from_token(argument).map(|replay| RunSource::Replay(Box::new(replay)))
     } else {
-        RunSource::find(word, true).ok_or_else(|| {
+        RunSource::find(argument, true).ok_or_else(|| {
             let names: Vec<&str> = builtin::SCENARIOS.iter().map(|(name, _)| *name).collect();
-            name_lookup::unknown("run", word, "a scenario name or a replay token", &names)
+            name_lookup::unknown("run", argument, "a scenario name or a replay token", &names)
         })?
     };
-    given.and_then(|given| Start::of(given, None)).map_err(|refusal| refusal.to_string())
+    source.and_then(|source| Start::of(source, None)).map_err(|refusal| refusal.to_string())
 }
 
 impl Start {
@@ -169,8 +169,8 @@ impl Start {
     ///
     /// # Errors
     /// Fails if a saved run cannot be replayed.
-    pub fn of(given: RunSource, seed: Option<u64>) -> Result<Start, ReplayError> {
-        Ok(match given {
+    pub fn of(source: RunSource, seed: Option<u64>) -> Result<Start, ReplayError> {
+        Ok(match source {
             RunSource::Scenario(name, described) => {
                 let usual =
                     incidents::of(&described.scenario).map_or(SEED, |incident| incident.seed);

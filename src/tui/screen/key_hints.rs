@@ -79,9 +79,17 @@ pub(crate) fn of<'a>(context: &Context<'a>, lab: &Lab) -> Controls<'a> {
             keys.splice(0..0, of_talk.into_iter().filter_map(hint));
         }
     }
-    let said = context.toast.map(str::to_owned);
+    let notice = context.toast.map(str::to_owned);
     if lab.guide.is_some() && lesson.is_none() {
         keys.insert(0, ("F".to_owned(), "back to the lesson".to_owned()));
     }
-    Controls { keymap: context.keymap, aim: selected, picture: lab.picture, said, keys, time, card }
+    Controls {
+        keymap: context.keymap,
+        aim: selected,
+        picture: lab.picture,
+        said: notice,
+        keys,
+        time,
+        card,
+    }
 }

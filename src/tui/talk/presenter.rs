@@ -82,8 +82,8 @@ impl Presenter {
         // Discard saved votes for questions that have since been removed, or have gained or lost an
         // answer.
         self.votes.retain(|name, votes| {
-            let beat = self.talk.beats.iter().find(|beat| beat.name == *name);
-            let question = beat.and_then(|beat| beat.asks.as_ref());
+            let step = self.talk.beats.iter().find(|step| step.name == *name);
+            let question = step.and_then(|step| step.asks.as_ref());
             question.is_some_and(|question| question.answers.len() == votes.first.len())
         });
     }
@@ -105,8 +105,8 @@ impl Presenter {
         if let Some(known) = self.reached.get(&stop) {
             return known.clone();
         }
-        let beats = &self.talk.beats;
-        let same_run = |before: &Stop| beats[before.beat].run == beats[stop.beat].run;
+        let steps = &self.talk.beats;
+        let same_run = |before: &Stop| steps[before.beat].run == steps[stop.beat].run;
         let before = self.reached.range(..stop).rfind(|(before, _)| same_run(before));
         let session = self.talk.reach(stop, before.map(|(_, session)| session.clone()));
         self.reached.insert(stop, session.clone());
@@ -116,12 +116,12 @@ impl Presenter {
     /// Simulates the runs that the talk's step at `stop` compares, and stores the table of their
     /// outcomes.
     fn compare(&mut self, stop: Stop) {
-        let beats = &self.talk.beats;
-        let place = |name: &str| beats.iter().position(|beat| beat.name == name);
-        let named = beats[stop.beat].compares.iter();
-        let named = named.filter_map(|(beat, name)| Some((place(beat)?, name.clone())));
+        let steps = &self.talk.beats;
+        let place = |name: &str| steps.iter().position(|step| step.name == name);
+        let named = steps[stop.beat].compares.iter();
+        let named = named.filter_map(|(step, name)| Some((place(step)?, name.clone())));
         let named: Vec<(usize, String)> = named.collect();
-        let run = |(beat, name): (usize, String)| (name, self.run_at(Stop::stands(beat)));
+        let run = |(step, name): (usize, String)| (name, self.run_at(Stop::stands(step)));
         let runs: Vec<(String, Session)> = named.into_iter().map(run).collect();
         self.compared = table(&runs);
     }
@@ -209,16 +209,16 @@ impl Presenter {
     /// Builds the caption for a position in the talk. `is_playing` is set while the run is still
     /// playing towards that position.
     fn card_at(&self, stop: Stop, is_playing: bool) -> Card {
-        let beat = &self.talk.beats[stop.beat];
+        let step = &self.talk.beats[stop.beat];
         let is_shown = stop.phase == Phase::Stands && !is_playing;
         if stop.phase == Phase::Opens {
             return self.title();
         }
-        let question = beat.asks.as_ref();
+        let question = step.asks.as_ref();
         let says = match question {
             Some(question) if !is_shown => &question.question,
-            _ if is_shown => &beat.says,
-            _ => &beat.meanwhile,
+            _ if is_shown => &step.says,
+            _ => &step.meanwhile,
         };
         let votes = self.votes().filter(|_| is_shown || self.shows_votes);
         let answers = question.into_iter().flat_map(|question| &question.answers).enumerate();
@@ -236,7 +236,7 @@ impl Presenter {
             // Until the result is revealed, use the question slide. It has no headline, which would
             // give away the answer.
             _ if question.is_some() && !is_shown => (self.run_title(stop), Some(Page::Asks)),
-            _ if is_shown && !beat.compares.is_empty() => {
+            _ if is_shown && !step.compares.is_empty() => {
                 (String::new(), Some(Page::Table(self.compared.clone(), self.table_footnote(stop))))
             }
             _ => (self.run_title(stop), None),

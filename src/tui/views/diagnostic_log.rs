@@ -64,6 +64,6 @@ fn lines(options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
 /// Draws a notice in place of the log, because the web build has no logger.
 #[cfg(not(feature = "terminal"))]
 fn lines(options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
-    let said = "The log is only available in a terminal.";
-    crate::tui::widgets::drawing::put(buf, area, 0, said, options.ink(StyleRole::Muted));
+    let text = "The log is only available in a terminal.";
+    crate::tui::widgets::drawing::put(buf, area, 0, text, options.ink(StyleRole::Muted));
 }

@@ -164,19 +164,19 @@ pub(super) fn node_rows<'a>(
     size: Size,
 ) -> Vec<Row<'a>> {
     let views = views(run);
-    if views.eyes().is_empty() {
+    if views.monitors().is_empty() {
         return Vec::new();
     }
     let users = views.users(node);
     let style = if users.find_ill() { StyleRole::Failure } else { StyleRole::Text };
     let lately = event_text::exact(LATELY);
-    let said = match users.all {
+    let text = match users.all {
         0 => format!("no attempts in the last {lately}"),
         all => format!("{} of {} failed ({lately})", users.bad, count(all as usize, "attempt")),
     };
     let mut row = Row::new(options.theme).say(StyleRole::Muted, " clients");
     row.tab(VALUE_COLUMN);
-    let mut lines = vec![row.say(style, said)];
+    let mut lines = vec![row.say(style, text)];
     lines.push(heading(options, "monitor", size));
     for (observer, active) in views.of(node) {
         let name = format!("{} {}", observer.monitor, observer.probe);
@@ -260,11 +260,11 @@ fn entry<'a>(
     size: Size,
 ) -> Row<'a> {
     let (glyph, style) = status.mark();
-    let (said, judged) =
+    let (text, judged) =
         if active.ill { (StyleRole::Candidate, "fail") } else { (StyleRole::Text, "pass") };
     let mut row = Row::new(options.theme).say(StyleRole::Text, format!(" {name}"));
     row.tab(PROBE_COLUMN);
-    row.add(said, format!("{judged:<6}"));
+    row.add(text, format!("{judged:<6}"));
     row.add(style, format!("{:<STATUS$}", format!("{glyph} {}", status.label())));
     for cell in Cell::ALL.into_iter().filter(|_| size.width >= WIDE) {
         let style = if cell == active.cell { StyleRole::Text } else { StyleRole::Muted };
@@ -301,7 +301,7 @@ pub(super) fn monitor_summaries<'a>(
     let views = views(run);
     let nodes: Vec<Address> = run.scene.nodes.iter().map(|node| node.address).collect();
     let mut rows = Vec::new();
-    for observer in views.eyes() {
+    for observer in views.monitors() {
         let (monitor, probe) = (observer.monitor, observer.probe);
         let status = |node: &Address| {
             let (_, active) = views.of(*node).find(|(observer, _)| observer.monitor == monitor)?;

@@ -167,7 +167,7 @@ fn draw_pane_border(
 
 /// Returns the number of columns available for text to the right of the title on a pane's top
 /// border.
-fn note_room(view: &dyn View, area: Rect) -> usize {
+fn note_width(view: &dyn View, area: Rect) -> usize {
     // Subtract the title and seven columns of padding: four around the title, two before the note
     // and one after it.
     usize::from(area.width).saturating_sub(view.title().len() + 7)

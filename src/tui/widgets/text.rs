@@ -173,8 +173,8 @@ pub fn rows(area: Rect) -> impl Iterator<Item = Rect> {
 /// Overwrites one cell with a glyph in the given style.
 pub fn glyph(at: (u16, u16), glyph: char, style: StyleRole, theme: &Theme, buf: &mut Buffer) {
     if let Some(cell) = buf.cell_mut(at) {
-        let paper = Style::reset().patch(theme.ink(StyleRole::Text));
-        cell.set_char(glyph).set_style(paper.patch(theme.ink(style)));
+        let background = Style::reset().patch(theme.ink(StyleRole::Text));
+        cell.set_char(glyph).set_style(background.patch(theme.ink(style)));
     }
 }
 

@@ -191,10 +191,10 @@ impl Theme {
     /// Removes all colours but keeps modifiers such as bold and dim. Used for `NO_COLOR`.
     #[must_use]
     pub fn without_colour(mut self) -> Theme {
-        let paper = self.ink(StyleRole::Text).bg;
+        let background = self.ink(StyleRole::Text).bg;
         for style in &mut self.styles {
             // Use reverse video for styles that relied on their background colour.
-            if style.bg.is_some() && style.bg != paper {
+            if style.bg.is_some() && style.bg != background {
                 *style = style.add_modifier(Modifier::REVERSED);
             }
             (style.fg, style.bg) = (None, None);
@@ -264,8 +264,8 @@ fn nearest(colour: Color) -> Color {
     let Color::Rgb(red, green, blue) = colour else { return colour };
     let level = |step: u8| if step == 0 { 0 } else { 55 + 40 * i32::from(step) };
     let far = |r: i32, g: i32, b: i32| {
-        let apart = [r - i32::from(red), g - i32::from(green), b - i32::from(blue)];
-        apart.into_iter().map(|apart| apart * apart).sum::<i32>()
+        let difference = [r - i32::from(red), g - i32::from(green), b - i32::from(blue)];
+        difference.into_iter().map(|difference| difference * difference).sum::<i32>()
     };
     let cube = (16..232_u8).map(|index| {
         let step = index - 16;

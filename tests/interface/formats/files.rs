@@ -417,7 +417,7 @@ fn builtin_scenarios_meet_their_expectations() {
             let mut trial = Trial::new(&scenario, seed, TraceLevel::Milestones);
             let end = Instant(scenario.until.0);
             assert!(trial.run(end, |_, _| ControlFlow::Continue(())));
-            let verdicts = trial.panel().verdicts(end);
+            let verdicts = trial.oracles().verdicts(end);
             for expectation in &scenario.expect {
                 assert!(holds(expectation, &verdicts), "{name}, seed {seed}: {expectation:?}");
             }

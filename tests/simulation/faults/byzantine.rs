@@ -31,13 +31,13 @@ fn play(scenario: &Scenario, seed: u64) -> (Trial, Vec<Record>) {
 }
 
 fn property_state(trial: &Trial, property: &str) -> State {
-    let verdicts = trial.panel().verdicts(Instant(6_000_000));
+    let verdicts = trial.oracles().verdicts(Instant(6_000_000));
     let verdict = verdicts.iter().find(|verdict| verdict.property == property);
     verdict.expect("the property is judged").state
 }
 
 fn first_node_state(trial: &Trial) -> &'static str {
-    let node = trial.panel().truth().member(Address::Node(1));
+    let node = trial.oracles().truth().member(Address::Node(1));
     node.expect("there is a first node").life.word()
 }
 
@@ -55,7 +55,7 @@ fn equivocating_leader_causes_divergent_logs() {
     let mut broken = 0;
     for seed in 1..=20 {
         let (trial, _) = play(&scenario(5, "Retry, Idempotency", faults), seed);
-        assert_eq!(trial.panel().liars().len(), 1);
+        assert_eq!(trial.oracles().byzantine().len(), 1);
         broken += u64::from(property_state(&trial, "state machine safety") == State::Violated);
     }
     assert!(broken >= 15, "half of the others and the liar are a majority of five: {broken}");

@@ -202,7 +202,7 @@ fn clients_find_the_majority_side_of_a_partition() {
         let mut trial = Trial::new(&scenario, seed, TraceLevel::Milestones);
         let end = Instant(scenario.until.0);
         trial.run(end, |_, _| ControlFlow::Continue(()));
-        let verdicts = trial.panel().verdicts(end);
+        let verdicts = trial.oracles().verdicts(end);
         let progress = verdicts.iter().find(|verdict| verdict.property == "progress");
         let state = progress.map(|verdict| verdict.state);
         assert_eq!(state, Some(State::Held), "{nodes} nodes, seed {seed}");
@@ -289,7 +289,7 @@ fn a_monitor_whose_own_link_fails_raises_a_false_alarm() {
         let scenario = read_scenario("watched", &text).expect("it is good");
         let mut trial = Trial::new(&scenario, SEED, TraceLevel::Milestones);
         trial.run(Instant(scenario.until.0), |_, _| ControlFlow::Continue(()));
-        let verdicts = trial.panel().verdicts(Instant(scenario.until.0));
+        let verdicts = trial.oracles().verdicts(Instant(scenario.until.0));
         let alarm = verdicts.into_iter().find(|verdict| verdict.property == "false alarm");
         alarm.expect("monitors are judged").count
     };

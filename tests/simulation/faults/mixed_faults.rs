@@ -114,7 +114,7 @@ fn play(scenario: &Scenario, seed: u64) -> Trial {
 
 /// Returns the safety properties that a run violated.
 fn broken(trial: &Trial) -> Vec<String> {
-    let verdicts = trial.panel().verdicts(Instant(UNTIL.0));
+    let verdicts = trial.oracles().verdicts(Instant(UNTIL.0));
     let wrong = verdicts.into_iter().filter(|verdict| {
         let safety = verdict.grade == Severity::Breach
             || ["linearizable", "durable", "regular"].contains(&verdict.property);

@@ -23,7 +23,7 @@ fn verdicts(scenario: &Scenario, seed: u64, mut see: impl FnMut(&Record)) -> Vec
         see(record);
         ControlFlow::Continue(())
     });
-    trial.panel().verdicts(end)
+    trial.oracles().verdicts(end)
 }
 
 fn state(scenario: &Scenario, seed: u64, property: &str) -> State {
@@ -110,8 +110,8 @@ fn staged_rollout_stops_at_the_first_unhealthy_node() {
     let guarded = scenario("raft-s9-staged-rollout");
     let mut changed = Vec::new();
     verdicts(&guarded, 1, |record| {
-        if let EventKind::Pulled { lever, .. } = &record.what
-            && let FaultPrimitive::Link { from, .. } = &**lever
+        if let EventKind::Pulled { lever: primitive, .. } = &record.what
+            && let FaultPrimitive::Link { from, .. } = &**primitive
             && let [only] = from.members()
         {
             changed.push(*only);

@@ -27,7 +27,7 @@ fn play(scenario: &Scenario, seed: u64) -> (Vec<Record>, Vec<Verdict>) {
         records.push(record.clone());
         ControlFlow::Continue(())
     });
-    (records, trial.panel().verdicts(end))
+    (records, trial.oracles().verdicts(end))
 }
 
 fn state(verdicts: &[Verdict], property: &str) -> State {
@@ -144,10 +144,10 @@ fn leader_and_target_includes_the_current_leader() {
     let (records, _) = play(&scenario("Raft()", cut), 1);
     let first = leaders(&records)[0].1;
     let targets = records.iter().find_map(|record| match &record.what {
-        EventKind::Pulled { lever, .. } => lever.held().map(<[Address]>::to_vec),
+        EventKind::Pulled { lever: primitive, .. } => primitive.held().map(<[Address]>::to_vec),
         _ => None,
     });
-    let targets = targets.expect("a lever was pulled");
+    let targets = targets.expect("a primitive was applied");
     assert!(targets.len() == 2 && targets.contains(&first), "{targets:?}");
 }
 

@@ -45,8 +45,8 @@ fn play(protocol: &str, nodes: u16, network: &str, fault: &str, seed: u64) -> Ru
         assert!(records < RECORDS_MAX, "they talk without end: {protocol}, {fault}");
         ControlFlow::Continue(())
     });
-    let panel = trial.panel();
-    let honest = accusations.into_iter().filter(|(by, _)| !panel.liars().contains(by));
+    let panel = trial.oracles();
+    let honest = accusations.into_iter().filter(|(by, _)| !panel.byzantine().contains(by));
     let accused = honest.map(|(_, culprit)| culprit).collect();
     Run { verdicts: panel.verdicts(Instant(scenario.until.0)), accused }
 }

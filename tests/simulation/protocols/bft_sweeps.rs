@@ -18,7 +18,7 @@ fn play(scenario: &Scenario, seed: u64) -> Vec<Verdict> {
     let mut trial = Trial::new(scenario, seed, TraceLevel::Milestones);
     let until = Instant(scenario.until.0);
     trial.run(until, |_, _| ControlFlow::Continue(()));
-    trial.panel().verdicts(until)
+    trial.oracles().verdicts(until)
 }
 
 fn read(text: &str) -> Scenario {

@@ -160,7 +160,7 @@ fn is_violated(scenario: &Scenario, seed: u64, property: &str) -> bool {
     let until = Instant(scenario.until.0);
     let mut trial = Trial::new(scenario, seed, TraceLevel::Milestones);
     trial.run(until, |_, _| ControlFlow::Continue(()));
-    let verdicts = trial.panel().verdicts(until);
+    let verdicts = trial.oracles().verdicts(until);
     let found = verdicts.iter().find(|verdict| verdict.property == property);
     found.expect("it is judged").state == State::Violated
 }

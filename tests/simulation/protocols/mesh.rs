@@ -43,7 +43,7 @@ fn play(
         see(record);
         ControlFlow::Continue(())
     });
-    trial.panel().verdicts(end)
+    trial.oracles().verdicts(end)
 }
 
 fn state(verdicts: &[Verdict], property: &str) -> State {

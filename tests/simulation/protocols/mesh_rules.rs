@@ -75,7 +75,7 @@ fn run(services: &str, faults: &[&str], until: u32) -> Run {
         }
         ControlFlow::Continue(())
     });
-    let verdicts = trial.panel().verdicts(Instant(end)).into_iter();
+    let verdicts = trial.oracles().verdicts(Instant(end)).into_iter();
     Run { verdicts: verdicts.map(|it| (it.property, it.state)).collect(), ..run }
 }
 

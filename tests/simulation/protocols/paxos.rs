@@ -31,7 +31,7 @@ fn scenarios_meet_their_expectations() {
             let mut trial = Trial::new(&scenario, seed, TraceLevel::Milestones);
             let until = Instant(scenario.until.0);
             trial.run(until, |_, _| ControlFlow::Continue(()));
-            let verdicts = trial.panel().verdicts(until);
+            let verdicts = trial.oracles().verdicts(until);
             for expected in scenario.expect.iter().filter(|e| !e.is_met(&verdicts)) {
                 let found = verdicts.iter().find(|v| v.property == expected.property());
                 wrong.push(format!("{name}, seed {seed}: {expected:?}, found {found:?}"));

@@ -240,7 +240,7 @@ fn early_response_skips_the_disk_and_cites_its_fault() {
     // at 7 ms.
     assert_eq!(returned_at(&sink.records), Some(Instant(3_000)));
     let applied = sink.records.iter().find(|r| matches!(r.what, EventKind::Pulled { .. }));
-    let applied = applied.expect("the lever was pulled").id;
+    let applied = applied.expect("a primitive was applied").id;
     let answer = sink.records.iter().find(|r| {
         matches!(r.what, EventKind::Sent { to: Address::Client(1), .. }) && r.at == Instant(2_000)
     });
@@ -347,7 +347,7 @@ fn one_way_link_failure_drops_one_direction_and_cites_its_fault() {
     run(&mut world, &mut sink, 105);
     assert_eq!((heartbeats_received(&world, 2, 1), heartbeats_received(&world, 1, 2)), (0, 10));
     let applied = sink.records.iter().find(|r| matches!(r.what, EventKind::Pulled { .. }));
-    let applied = applied.expect("the lever was pulled").id;
+    let applied = applied.expect("a primitive was applied").id;
     let withheld = sink.records.iter().filter(|r| matches!(r.what, EventKind::Withheld { .. }));
     let mut count = 0;
     for record in withheld {

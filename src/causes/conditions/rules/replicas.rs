@@ -133,16 +133,16 @@ impl Rule for Replicas {
     fn observe(&mut self, seen: &Observation<'_>, log: &mut ConditionLog) {
         let record = seen.record;
         match (&record.what, record.who) {
-            (EventKind::Pulled { lever, fault }, _) => {
+            (EventKind::Pulled { lever: primitive, fault }, _) => {
                 let onset = self.onsets.entry(*fault).or_insert(Some(record.at));
-                if let FaultPrimitive::Power { node, to: ProcessState::Down } = &**lever
+                if let FaultPrimitive::Power { node, to: ProcessState::Down } = &**primitive
                     && onset.take().is_some_and(|onset| onset < record.at)
                 {
                     for node in node.members() {
                         log.note(Fact::at(*node, Kind::LateCrash).by(Some(*fault)), record);
                     }
                 }
-                if let FaultPrimitive::Clock { ref node, step_us, drift_ppm } = **lever {
+                if let FaultPrimitive::Clock { ref node, step_us, drift_ppm } = **primitive {
                     let kind = Kind::ClockSkew { step_us, drift_ppm };
                     for node in node.members() {
                         log.open(Fact::at(*node, kind.clone()).by(Some(*fault)), record);

@@ -54,12 +54,12 @@ impl Notes {
             let rows = wrapped(text, width.saturating_sub(MARGIN)).into_iter();
             rows.map(|row| format!("{:<MARGIN$}{row}", std::mem::take(&mut label))).collect()
         };
-        let beat = self.current_step();
+        let step = self.current_step();
         let mut parts = vec![self.progress().map(|text| plain(&text)).concat()];
         if self.stop().phase == Phase::Opens {
             parts.push(plain(&format!("The title screen is shown. {}", self.talk.goal)));
         } else {
-            parts.push(beat.notes.lines().flat_map(plain).collect());
+            parts.push(step.notes.lines().flat_map(plain).collect());
             if let Some(question) = self.question() {
                 let mut rows = labelled("ASK", &question.question);
                 for (k, answer) in question.answers.iter().enumerate() {
@@ -71,7 +71,7 @@ impl Notes {
                 }
                 parts.push(rows);
             }
-            parts.push(labelled("SHOWN", &joined(&beat.shows, &beat.says)));
+            parts.push(labelled("SHOWN", &joined(&step.shows, &step.says)));
         }
         parts.push(labelled("NEXT", &self.next()));
         parts.retain(|rows| !rows.is_empty());
@@ -81,28 +81,28 @@ impl Notes {
     /// Returns two status lines that compare the elapsed time with the schedule: one for the whole
     /// talk, one for its current step.
     fn progress(&self) -> [String; 2] {
-        let (talk, beat, index) = (&self.talk, self.current_step(), self.stop().beat);
+        let (talk, step, index) = (&self.talk, self.current_step(), self.stop().beat);
         let elapsed = Span::secs(present::now().saturating_sub(self.state.began));
-        let begins = Span(talk.beats[..index].iter().map(|beat| beat.takes.0).sum());
-        let ends = begins + beat.takes;
+        let begins = Span(talk.beats[..index].iter().map(|step| step.takes.0).sum());
+        let ends = begins + step.takes;
         let late = Span(elapsed.0.saturating_sub(ends.0));
         let late = if late.0 > 0 { format!("   {} late", minutes(late)) } else { String::new() };
         let time = format!("{} of {}", minutes(elapsed), minutes(talk.takes()));
         [
             format!("{}   {time}   step {} of {}", talk.title, index + 1, talk.beats.len()),
-            format!("{}: planned {} to {}{late}", beat.name, minutes(begins), minutes(ends)),
+            format!("{}: planned {} to {}{late}", step.name, minutes(begins), minutes(ends)),
         ]
     }
 
     /// Describes what advancing the talk shows next.
     fn next(&self) -> String {
         let Some(next) = self.talk.after(self.stop()) else { return "end of the talk".to_owned() };
-        let beat = &self.talk.beats[next.beat];
-        match (&beat.asks, next.phase) {
-            (Some(question), Phase::Begins) => joined(&beat.name, &question.question),
+        let step = &self.talk.beats[next.beat];
+        match (&step.asks, next.phase) {
+            (Some(question), Phase::Begins) => joined(&step.name, &question.question),
             (Some(_), _) => "the run continues and shows the answer".to_owned(),
-            _ if beat.shows.is_empty() => joined(&beat.name, &beat.says),
-            _ => joined(&format!("{} ({})", beat.name, beat.shows), &beat.says),
+            _ if step.shows.is_empty() => joined(&step.name, &step.says),
+            _ => joined(&format!("{} ({})", step.name, step.shows), &step.says),
         }
     }
 }

@@ -129,12 +129,12 @@ fn run_trial(seed: u64, settings: &Settings) -> Outcome {
         count(signals);
         ControlFlow::Continue(())
     });
-    let before = trial.panel().truth().ledger().len();
+    let before = trial.oracles().truth().logs().len();
     trial.run(Instant(scenario.until.0), |_, signals| {
         count(signals);
         ControlFlow::Continue(())
     });
-    outcome.decided = trial.panel().truth().ledger().len();
+    outcome.decided = trial.oracles().truth().logs().len();
     outcome.recovered = outcome.decided > before;
     outcome.events = trial.world().events();
     outcome

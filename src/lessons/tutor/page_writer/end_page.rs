@@ -53,10 +53,11 @@ impl PageWriter<'_> {
 
 /// Formats the score line, with the numbers of correct, wrong and skipped answers.
 fn score(answers: &[(&LessonStep, Option<&Answer>)]) -> String {
-    let given = || answers.iter().filter_map(|(_, answer)| *answer).filter(|a| a.choice.is_some());
-    let right = given().filter(|answer| answer.right).count();
-    let (wrong, skipped) = (given().count() - right, answers.len() - given().count());
-    let sure = given().filter(|answer| !answer.right && answer.confidence > Some(1)).count();
+    let response =
+        || answers.iter().filter_map(|(_, answer)| *answer).filter(|a| a.choice.is_some());
+    let right = response().filter(|answer| answer.right).count();
+    let (wrong, skipped) = (response().count() - right, answers.len() - response().count());
+    let sure = response().filter(|answer| !answer.right && answer.confidence > Some(1)).count();
     let mut parts = vec![format!("**Score:** {right} of {} correct", answers.len())];
     parts.extend(match (wrong, sure) {
         (0, _) => None,

@@ -203,16 +203,16 @@ impl PageWriter<'_> {
 
     fn question(&mut self, question: Asked<'_>, is_answered: bool) {
         let text = self.fill(question.question, None);
-        let given = self.tutor.given.get(question.name);
+        let response = self.tutor.answers.get(question.name);
         self.blocks.push(Block::Question(text));
         if is_answered {
-            return self.feedback(question, given);
+            return self.feedback(question, response);
         }
         self.probes();
         let chosen = match self.tutor.stage {
             StepState::Chosen(choice) => Some(choice),
             StepState::Open => None,
-            _ => given.and_then(|answer| answer.choice),
+            _ => response.and_then(|answer| answer.choice),
         };
         for (index, choice) in question.options.iter().enumerate() {
             let mark = if chosen == Some(index) { Mark::Chosen } else { Mark::Open };
@@ -233,9 +233,9 @@ impl PageWriter<'_> {
 
     /// Writes whether the learner's answer was correct, and why. It quotes the chosen and the
     /// correct option, so the page need not list the options again.
-    fn feedback(&mut self, question: Asked<'_>, given: Option<&Answer>) {
+    fn feedback(&mut self, question: Asked<'_>, response: Option<&Answer>) {
         let Some(right) = question.options.iter().find(|choice| choice.is_right()) else { return };
-        let chosen = given.and_then(|answer| question.options.get(answer.choice?));
+        let chosen = response.and_then(|answer| question.options.get(answer.choice?));
         let (quoted, mut evidence) = (quote(right.text()), None);
         if let Some(wrong @ Choice::Wrong { .. }) = chosen {
             let text = format!("You chose {} {}", quote(wrong.text()), wrong.reply());
@@ -329,11 +329,11 @@ impl PageWriter<'_> {
         let text = format!("For {}, is this a fault, an error or a failure?", label.boundary);
         self.blocks.push(Block::Question(text));
         let is_answered = self.tutor.stage == StepState::Closed;
-        let given = self.tutor.given.get(&label.name);
+        let response = self.tutor.answers.get(&label.name);
         if !is_answered {
             return self.blocks.push(Block::Options(Tag::ALL.map(|tag| tag.word().into()).into()));
         }
-        let chosen = given.and_then(|answer| Tag::ALL.get(answer.choice?));
+        let chosen = response.and_then(|answer| Tag::ALL.get(answer.choice?));
         let (to, chose) = match chosen {
             Some(tag) if *tag == label.answer => (Reply::Right, String::new()),
             Some(tag) => (Reply::Wrong, format!("You chose {} ", quote(tag.word()))),
@@ -349,8 +349,8 @@ impl PageWriter<'_> {
         let name = explain.compares.as_ref();
         let question = name.and_then(|name| self.tutor.lesson.question(name));
         if let Some(question) = question.map(Question::asked) {
-            let given = self.tutor.given.get(question.name);
-            self.feedback(question, given);
+            let response = self.tutor.answers.get(question.name);
+            self.feedback(question, response);
             // When a single question is reviewed, stop after the feedback. The remaining text may
             // refer to lesson steps that the review skipped.
             if self.tutor.review_end.is_some() {

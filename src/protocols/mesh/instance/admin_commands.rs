@@ -18,31 +18,31 @@ impl Step<'_> {
         if !is_approved {
             return self.out.note(ProtocolEvent::Other(COMMAND_ABORTED, [0; 2]));
         }
-        let copies = self.targets(order);
-        for copy in copies {
+        let instances = self.targets(order);
+        for copy in instances {
             self.out.send(copy, Message::Stop { confirm: order.confirm });
         }
     }
 
     fn targets(&self, order: &CommandSpec) -> Vec<Address> {
         let part = self.mesh.layout.parts.iter().find(|part| part.name == order.stops);
-        let copies = part.map(|part| part.copies().collect::<Vec<_>>()).unwrap_or_default();
-        let most = if order.copies == 0 { copies.len() } else { usize::from(order.copies) };
-        copies.into_iter().take(most).collect()
+        let instances = part.map(|part| part.copies().collect::<Vec<_>>()).unwrap_or_default();
+        let most = if order.copies == 0 { instances.len() } else { usize::from(order.copies) };
+        instances.into_iter().take(most).collect()
     }
 
     /// Returns the message that asks a dependency to approve this service's admin command.
     pub fn approval_request(&self, call: u32, order: &CommandSpec) -> Message {
         let place = self.mesh.layout.parts.iter().position(|part| part.name == order.stops);
-        let copies = self.targets(order).len() as u16;
-        Message::May { call, part: place.unwrap_or_default() as u16, copies }
+        let instances = self.targets(order).len() as u16;
+        Message::May { call, part: place.unwrap_or_default() as u16, copies: instances }
     }
 
-    /// Handles a request for approval to stop `copies` instances of a service.
-    pub fn on_approval_request(&mut self, from: Address, call: u32, part: u16, copies: u16) {
+    /// Handles a request for approval to stop `instances` instances of a service.
+    pub fn on_approval_request(&mut self, from: Address, call: u32, part: u16, instances: u16) {
         let part = &self.mesh.layout.parts[usize::from(part)];
         let is_harmful =
-            self.service.spec.guards.contains(&part.name) && copies >= part.spec.copies;
+            self.service.spec.guards.contains(&part.name) && instances >= part.spec.copies;
         if is_harmful && !self.out.hits_bug() {
             self.out.note(ProtocolEvent::Other(COMMAND_REJECTED, [0; 2]));
             return self.out.send(from, Message::Answer { call, with: Answer::Failed });

@@ -89,13 +89,13 @@ impl MeshSpec {
     pub fn check(&self, nodes: u16) -> Result<(), Wrong> {
         let wrong = |message, expected| Wrong { field: "", message, expected };
         self.fits().map_err(|error| wrong(error.message, error.expected))?;
-        let copies = self.parts.nodes();
-        if copies == nodes {
+        let instances = self.parts.nodes();
+        if instances == nodes {
             return Ok(());
         }
         let message =
-            format!("the services have {copies} instances in total, but `nodes` is {nodes}");
-        Err(Wrong { field: "nodes", message, expected: format!("{copies}, or omit `nodes`") })
+            format!("the services have {instances} instances in total, but `nodes` is {nodes}");
+        Err(Wrong { field: "nodes", message, expected: format!("{instances}, or omit `nodes`") })
     }
 
     /// Validates the service graph.

@@ -284,7 +284,7 @@ impl Protocol for MultiPaxos {
         _: Address,
         signer: &ByzantineSigner,
     ) -> Option<Message> {
-        byzantine::forge(msg, signer.tells())
+        byzantine::forge(msg, signer.lie_kind())
     }
 
     fn flip(what: Flip<'_, MultiPaxos>, bit: u64) -> bool {

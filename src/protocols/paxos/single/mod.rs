@@ -244,7 +244,7 @@ impl Protocol for Paxos {
         _: Address,
         signer: &ByzantineSigner,
     ) -> Option<Message> {
-        byzantine::forge(msg, signer.tells())
+        byzantine::forge(msg, signer.lie_kind())
     }
 
     fn flip(what: Flip<'_, Paxos>, bit: u64) -> bool {

@@ -242,7 +242,7 @@ impl Kernel {
         else {
             return (outcome, None);
         };
-        match (active.signer.tells(), outcome) {
+        match (active.signer.lie_kind(), outcome) {
             (LieKind::Denial, Outcome::Read(Some(_))) => {
                 (Outcome::Read(None), Some(active.applied))
             }

@@ -99,7 +99,7 @@ pub(crate) fn key(state: &mut State, key: Key) {
     let Some(Overlay::Board(board)) = &mut state.over else { return };
     match board.key(key, switches) {
         Request::Nothing => {}
-        Request::Say(message) => state.say(message),
+        Request::Notify(message) => state.say(message),
         Request::Close => leave(state),
         Request::Show(action) => show(state, action),
         Request::Open(run) => start(state, run),

@@ -127,7 +127,7 @@ impl Taxonomy {
             Code::Char('i') => {
                 return Some(match profile.incident {
                     Some(name) => Request::Open(builtin_entries::incident(name)),
-                    None => Request::Say("No built-in incident shows this class."),
+                    None => Request::Notify("No built-in incident shows this class."),
                 });
             }
             Code::Char('/' | ':') => return Some(Request::SearchGlossary),
@@ -142,7 +142,7 @@ impl Taxonomy {
         let Some((_, runs)) = self.cell() else { return Request::Inject(self.profile().digit) };
         let table = &self.table;
         if runs.iter().any(|run| table.outcome(*run).is_none()) {
-            return Request::Say(NOT_YET);
+            return Request::Notify(NOT_YET);
         }
         let worst = runs.into_iter().rev().max_by_key(|run| table.outcome(*run));
         let start = worst.and_then(|run| table.open(run));

@@ -115,7 +115,7 @@ impl Keymap {
                 changes.remove(place);
             }
         }
-        self.bindings.retain(|(_, action)| is_kept(*action, &changes));
+        self.bindings.retain(|(_, action)| is_unchanged(*action, &changes));
         self.bindings.extend(changes.iter().flat_map(Change::bindings));
         errors
     }
@@ -123,7 +123,7 @@ impl Keymap {
     /// Finds a key that `changes` would bind twice. Returns its position as indices into `changes`
     /// and that change's keys, and the name of the action that already has the key.
     fn clash(&self, changes: &[Change]) -> Option<(usize, usize, &'static str)> {
-        let kept = self.bindings.iter().filter(|(_, action)| is_kept(*action, changes));
+        let kept = self.bindings.iter().filter(|(_, action)| is_unchanged(*action, changes));
         let id = |action: Action| action.entry().map_or("", |entry| entry.id);
         let mut taken: Vec<(Key, Action)> = kept.copied().collect();
         for (place, change) in changes.iter().enumerate() {
@@ -210,7 +210,7 @@ fn conflict(one: (Key, Action), other: (Key, Action)) -> bool {
 }
 
 /// Returns whether an action's bindings are unaffected by `changes`.
-fn is_kept(action: Action, changes: &[Change]) -> bool {
+fn is_unchanged(action: Action, changes: &[Change]) -> bool {
     changes.iter().all(|change| change.entry.action != action)
 }
 

@@ -23,7 +23,7 @@ const FAULTS_MAX: usize = 3;
 /// One section of the explanation panel: the fault, the error or the failure.
 pub(super) struct Section {
     pub label: &'static str,
-    pub ink: StyleRole,
+    pub style: StyleRole,
     /// The section's heading: the standard name of the fault, error or failure, or a phrase such as
     /// "none so far".
     pub name: String,
@@ -33,7 +33,7 @@ pub(super) struct Section {
 /// Builds the fault, error and failure sections for a causal chain. Without a chain, describes the
 /// run's latest faults instead.
 pub(super) fn sections(lab: &Lab, chain: Option<&Chain>) -> [Section; 3] {
-    let section = |label, style, (name, events)| Section { label, ink: style, name, events };
+    let section = |label, style, (name, events)| Section { label, style: style, name, events };
     [
         section("FAULT", StyleRole::Active, fault(lab, chain)),
         section("ERROR", StyleRole::Error, error(lab, chain)),

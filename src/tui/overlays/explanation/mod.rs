@@ -54,7 +54,7 @@ struct Paragraph {
     rank: u8,
     /// The label or time in the left column; `None` if the text takes the full width.
     gutter: Option<String>,
-    ink: StyleRole,
+    style: StyleRole,
     text: String,
     /// Whether the paragraph describes an event at a known time, so that the user can select it and
     /// jump there.
@@ -63,7 +63,7 @@ struct Paragraph {
 
 impl Paragraph {
     fn new(rank: u8, style: StyleRole, text: impl Into<String>) -> Paragraph {
-        Paragraph { rank, gutter: None, ink: style, text: text.into(), is_step: false }
+        Paragraph { rank, gutter: None, style, text: text.into(), is_step: false }
     }
 
     fn rows(&self, context: &Context<'_>, width: usize) -> Vec<String> {
@@ -78,8 +78,8 @@ impl Paragraph {
 
 /// Converts a section (fault, error or failure) to paragraphs. If space is short, its heading is
 /// kept first, then its last event.
-fn paragraphs(Section { label, ink, name, events }: Section) -> Vec<Paragraph> {
-    let heading = Paragraph { gutter: Some(label.to_owned()), ..Paragraph::new(0, ink, name) };
+fn paragraphs(Section { label, style, name, events }: Section) -> Vec<Paragraph> {
+    let heading = Paragraph { gutter: Some(label.to_owned()), ..Paragraph::new(0, style, name) };
     let count = events.len();
     let events = (1..).zip(events).map(|(number, (at, text))| Paragraph {
         gutter: Some(at.map_or_else(String::new, |at| format!("  {at}"))),
@@ -195,7 +195,7 @@ pub(crate) fn draw(context: &Context<'_>, area: Rect, buf: &mut Buffer) {
     let mut steps = all.iter_mut().filter(|it| it.is_step);
     if let Some(selected) = lab.step.and_then(|index| steps.nth(index)) {
         selected.gutter = selected.gutter.take().map(|gutter| gutter.replacen(' ', ">", 1));
-        (selected.rank, selected.ink) = (0, StyleRole::Title);
+        (selected.rank, selected.style) = (0, StyleRole::Title);
     }
     if let Some(chain) = chain {
         all.extend(conclusion(lab, chain).into_iter().chain(fixes(context, lab, chain)));
@@ -218,7 +218,7 @@ pub(crate) fn draw(context: &Context<'_>, area: Rect, buf: &mut Buffer) {
         shown.remove(least);
     }
     let inner = boxed(context.theme, area, width, height(&shown) as u16, &progress(lab), buf);
-    let rows = shown.iter().flat_map(|(it, rows)| rows.iter().map(|text| (it.ink, text)));
+    let rows = shown.iter().flat_map(|(it, rows)| rows.iter().map(|text| (it.style, text)));
     for (row, (style, text)) in (0..).zip(rows) {
         put(buf, inner, row, text, context.theme.ink(style));
     }

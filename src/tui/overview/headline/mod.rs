@@ -119,15 +119,15 @@ fn violated(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headl
     let Some((kind, finding)) = BROKEN.iter().find_map(|kind| Some((kind, *of(kind)?))) else {
         let custom = summary.moment.session.custom_protocol()?;
         return findings.iter().rev().find_map(|finding| {
-            let says = custom.oracle(finding.property)?.says.to_owned();
-            Some(Headline::new("VIOLATION", StyleRole::Error, sentence(&finding.text), says))
+            let description = custom.oracle(finding.property)?.says.to_owned();
+            Some(Headline::new("VIOLATION", StyleRole::Error, sentence(&finding.text), description))
         });
     };
     let style =
         if finding.grade == Severity::Failure { StyleRole::Failure } else { StyleRole::Error };
     let versions = summary.stories.as_ref().filter(|_| LOG_DIVERGENCE.contains(&kind.property));
     if let Some(versions) = versions {
-        let byzantine_nodes = descriptions::names(&versions.liars, 2);
+        let byzantine_nodes = descriptions::names(&versions.byzantine, 2);
         let first =
             format!("{byzantine_nodes} sent conflicting values for entry {}.", versions.number);
         return Some(Headline::new(kind.word, style, first, kind.means.to_owned()));
@@ -295,9 +295,9 @@ fn overloaded(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Hea
 
 /// Returns a headline if more nodes have crashed than the protocol tolerates.
 fn quorum_lost(summary: &RunSummary<'_>) -> Option<Headline> {
-    let deciders = summary.moment.session.scenario().deciders(&summary.moment.scene.nodes);
-    let (all, tolerated) = (deciders.nodes.len(), deciders.spare);
-    let up = deciders.nodes.iter().filter(|node| node.life != ProcessState::Down).count();
+    let voters = summary.moment.session.scenario().deciders(&summary.moment.scene.nodes);
+    let (all, tolerated) = (voters.nodes.len(), voters.spare);
+    let up = voters.nodes.iter().filter(|node| node.life != ProcessState::Down).count();
     (all - up > tolerated && tolerated > 0).then(|| {
         let counted = format!("{up} of {all} running, {} needed.", all - tolerated);
         let first = cause(summary).unwrap_or_else(|| "Too many nodes have crashed.".to_owned());

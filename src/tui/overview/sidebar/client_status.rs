@@ -142,39 +142,40 @@ pub(crate) fn row(
     hits: &mut Vec<Hit>,
 ) {
     let mut canvas = Canvas { buf, theme: options.theme, area };
-    let mut told = clients_and_monitors(summary);
-    if told.is_empty() {
+    let mut statuses = clients_and_monitors(summary);
+    if statuses.is_empty() {
         return;
     }
     let per_row = (area.width / COLUMNS_MIN).clamp(1, PER_ROW_MAX);
     let (column, room) = (area.width / per_row, usize::from(per_row));
     // If space is short, omit the monitors unless one reports an unhealthy node or a client is
     // failing.
-    let all_healthy =
-        told.iter().all(|told| !matches!(told.style, StyleRole::Failure | StyleRole::Active));
-    if told.len() > room && all_healthy {
-        told.retain(|told| !matches!(told.client, Address::Monitor(_)));
+    let all_healthy = statuses
+        .iter()
+        .all(|statuses| !matches!(statuses.style, StyleRole::Failure | StyleRole::Active));
+    if statuses.len() > room && all_healthy {
+        statuses.retain(|statuses| !matches!(statuses.client, Address::Monitor(_)));
     }
-    if told.len() > room {
-        told.sort_by_key(|told| match (told.client, told.style) {
+    if statuses.len() > room {
+        statuses.sort_by_key(|statuses| match (statuses.client, statuses.style) {
             (Address::Monitor(_), _) => 0,
             (_, StyleRole::Failure) => 1,
             (_, StyleRole::Text) => 2,
             _ => 3,
         });
     }
-    let more = told.len().saturating_sub(room);
-    for (place, told) in (0..).zip(told.into_iter().take(room)) {
+    let more = statuses.len().saturating_sub(room);
+    for (place, statuses) in (0..).zip(statuses.into_iter().take(room)) {
         let at = Rect { x: area.x + place * column, width: column - 1, ..area };
-        let name = options.theme.tell(told.client.to_string()).into_owned();
-        let name = match told.client {
+        let name = options.theme.tell(statuses.client.to_string()).into_owned();
+        let name = match statuses.client {
             Address::Monitor(_) => "monitor: ".to_owned(),
             _ if summary.flow.is_some() => format!("{name} "),
             _ => format!("client {name} "),
         };
         let room = usize::from(at.width).saturating_sub(name.width());
-        let text = if told.text.width() <= room { told.text } else { told.brief };
-        let mut line = vec![(StyleRole::Title, name), (told.style, text)];
+        let text = if statuses.text.width() <= room { statuses.text } else { statuses.brief };
+        let mut line = vec![(StyleRole::Title, name), (statuses.style, text)];
         if place + 1 == per_row && more > 0 {
             let wide: usize = line.iter().map(|(_, text)| text.width()).sum();
             let others = format!(", {more} more");
@@ -185,6 +186,10 @@ pub(crate) fn row(
             }
         }
         canvas.line(at, &line);
-        hits.push(Hit { area: at, pane: Pane::Clients, target: Selection::Member(told.client) });
+        hits.push(Hit {
+            area: at,
+            pane: Pane::Clients,
+            target: Selection::Member(statuses.client),
+        });
     }
 }

@@ -63,8 +63,8 @@ impl Card {
     /// Wraps the caption into rows of `width` columns.
     pub fn rows(&self, width: usize) -> Vec<Vec<(StyleRole, String)>> {
         let run = paragraph(StyleRole::Accent, &self.run, width);
-        let says = paragraph(StyleRole::Title, &self.says, width);
-        [run, says, self.answer_rows(width)].concat()
+        let caption = paragraph(StyleRole::Title, &self.says, width);
+        [run, caption, self.answer_rows(width)].concat()
     }
 
     /// Lays out the answer options as rows. Their votes and explanations are aligned in columns if

@@ -18,9 +18,9 @@ pub struct Equivocation {
     /// The log index or sequence number of the write.
     pub number: u64,
     /// The Byzantine nodes.
-    pub liars: Vec<Address>,
+    pub byzantine: Vec<Address>,
     /// The write that each correct node received, such as `k1=10`.
-    pub told: BTreeMap<Address, String>,
+    pub received: BTreeMap<Address, String>,
 }
 
 /// A value that a node received, as (fingerprint of the value, trace record of its receipt). The
@@ -39,7 +39,10 @@ impl Equivocation {
         for id in (from.0..next.0).take(RECORDS_READ_MAX) {
             let Some(record) = session.record(EventId(id)) else { continue };
             let who = record.who.filter(|who| who.is_node() && !byzantine_nodes.contains(who));
-            let (Some(who), Some((number, fingerprint))) = (who, told(record)) else { continue };
+            let (Some(who), Some((number, fingerprint))) = (who, received_fingerprint(record))
+            else {
+                continue;
+            };
             let of_number = received.entry(number).or_default();
             of_number.entry(who).or_insert((fingerprint, record));
             let differs = of_number.values().any(|(other, _)| *other != fingerprint);
@@ -51,27 +54,31 @@ impl Equivocation {
         }
         let number = first_conflict?;
         let of_number = received.remove(&number)?.into_iter();
-        let told = of_number.filter_map(|(who, received)| Some((who, write(session, received)?)));
-        Some(Equivocation { number, liars: byzantine_nodes.to_vec(), told: told.collect() })
+        let writes = of_number.filter_map(|(who, received)| Some((who, write(session, received)?)));
+        Some(Equivocation {
+            number,
+            byzantine: byzantine_nodes.to_vec(),
+            received: writes.collect(),
+        })
     }
 
     /// Returns a letter for the conflicting value that a node received: `A` for the value of the
     /// lowest-numbered node, `B` for the next distinct value, and so on.
     pub(crate) fn version(&self, node: Address) -> Option<char> {
-        let own = self.told.get(&node)?;
+        let own = self.received.get(&node)?;
         let mut versions: Vec<&String> = Vec::new();
-        for told in self.told.values() {
-            if !versions.contains(&told) {
-                versions.push(told);
+        for writes in self.received.values() {
+            if !versions.contains(&writes) {
+                versions.push(writes);
             }
         }
-        ('A'..='Z').zip(versions).find_map(|(letter, told)| (told == own).then_some(letter))
+        ('A'..='Z').zip(versions).find_map(|(letter, writes)| (writes == own).then_some(letter))
     }
 }
 
 /// Extracts the sequence number and a fingerprint of the value from a log append or a `PrePrepare`
 /// delivery.
-fn told(record: &Record) -> Option<(u64, u64)> {
+fn received_fingerprint(record: &Record) -> Option<(u64, u64)> {
     match &record.what {
         EventKind::Noted(ProtocolEvent::Appended { slot, entry }) => Some((*slot, entry.value)),
         EventKind::Delivered { detail, .. } if detail.kind.name == "PrePrepare" => {

@@ -104,11 +104,11 @@ impl<'a> RunSummary<'a> {
     pub fn read(run: &'a RunView<'a>) -> RunSummary<'a> {
         let fault = newest(run);
         let unhealed = run.faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed).count();
-        let told = fault.as_ref().is_some_and(|broken| broken.stage != FaultStatus::Healed);
+        let reported = fault.as_ref().is_some_and(|broken| broken.stage != FaultStatus::Healed);
         let stories = fault.as_ref().and_then(|broken| Equivocation::read(run.session, broken));
         let mut summary = RunSummary {
             fault,
-            others: unhealed.saturating_sub(usize::from(told)),
+            others: unhealed.saturating_sub(usize::from(reported)),
             noticed: None,
             leads: None,
             gap: None,
@@ -144,8 +144,8 @@ impl<'a> RunSummary<'a> {
                 }
                 MilestoneEvent::Leads { who, .. } => self.leads = Some((milestone.at, *who)),
                 MilestoneEvent::Healed(id) => {
-                    let told = self.fault.as_mut().filter(|broken| broken.fault.id == *id);
-                    if let Some(broken) = told {
+                    let reported = self.fault.as_mut().filter(|broken| broken.fault.id == *id);
+                    if let Some(broken) = reported {
                         broken.healed = Some(milestone.at);
                     }
                 }

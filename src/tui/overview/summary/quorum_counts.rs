@@ -87,11 +87,11 @@ pub fn copies(summary: &RunSummary<'_>) -> Option<Copies> {
     }
     let leader = summary.leaders().first().copied().filter(|node| node.glance.role.is_alone())?;
     let length = leader.glance.length;
-    let deciders = run.session.scenario().deciders(&run.scene.nodes);
+    let voters = run.session.scenario().deciders(&run.scene.nodes);
     let has =
         |node: &&&NodeSnapshot| node.glance.length >= length && node.life != ProcessState::Down;
-    let (all, have) = (deciders.nodes.len(), deciders.nodes.iter().filter(has).count());
-    (length > 0).then(|| Copies { have, need: all - deciders.spare, all })
+    let (all, have) = (voters.nodes.len(), voters.nodes.iter().filter(has).count());
+    (length > 0).then(|| Copies { have, need: all - voters.spare, all })
 }
 
 /// Returns the node whose election timeout expires next, and the time remaining.

@@ -220,10 +220,10 @@ impl Node<'_> {
         }
         let node = self.run.session.inspect(address, 0);
         let rows = node.map(|node| node.report.rows).unwrap_or_default();
-        let told = rows.into_iter().filter(|(name, _)| *name == wanted);
-        let told =
-            told.map(|(name, value)| text::first_fit([format!("{name}: {value}"), value], width));
-        told.map(|text| Row::new(options.theme).say(StyleRole::Text, text)).collect()
+        let matching = rows.into_iter().filter(|(name, _)| *name == wanted);
+        let matching = matching
+            .map(|(name, value)| text::first_fit([format!("{name}: {value}"), value], width));
+        matching.map(|text| Row::new(options.theme).say(StyleRole::Text, text)).collect()
     }
 
     /// Formats a node's epoch, log length and commit count using the protocol's terminology,

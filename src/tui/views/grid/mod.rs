@@ -21,7 +21,7 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::context::{Hit, Pane, RunView, Selection, View, ViewOptions};
-use super::{draw_pane_border, messages_in_flight, note_room};
+use super::{draw_pane_border, messages_in_flight, note_width};
 use crate::sim::{Address, NodeSnapshot, ProcessState, Role};
 use crate::tui::widgets::text::{Row, count};
 use crate::tui::widgets::theme::StyleRole;
@@ -55,7 +55,7 @@ impl View for Grid {
         buf: &mut Buffer,
         hits: &mut Vec<Hit>,
     ) {
-        let note = summary(run, options, note_room(self, area));
+        let note = summary(run, options, note_width(self, area));
         let inner = draw_pane_border(self, &note, options, area, buf);
         if inner.is_empty() {
             return;
@@ -169,7 +169,7 @@ fn process_states(run: &RunView<'_>) -> Vec<Phrase> {
 /// Byzantine-tolerant protocol, crashed and Byzantine nodes count towards the same bound.
 fn bound(run: &RunView<'_>) -> Vec<Phrase> {
     let bound = run.session.scenario().bound();
-    let byzantine_nodes = run.session.panel().liars();
+    let byzantine_nodes = run.session.panel().byzantine();
     let is_down = |node: &&NodeSnapshot| node.life == ProcessState::Down;
     let down = run.scene.nodes.iter().filter(is_down).map(|node| node.address);
     let mut faulty: BTreeSet<Address> = down.collect();

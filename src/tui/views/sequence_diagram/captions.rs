@@ -13,8 +13,12 @@ pub(super) fn message(message: &Message<'_>, terms: &Terminology) -> (StyleRole,
     let (detail, cause) = (&message.detail, message.in_reply_to());
     let from = message.from;
     let (full, short) = (message_label::word(detail, cause), message_label::short(detail, cause));
-    let with_outcome = |fate: &str| {
-        vec![format!("{from}: {full} {fate}"), format!("{full} {fate}"), format!("{short} {fate}")]
+    let with_outcome = |outcome: &str| {
+        vec![
+            format!("{from}: {full} {outcome}"),
+            format!("{full} {outcome}"),
+            format!("{short} {outcome}"),
+        ]
     };
     let enough = message.count.map(|count| count.reached);
     let mut captions = Vec::new();

@@ -62,7 +62,7 @@ impl Paint<'_> {
 
     /// Draws the column headers, each with the node's state below it.
     pub(super) fn heads(&mut self, hits: &mut Vec<Hit>) {
-        let (y, apart) = (self.area.y, self.columns.spacing);
+        let (y, distance) = (self.area.y, self.columns.spacing);
         for (column, x) in &self.columns.all {
             let (name, who) = match column {
                 Column::Clients(1) => ("client".to_owned(), Some(Address::Client(1))),
@@ -85,11 +85,11 @@ impl Paint<'_> {
                 Column::Others(_) => _ = self.put(x - 1, y, &name, named),
                 _ => self.centred(*x, y, &name, named),
             }
-            self.centred(*x, y + 1, label_if_fits(&state, style, apart), style);
+            self.centred(*x, y + 1, label_if_fits(&state, style, distance), style);
             if let Some(who) = who {
                 let target = Selection::Member(who);
-                let left = x.saturating_sub(apart / 2);
-                let place = Rect { x: left, y, width: apart, height: 2 };
+                let left = x.saturating_sub(distance / 2);
+                let place = Rect { x: left, y, width: distance, height: 2 };
                 if self.options.target == target {
                     let name = Rect { x: x.saturating_sub(1), y, width: 3, height: 1 };
                     text::select(name, self.options.theme, self.buf);
@@ -205,9 +205,10 @@ impl Paint<'_> {
         let place = Rect { y: row, height: 1, ..self.area };
         let is_selected = matches!(line, Line::DiagramRow(_)) && self.selected == Some(id);
         if is_selected {
-            let terms = self.columns.caption_x.min(place.right());
-            let terms = Rect { x: terms, width: place.right() - terms, ..place };
-            text::select(terms, self.options.theme, self.buf);
+            let caption_area = self.columns.caption_x.min(place.right());
+            let caption_area =
+                Rect { x: caption_area, width: place.right() - caption_area, ..place };
+            text::select(caption_area, self.options.theme, self.buf);
         }
         // A row may cover several records. If one of them is selected, make that record the row's
         // click target, so that the selection does not change.
@@ -216,15 +217,15 @@ impl Paint<'_> {
     }
 
     fn draw_row(&mut self, diagram_row: &DiagramRow<'_>, row: u16) {
-        let terms = self.window.terminology;
+        let caption_area = self.window.terminology;
         let ((style, alternatives), count) = match &diagram_row.content {
             RowContent::Message(message) => {
                 self.message(message, diagram_row.record, row);
-                (captions::message(message, terms), message.count)
+                (captions::message(message, caption_area), message.count)
             }
             RowContent::LocalEvent(record) => {
                 self.local_event(record, row);
-                let (style, caption) = captions::local_event(record, terms);
+                let (style, caption) = captions::local_event(record, caption_area);
                 ((style, vec![caption]), None)
             }
             RowContent::Annotation(remark) => {
@@ -454,9 +455,9 @@ const fn head(right: bool) -> char {
 
 /// Returns a node's state label if it fits under its column header, or else an empty string.
 /// Highlighted states such as "DOWN" are rare, so they need no space around them.
-fn label_if_fits(state: &str, style: StyleRole, apart: u16) -> &str {
+fn label_if_fits(state: &str, style: StyleRole, distance: u16) -> &str {
     let is_rare = style != StyleRole::Muted;
-    if state.width() < usize::from(apart) + 2 * usize::from(is_rare) { state } else { "" }
+    if state.width() < usize::from(distance) + 2 * usize::from(is_rare) { state } else { "" }
 }
 
 /// Formats an instant in seconds, in at most six columns.

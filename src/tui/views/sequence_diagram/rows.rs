@@ -106,9 +106,9 @@ impl DiagramRow<'_> {
 /// preferring an earlier one.
 pub(super) fn find(diagram_rows: &[DiagramRow<'_>], id: EventId) -> Option<usize> {
     let counts = |row: &DiagramRow<'_>| row.priority > Priority::Minor;
-    let told = diagram_rows.iter().position(|row| row.covers(id));
+    let reported = diagram_rows.iter().position(|row| row.covers(id));
     let before = || diagram_rows.iter().rposition(|row| counts(row) && row.record <= id);
-    told.or_else(before).or_else(|| diagram_rows.iter().position(counts))
+    reported.or_else(before).or_else(|| diagram_rows.iter().position(counts))
 }
 
 /// Builds the diagram's rows, in display order, from a range of trace records.
@@ -120,10 +120,10 @@ pub(super) fn read<'a>(
     let roots = roots(window);
     let root = |id: EventId| window.index_of(id).map_or(id, |place| roots[place]);
     let mut diagram_rows = messages(window, paths, &root);
-    let mut told = Reported::default();
+    let mut reported = Reported::default();
     let shown = window.records.iter().filter(|record| record.id < window.until);
     for record in shown.copied() {
-        let priority = row_priority::local_event(record, window, history, &mut told);
+        let priority = row_priority::local_event(record, window, history, &mut reported);
         if priority > Priority::Minor {
             let Record { at, id, .. } = *record;
             let content = RowContent::LocalEvent(record);

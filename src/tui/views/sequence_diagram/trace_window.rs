@@ -143,8 +143,10 @@ impl<'a> TraceWindow<'a> {
     /// are skipped, because their message's row may come later.
     pub(super) fn before(&self, id: EventId) -> Option<EventId> {
         let earlier = (0..id.0).rev().take(LOOKBACK_MAX).map(EventId);
-        let mut told = earlier.filter_map(|id| self.record(id));
-        told.find(|record| !matches!(record.what, EventKind::Sent { .. })).map(|record| record.id)
+        let mut reported = earlier.filter_map(|id| self.record(id));
+        reported
+            .find(|record| !matches!(record.what, EventKind::Sent { .. }))
+            .map(|record| record.id)
     }
 
     /// Returns the index of a record in the window.
@@ -208,13 +210,13 @@ fn annotations(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Annotat
         !outage_classification::explains_at(session, found.property, found.subject, found.at)
     });
     found.reverse();
-    let mut told: BTreeMap<(usize, &str), Instant> = BTreeMap::new();
+    let mut reported: BTreeMap<(usize, &str), Instant> = BTreeMap::new();
     for finding in found {
         // Deduplicate findings, so that one that affects many nodes is shown once. Of those older
         // than the record `first`, keep only the first of each kind after each fault.
         let fault = fault_events.partition_point(|(record, ..)| *record <= finding.event);
         let what = canonical_property(finding.property);
-        let before = told.insert((fault, what), finding.at);
+        let before = reported.insert((fault, what), finding.at);
         let is_new = |before| finding.event >= first && finding.at.since(before) >= DEDUP_WINDOW;
         if before.is_none_or(is_new) {
             let style = if finding.grade < Severity::Failure {

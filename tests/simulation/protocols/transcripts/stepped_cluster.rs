@@ -331,7 +331,7 @@ impl<P: Scriptable> SteppedCluster<P> {
     /// Replaces the in-flight messages that match `fits` with forgeries. The oracles ignore the
     /// Byzantine node's events from then on.
     pub fn lie(&mut self, signer: &ByzantineSigner, fits: impl Fn(&Flight<P::Msg>) -> bool) {
-        let (me, says) = (signer.me(), signer.tells());
+        let (me, says) = (signer.me(), signer.lie_kind());
         let node = NodeSelector::Only(vec![me]);
         let primitive = Arc::new(FaultPrimitive::Lie { node, lie: Lie::Tell { says, to: None } });
         self.record(me, EventKind::Pulled { fault: FaultId(1), lever: primitive });

@@ -132,7 +132,7 @@ impl RandomRun {
     /// in the log, only its first entry counts.
     fn writes(&self) -> BTreeMap<u64, u64> {
         let mut seen = BTreeSet::new();
-        let log_tracker = self.cluster.oracles.truth().ledger();
+        let log_tracker = self.cluster.oracles.truth().logs();
         let decided =
             (1..=log_tracker.len()).filter_map(|slot| Some((slot, log_tracker.get(slot)?.entry)));
         let first = decided.filter(|(_, entry)| entry.value != 0 && seen.insert(entry.value));

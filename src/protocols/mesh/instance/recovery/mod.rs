@@ -36,8 +36,8 @@ pub enum Control {
     Loaded,
 }
 
-const fn kind(name: &'static str, nature: MessageClass) -> MessageKind {
-    MessageKind { name, glyph: '∙', nature, fields: &[] }
+const fn kind(name: &'static str, class: MessageClass) -> MessageKind {
+    MessageKind { name, glyph: '∙', nature: class, fields: &[] }
 }
 
 /// Display metadata for each [`Control`] message, in the order of its variants.
