@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use faultlab::tui::app::draw;
 use faultlab::tui::input::Code;
-use faultlab::tui::screen::builtin_entries;
+use faultlab::tui::screen::builtin_content;
 use faultlab::tui::screen::startup_options::Options;
 use faultlab::tui::{State, app};
 use ratatui::buffer::Buffer;
@@ -19,7 +19,7 @@ fn timed(work: impl FnOnce()) -> Duration {
 }
 
 fn main() {
-    let start = builtin_entries::named("facebook-2021").expect("it is built in");
+    let start = builtin_content::named("facebook-2021").expect("it is built in");
     let mut state = State::new(start, Options::default()).expect("the default keys are valid");
     // The closure never reports that time is up, so a single tick simulates the whole incident.
     let day = timed(|| app::tick(&mut state, 0, &mut || false));

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant as Wall};
 
 use faultlab::lab::scenario::{build, builtin};
 use faultlab::lab::{Scenario, Seek, Session, Trial, read_scenario};
-use faultlab::oracles::state::history::History;
+use faultlab::oracles::state::client_history::History;
 use faultlab::protocols::ProtocolSpec;
 use faultlab::protocols::raft::RaftSpec;
 use faultlab::sim::rng::mix;

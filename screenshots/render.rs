@@ -12,7 +12,7 @@ use faultlab::sim::Span;
 use faultlab::tui::app::draw;
 use faultlab::tui::export::svg::{Paper, svg};
 use faultlab::tui::input::Code;
-use faultlab::tui::screen::builtin_entries;
+use faultlab::tui::screen::builtin_content;
 use faultlab::tui::screen::startup_options::{Options, Start};
 use faultlab::tui::{State, app};
 use ratatui::buffer::Buffer;
@@ -49,7 +49,7 @@ const STILLS: &[(&str, &str, u64, (u16, u16))] = &[
 
 fn open(start: Start) -> State {
     let listing =
-        || [builtin_entries::course(&BTreeMap::new(), 0), builtin_entries::scenarios()].concat();
+        || [builtin_content::course(&BTreeMap::new(), 0), builtin_content::scenarios()].concat();
     let options = Options { listing, ..Options::default() };
     State::new(start, options).expect("the default keys are valid")
 }
@@ -132,7 +132,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         play(&mut state, "", *millis);
         write(name, svg(&screen(&mut state, *size), &paper))?;
     }
-    let mut incident = open(builtin_entries::named("facebook-2021")?);
+    let mut incident = open(builtin_content::named("facebook-2021")?);
     play(&mut incident, "g16:30", 0);
     app::input(&mut incident, Code::Enter);
     write("facebook", svg(&screen(&mut incident, (120, 36)), &paper))?;

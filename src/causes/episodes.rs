@@ -7,7 +7,7 @@ use super::containment::{self, ContainmentEvent, QUORUM};
 use super::trace::backward_slice::{Slice, Strength};
 use super::trace::index::{Index, lever_of};
 use crate::lab::Session;
-use crate::oracles::harm::{Harm, extent};
+use crate::oracles::client_harm::{Harm, extent};
 use crate::oracles::{Finding, Severity, Signal, Subject};
 use crate::sim::{
     EventId, EventKind, FaultId, FaultPrimitive, Instant, ProtocolEvent, Record, Span,

@@ -17,7 +17,7 @@ mod conditions;
 mod containment;
 pub mod counterfactual;
 pub mod episodes;
-pub mod pending;
+pub mod pending_request;
 mod render;
 pub mod trace;
 
@@ -26,7 +26,7 @@ pub use chain::{Chain, Confirmed, Containment, Named};
 pub use counterfactual::comparison_variants::RunVariant;
 pub use counterfactual::failure_probability::FailureProbability;
 pub use counterfactual::harmless_faults::{harmless, spared};
-pub use counterfactual::pin_targets::pinned;
+pub use counterfactual::pin_fault_targets::pinned;
 pub use counterfactual::remedies::{Remedies, Remedy};
 pub use episodes::{Episode, contained, episodes};
 pub use render::LINES_MAX;

@@ -1,6 +1,6 @@
 //! Runs a scenario within the limit on the number of events, and predicts whether it will fit.
 
-use crate::cli::output::progress::progress;
+use crate::cli::output::progress_line::progress;
 use crate::cli::output::text_layout::thousands;
 use crate::cli::{CliError, Result};
 use crate::lab::Session;

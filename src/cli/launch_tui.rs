@@ -5,14 +5,14 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use super::commands::{learn, present, review};
-use super::{CliError, Result, progress_file, run_argument};
+use super::{CliError, Result, progress_file, resolve_run_argument};
 use crate::cli::files;
 use crate::lab::Session;
 use crate::lab::replay::Replay;
 use crate::lessons::LessonProgress;
 use crate::tui;
 use crate::tui::app::talk_rehearsal;
-use crate::tui::screen::builtin_entries;
+use crate::tui::screen::builtin_content;
 use crate::tui::screen::startup_options::{EntryKind, Listed, Options, Shared, Start};
 use crate::tui::widgets::theme::THEMES;
 
@@ -80,7 +80,7 @@ fn has_true_colour() -> bool {
 
 /// Runs the terminal UI until the user quits.
 pub fn open(start: Start, own: Vec<PathBuf>, look: Look) -> Result<ExitCode> {
-    super::output::progress::stop();
+    super::output::progress_line::stop();
     tui::run(start, options(own, look)).map_err(CliError::Terminal)
 }
 
@@ -159,7 +159,7 @@ fn save_progress(lesson: &str, progress: &LessonProgress) -> std::result::Result
 fn listing() -> Vec<Listed> {
     let folder = files::data_folder();
     let known = folder.as_deref().map(progress_file::all).unwrap_or_default();
-    let lessons = builtin_entries::course(&known, review::today());
+    let lessons = builtin_content::course(&known, review::today());
     let kept = folder.map(|folder| files::newest(&folder.join(REPLAYS), ".ron", REPLAYS_MAX));
     let kept = kept.unwrap_or_default().into_iter().map(|path| Listed {
         room: EntryKind::Replay,
@@ -167,22 +167,22 @@ fn listing() -> Vec<Listed> {
         protocol: "",
         line: path.display().to_string(),
     });
-    lessons.into_iter().chain(builtin_entries::scenarios()).chain(kept).collect()
+    lessons.into_iter().chain(builtin_content::scenarios()).chain(kept).collect()
 }
 
 /// Resolves a home screen entry to the lesson or run that it opens.
 fn resolve_entry(room: EntryKind, name: &str) -> std::result::Result<Start, String> {
-    let lesson = builtin_entries::lesson(room, name);
+    let lesson = builtin_content::lesson(room, name);
     lesson.map_or_else(|| resolve_start(name, None, &[]), Ok).map_err(|error| error.to_string())
 }
 
 /// Resolves a command-line argument to a [`Start`], applying the setting overrides.
 pub fn resolve_start(argument: &str, seed: Option<u64>, settings: &[String]) -> Result<Start> {
-    let (source, incident) = run_argument::with_incident(argument)?;
+    let (source, incident) = resolve_run_argument::with_incident(argument)?;
     let (seed, source) = (source.seed(seed, incident), source.set(settings)?);
     let incident = incident.filter(|incident| match &source {
-        run_argument::RunSource::Scenario(_, file) => incident.can_measure(&file.scenario),
-        run_argument::RunSource::Replay(_) => false,
+        resolve_run_argument::RunSource::Scenario(_, file) => incident.can_measure(&file.scenario),
+        resolve_run_argument::RunSource::Replay(_) => false,
     });
     let run = Start::of(source, seed)?;
     Ok(match incident {

@@ -9,9 +9,9 @@
 //! To add a subcommand, create a file in `commands/` with its `Args` and `run`, then add it to
 //! `Command` and `dispatch`.
 
-mod analyse_run;
 pub mod commands;
 mod event_limit;
+mod explain_run;
 pub mod files;
 mod help_epilogue;
 mod homework_import;
@@ -19,9 +19,9 @@ mod launch_tui;
 mod output;
 mod progress_file;
 mod report;
-mod run_argument;
+mod resolve_run_argument;
 mod run_seeds;
-mod web_url;
+mod web_build_url;
 
 use std::fmt::Display;
 use std::io::{ErrorKind, Write};
@@ -189,9 +189,9 @@ impl From<io::Error> for CliError {
 /// Fails if the terminal UI fails.
 pub fn main() -> color_eyre::Result<ExitCode> {
     let cli = Cli::parse();
-    output::progress::start();
+    output::progress_line::start();
     let result = dispatch(cli);
-    output::progress::stop();
+    output::progress_line::stop();
     match result {
         Ok(code) => Ok(code),
         Err(CliError::Unread) => Ok(ExitCode::from(BROKEN_PIPE)),
@@ -222,7 +222,7 @@ fn dispatch(cli: Cli) -> Result<ExitCode> {
         }
         Some(Command::Glossary(args)) => commands::glossary::run(&args),
         Some(Command::Notes(args)) => {
-            output::progress::stop();
+            output::progress_line::stop();
             commands::notes::run(&args)
         }
         Some(Command::Handout(args)) => commands::handout::run(&args),
@@ -262,7 +262,7 @@ fn dispatch(cli: Cli) -> Result<ExitCode> {
 /// Writes an error or a warning to standard error, wrapped.
 fn print_error(message: &impl Display) {
     let text = output::text_layout::fit(&printable(&message.to_string()), "error: ".len());
-    let _ = output::progress::hidden(|| write!(io::stderr(), "{text}"));
+    let _ = output::progress_line::hidden(|| write!(io::stderr(), "{text}"));
 }
 
 /// Writes text to standard output, replacing control characters.
@@ -271,7 +271,9 @@ fn print_error(message: &impl Display) {
 /// on, so that its exit code stays right.
 fn print(text: impl Display) -> Result<()> {
     let (mut out, text) = (io::stdout().lock(), printable(&text.to_string()));
-    match output::progress::hidden(|| out.write_all(text.as_bytes()).and_then(|()| out.flush())) {
+    match output::progress_line::hidden(|| {
+        out.write_all(text.as_bytes()).and_then(|()| out.flush())
+    }) {
         Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),
         result => Ok(result?),
     }

@@ -2,10 +2,10 @@
 
 use std::ops::{ControlFlow, RangeInclusive};
 
-use super::output::progress::progress;
+use super::output::progress_line::progress;
 use super::output::text_layout::{count, thousands};
 use super::{CliError, Result};
-use crate::experiments::support::trials::parallel_map;
+use crate::experiments::harness::trials::parallel_map;
 use crate::lab::replay::MOVES_MAX;
 use crate::lab::service_levels::{Judgement, Recorder};
 use crate::lab::{ScenarioFile, Trial};

@@ -1,9 +1,17 @@
 //! Old method names, which forward to the new ones.
 
-use crate::lab::{RunCommand, Session};
+use std::collections::BTreeSet;
+
+use crate::causes::counterfactual::rerun::Sought;
+use crate::lab::{RunCommand, Session, Trial};
 use crate::lessons::Tutor;
-use crate::oracles::{Finding, OracleSet};
-use crate::sim::{Address, EventId, FaultId};
+use crate::oracles::state::log_tracker::LogTracker;
+use crate::oracles::state::observed_health::{Eye, ObservedHealth};
+use crate::oracles::{Finding, GroundTruth, OracleSet};
+use crate::protocols::generals::{Hearing, Order};
+use crate::protocols::quorum_store;
+use crate::sim::model::disk::Disk;
+use crate::sim::{Address, ByzantineSigner, EventId, FaultId, Instant, LieKind, Protocol};
 use crate::tui::lab::comparison_run::Other;
 use crate::tui::lab::lesson_controller::LessonController;
 
@@ -40,6 +48,10 @@ impl OracleSet {
         self.tolerating(nodes)
     }
 
+    pub fn liars(&self) -> &BTreeSet<Address> {
+        self.byzantine()
+    }
+
     pub fn standing(&self) -> impl Iterator<Item = &Finding> {
         self.active_findings()
     }
@@ -71,5 +83,62 @@ impl LessonController {
 impl Other {
     pub fn make(&mut self, run: &Session, command: RunCommand) {
         self.apply(run, command);
+    }
+}
+
+#[doc(hidden)]
+impl Sought {
+    #[must_use]
+    pub fn asked(self, requested_at: Option<Instant>) -> Sought {
+        self.requested_at(requested_at)
+    }
+}
+
+#[doc(hidden)]
+impl Trial {
+    pub fn panel(&self) -> &OracleSet {
+        self.oracles()
+    }
+}
+
+#[doc(hidden)]
+impl GroundTruth {
+    pub fn ledger(&self) -> &LogTracker {
+        self.logs()
+    }
+}
+
+#[doc(hidden)]
+impl ObservedHealth {
+    pub fn eyes(&self) -> &[Eye] {
+        self.monitors()
+    }
+}
+
+#[doc(hidden)]
+impl Hearing {
+    pub fn told(&self, path: &[u16]) -> Option<Order> {
+        self.oral(path)
+    }
+}
+
+#[doc(hidden)]
+impl quorum_store::State {
+    pub fn shelf(&self) -> &quorum_store::Shelf {
+        self.store()
+    }
+}
+
+#[doc(hidden)]
+impl ByzantineSigner {
+    pub const fn tells(&self) -> LieKind {
+        self.lie_kind()
+    }
+}
+
+#[doc(hidden)]
+impl<P: Protocol> Disk<P> {
+    pub fn mend(&mut self) {
+        self.repair();
     }
 }

@@ -4,7 +4,8 @@ pub mod sim {
     pub use crate::sim::client::breaker_state as circuit;
     pub use crate::sim::injection::{fault_primitive as lever, trigger as occasion};
     pub use crate::sim::kernel::faults::{
-        corruption as corrupt, disk_stall as writes, gray_reads as content, rollout,
+        corruption as corrupt, disk_stall as writes, gray_reads as content,
+        misconfiguration as rollout,
     };
     pub use crate::sim::model::{clock, disk, network, node, topology, work_queue as service};
     pub use crate::sim::protocol::{events as note, outbox, signatures as signed};
@@ -20,7 +21,8 @@ pub mod protocols {
 
 pub mod protocols_mesh {
     pub use crate::protocols::mesh::{
-        operators as repairs, service_graph as layout, validate as check, value_types as named,
+        human_operators as repairs, service_graph as layout, validate as check,
+        value_types as named,
     };
 }
 
@@ -34,8 +36,8 @@ pub mod faults {
         partition, silent_corruption, timing,
     };
     pub use crate::faults::{
-        random_schedule as storm, taxonomy_types as catalogue, to_primitives as plan,
-        validate as check,
+        describe as label, random_schedule as storm, taxonomy_types as catalogue,
+        to_primitives as plan, validate as check,
     };
 }
 
@@ -52,23 +54,28 @@ pub mod mechanisms {
 
 pub mod workloads {
     pub use crate::workloads::{
-        any_client as actor, endpoint_selection as rotation, service_users as users,
+        any_client as actor, endpoint_selection as rotation, health_monitor as monitor,
+        service_users as users,
     };
 }
 
 pub mod oracles {
     pub mod toll {
-        pub use crate::oracles::impact::{FailureImpact as Toll, *};
+        pub use crate::oracles::impact_score::{FailureImpact as Toll, *};
     }
     pub use crate::oracles::state::{
-        ground_truth as truth, history, log_tracker as ledger, observed_health as views,
+        client_history as history, ground_truth as truth, log_tracker as ledger,
+        observed_health as views,
     };
 }
 
 pub mod oracles_errors {
     pub use crate::oracles::errors::{
-        generals_ic1 as obeys_alike, generals_ic2 as obeys_commander, impaired_service as impaired,
-        membership_accuracy as accuracy, operators_locked_out as locked_out,
+        deleted_item_reappears as resurrection, generals_ic1 as obeys_alike,
+        generals_ic2 as obeys_commander, impaired_service as impaired,
+        membership_accuracy as accuracy, one_vote_per_term as one_vote_a_term,
+        operators_locked_out as locked_out, proven_misbehaviour as proven_culprit,
+        unique_certificate as one_certificate,
     };
 }
 
@@ -79,7 +86,7 @@ pub mod oracles_errors_transactions {
 pub mod oracles_failures {
     pub use crate::oracles::failures::{
         latency_slo as on_time, no_lost_update as keeps_updates, no_lost_write as handed_over,
-        success_rate as served,
+        regular_register as regular, success_rate as served,
     };
 }
 
@@ -87,18 +94,18 @@ pub mod oracles_progress {
     pub use crate::oracles::progress::{
         consensus_progress as decides, convergence as converges,
         eventual_accuracy as ends_mistakes, eventual_delivery as delivers,
-        membership_completeness as completeness, service_completeness as suspects_unserving,
-        strong_completeness as suspects_crashed,
+        membership_completeness as completeness, strong_completeness as suspects_crashed,
+        suspects_failing_service as suspects_unserving,
     };
 }
 
 pub mod lab {
-    pub use crate::lab::incidents::summary as incident;
+    pub use crate::lab::incidents::builtin_summaries as incident;
     pub use crate::lab::parse::{
         diagnostics as wording, encoding, name_lookup as named, source_map as place,
     };
     pub use crate::lab::query::{
-        local_knowledge as hearsay, message_paths as journeys, service_traffic as flow,
+        message_paths as journeys, received_messages as hearsay, service_traffic as flow,
     };
     pub use crate::lab::replay::token;
     pub use crate::lab::scenario::{
@@ -107,7 +114,7 @@ pub mod lab {
     pub use crate::lab::session::{
         command as act, comparison_run as twin, milestone, scenario_variant as change,
     };
-    pub use crate::lab::text::{descriptions as words, message_label as whiteboard};
+    pub use crate::lab::text::{fault_descriptions as words, message_label as whiteboard};
     pub use crate::lab::{parse as reading, run_source as given};
 }
 
@@ -117,24 +124,24 @@ pub mod causes {
     }
     pub use crate::causes::counterfactual::{
         comparison_variants as otherwise, failure_probability as decided,
-        necessary_faults as minimise, pin_targets as pin, remedies, rerun as but_for,
+        necessary_faults as minimise, pin_fault_targets as pin, remedies, rerun as but_for,
     };
-    pub use crate::causes::pending as open_call;
+    pub use crate::causes::pending_request as open_call;
     pub use crate::causes::trace::{backward_slice as slice, index as memory};
 }
 
 pub mod experiments {
     pub use crate::experiments::failure_lattice as lattice;
+    pub use crate::experiments::harness::{parameter, statistics, table, value_range as values};
     pub use crate::experiments::studies::{
         commit_blocking, common_cause, flp, incident_what_ifs as outage, message_cost as messages,
         partition_divergence as divergence, phi_threshold as phi, raft_election,
         raft_random_faults as raft_storm, retry_storm, rumour_spread as rumour, split_vote, swim,
     };
-    pub use crate::experiments::support::{parameter, statistics, table, value_range as values};
 }
 
 pub mod experiments_matrix {
-    pub use crate::experiments::matrix::verdict as judge;
+    pub use crate::experiments::matrix::{results as table, seed_sweep as sweep, verdict as judge};
 }
 
 pub mod experiments_studies_raft_random_faults {
@@ -151,26 +158,25 @@ pub mod lessons {
         pub use crate::lessons::conditions::{Look, Marks, Match};
     }
     pub mod probe {
-        pub use crate::lessons::format::probe::*;
-        pub use crate::lessons::tutor::probe::*;
+        pub use crate::lessons::format::learner_experiment::*;
+        pub use crate::lessons::tutor::learner_experiment::*;
     }
     pub mod review {
-        pub use crate::lessons::progress::schedule::Due;
-        pub use crate::lessons::tutor::review::*;
+        pub use crate::lessons::progress::review_schedule::Due;
+        pub use crate::lessons::tutor::spaced_review::*;
     }
     pub use crate::lessons::format::{
-        accessors as asked, comparison as compare, pictures_and_measures as shown,
-        template as slots,
+        accessors as asked, comparison as compare, diagrams_and_metrics as shown, template as slots,
     };
-    pub use crate::lessons::lint::{autoplay as play, style};
+    pub use crate::lessons::lint::{autoplay as play, text_style as style};
     pub use crate::lessons::progress::checkpoint;
     pub use crate::lessons::tutor::comparison as beside;
 }
 
 pub mod talks {
     pub use crate::talks::{
-        audience_votes as votes, format as talk, from_replay as made, homework_grading as homework,
-        position as stop, saved_state as kept,
+        audience_votes as votes, format as talk, from_replay_or_lesson as made,
+        homework_grading as homework, navigation as stop, saved_state as kept,
     };
 }
 
@@ -181,10 +187,10 @@ pub mod cli {
 
 pub mod tui {
     pub use crate::tui::app::{
-        mouse, state, talk_rehearsal as rehearsal, touch_buttons as buttons,
+        mouse_and_arrows as mouse, state, talk_rehearsal as rehearsal, touch_buttons as buttons,
     };
     pub use crate::tui::export::{html as markup, svg as picture};
-    pub use crate::tui::screen::{builtin_entries as listing, startup_options as start};
+    pub use crate::tui::screen::{builtin_content as listing, startup_options as start};
     pub mod frame {
         pub use crate::tui::app::draw::{draw, footer};
         pub use crate::tui::widgets::paragraphs::wrapped;
@@ -219,13 +225,13 @@ pub mod tui {
         pub use crate::tui::app::screens::lesson::{key, open, step};
         pub use crate::tui::lab::lesson_controller::LessonController as Guide;
     }
-    pub use crate::tui::overlays::{explanation as why, prompt, share};
+    pub use crate::tui::overlays::{explanation as why, prompt, share_token as share};
     pub mod stage {
         pub use crate::tui::overview::{Controls as Hand, *};
     }
     #[cfg(feature = "terminal")]
     pub use crate::tui::terminal::signals;
-    pub use crate::tui::views::{context as moment, pane_layout as layout};
+    pub use crate::tui::views::{pane_layout as layout, view_inputs as moment};
     pub use crate::tui::widgets::{event_text as words, text, theme};
 }
 pub mod tui_home {
@@ -233,23 +239,23 @@ pub mod tui_home {
 }
 
 pub mod tui_overview {
-    pub use crate::tui::overview::footer::suggestion as next;
+    pub use crate::tui::overview::footer::next_step_hint as next;
     pub use crate::tui::overview::slide::caption as card;
     pub use crate::tui::overview::summary::quorum_counts as count;
     pub use crate::tui::overview::{
-        headline as verdict, local_view as seen, side_by_side as lanes, slide as page,
+        headline as verdict, observer_view as seen, side_by_side as lanes, slide as page,
         summary as account,
     };
     pub use crate::tui::widgets::big_text as letters;
 }
 
 pub mod tui_overview_cluster {
-    pub use crate::tui::overview::cluster::dense_grid as crowd;
+    pub use crate::tui::overview::cluster::{dense_grid as crowd, node_box as node};
 }
 
 pub mod tui_views {
     pub use crate::tui::views::{
-        chain_lanes as chain, diagnostic_log as log, pane_layout as layout,
+        diagnostic_log as log, fault_chain as chain, pane_layout as layout,
         sequence_diagram as space_time,
     };
 }

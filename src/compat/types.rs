@@ -191,7 +191,7 @@ pub mod tui_talk_presenter {
 }
 
 pub mod tui_views_context {
-    pub use crate::tui::views::context::{RunView as Moment, ViewOptions as Eyes};
+    pub use crate::tui::views::view_inputs::{RunView as Moment, ViewOptions as Eyes};
 }
 
 pub mod tui_widgets_theme {

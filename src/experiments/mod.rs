@@ -15,18 +15,18 @@
 #[cfg(feature = "terminal")]
 pub(crate) mod audit;
 pub mod failure_lattice;
+pub mod harness;
 pub mod matrix;
 pub mod published;
 pub mod remedies;
 pub mod studies;
-pub mod support;
 pub mod sweep;
 
+pub use harness::parameter::{Parameter, Settings};
+pub use harness::table::{Cell, Row};
+pub use harness::trials::Trials;
 pub use published::Published;
 use serde::Serialize;
-pub use support::parameter::{Parameter, Settings};
-pub use support::table::{Cell, Row};
-pub use support::trials::Trials;
 
 #[doc(hidden)]
 pub use crate::compat::modules::experiments::*;

@@ -11,8 +11,8 @@ use std::ops::ControlFlow;
 use serde::Serialize;
 
 use super::Trials;
-use super::support::trials::parallel_map;
-use super::support::value_range::{Tried, Value, values};
+use super::harness::trials::parallel_map;
+use super::harness::value_range::{Tried, Value, values};
 use crate::lab::parse::diagnostics::Wording;
 use crate::lab::scenario::overrides;
 use crate::lab::scenario::overrides::Unsettable;

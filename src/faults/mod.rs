@@ -6,12 +6,12 @@
 //! and the oracles check the outcome.
 //!
 //! To add a variant, extend `FaultSpec`, add a `Variant` and a plan to the file of its class, and
-//! handle it in `plan`, `check` and `label`. To add a class, create a file like
+//! handle it in `plan`, `check` and `describe`. To add a class, create a file like
 //! `classes/crash_stop.rs` and list it in `FAULTS`.
 
 pub mod classes;
+pub mod describe;
 mod display_names;
-pub mod label;
 pub mod random_schedule;
 pub mod spec;
 pub mod target;
@@ -21,8 +21,8 @@ mod tests;
 pub mod to_primitives;
 pub mod validate;
 
+pub use describe::{class, label, variant};
 pub(crate) use display_names::CATALOGUE_CAPTION;
-pub use label::{class, label, variant};
 pub use spec::{Change, Cut, Effect, FaultSpec, Shift, Target};
 pub use taxonomy_types::{Class, TargetKind, Variant};
 pub use to_primitives::plan;

@@ -2,7 +2,6 @@
 //!
 //! Non-goals: root-cause analysis (`causes`), rendering (`tui`), file I/O (`cli`).
 
-mod driver;
 pub(crate) mod incidents;
 pub mod parse;
 pub mod query;
@@ -11,14 +10,14 @@ pub mod run_source;
 pub mod scenario;
 pub(crate) mod service_levels;
 pub mod session;
+mod simulation_driver;
 pub mod text;
 
-pub use driver::{Driver, Position};
-pub use incidents::summary::Incident;
+pub use incidents::builtin_summaries::Incident;
 pub use parse::encoding::decode;
 pub use parse::{Problem, Report, read_ron, read_text, write_ron};
 pub use replay::Replay;
-pub use replay::older_engine::{Parted, Reopened};
+pub use replay::other_engine_version::{Parted, Reopened};
 pub use run_source::RunSource;
 pub use scenario::custom_protocol::CustomProtocol;
 pub use scenario::file::{ScenarioFile, WhatIf, read_described};
@@ -32,6 +31,7 @@ pub use session::comparison_run::ComparisonRun;
 pub use session::milestone::{Kind, Milestone, MilestoneEvent};
 pub use session::scenario_variant::Change;
 pub use session::{Seek, Session};
+pub use simulation_driver::{Driver, Position};
 
 #[doc(hidden)]
 pub use crate::compat::modules::lab::*;

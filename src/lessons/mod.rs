@@ -10,7 +10,7 @@
 //! Rendering belongs in `tui` and file access in `cli`.
 //!
 //! To add a lesson, put a file in `lessons/` and list it in `LESSONS`. To add a predicate, add a
-//! `Predicate` variant and handle it in `conditions` and `validate::names`. To add a kind of step,
+//! `Predicate` variant and handle it in `conditions` and `validate::predicates`. To add a kind of step,
 //! add a `LessonStep` variant and handle it in `format::accessors`, `validate`, `tutor` and `lint`.
 
 mod builtin;

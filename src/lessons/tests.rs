@@ -1,6 +1,6 @@
 //! Tests of the requirements that every built-in lesson must meet.
 
-use super::format::pictures_and_measures::Picture;
+use super::format::diagrams_and_metrics::Picture;
 use super::*;
 
 fn all() -> impl Iterator<Item = (usize, &'static str, Lesson)> {
@@ -30,7 +30,7 @@ fn each_lesson_ends_with_terms_and_all_bold_terms_are_in_the_glossary() {
         assert!(lesson.is_strict() && end.takeaway.is_some() && !end.terms.is_empty(), "{name}");
         let unknown = end.terms.iter().filter(|term| glossary::find(term).is_none());
         missing.extend(unknown.map(|term| format!("{name}: {term}")));
-        for (_, text) in super::format::list_texts::texts(&lesson) {
+        for (_, text) in super::format::extract_text::texts(&lesson) {
             let bold = text.split("**").skip(1).step_by(2);
             let unknown = bold.filter(|term| glossary::used_in(term).is_empty());
             missing.extend(unknown.map(|term| format!("{name}: **{term}**")));

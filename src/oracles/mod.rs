@@ -11,13 +11,13 @@
 //! To add an oracle, create a file with its `KIND` and `PROPERTY` in `errors`, `failures` or
 //! `progress`, and list the `PROPERTY` in `CATALOGUE`.
 
+pub(crate) mod client_harm;
 pub(crate) mod display_names;
 pub mod errors;
 pub mod failures;
 pub mod finding;
 pub(crate) mod finding_facts;
-pub(crate) mod harm;
-pub mod impact;
+pub mod impact_score;
 mod oracle_set;
 pub mod progress;
 pub mod state;
@@ -28,8 +28,8 @@ use std::fmt::Debug;
 
 pub use finding::{Finding, Severity, Signal, State, Subject, Verdict};
 pub use oracle_set::{OracleSet, STANDING_MAX};
+pub use state::client_history::{History, Operation};
 pub use state::ground_truth::GroundTruth;
-pub use state::history::{History, Operation};
 
 #[doc(hidden)]
 pub use crate::compat::modules::oracles::*;
@@ -283,7 +283,7 @@ pub(crate) static CATALOGUE: &[&Property] = &[
     &errors::stale_leader::PROPERTY,
     &errors::lacks_acknowledged_data::PROPERTY,
     &errors::diverged_log::PROPERTY,
-    &errors::one_vote_a_term::PROPERTY,
+    &errors::one_vote_per_term::PROPERTY,
     &errors::election_safety::PROPERTY,
     &errors::leader_append_only::PROPERTY,
     &errors::log_matching::PROPERTY,
@@ -292,15 +292,15 @@ pub(crate) static CATALOGUE: &[&Property] = &[
     &errors::overloaded::PROPERTY,
     &errors::operators_locked_out::PROPERTY,
     &errors::impaired_service::PROPERTY,
-    &errors::one_certificate::PROPERTY,
+    &errors::unique_certificate::PROPERTY,
     &errors::agreement::PROPERTY,
     &errors::validity::PROPERTY,
     &errors::generals_ic1::PROPERTY,
     &errors::generals_ic2::PROPERTY,
     &errors::integrity::PROPERTY,
-    &errors::resurrection::PROPERTY,
+    &errors::deleted_item_reappears::PROPERTY,
     &errors::membership_accuracy::PROPERTY,
-    &errors::proven_culprit::PROPERTY,
+    &errors::proven_misbehaviour::PROPERTY,
     &errors::accountability::PROPERTY,
     &errors::stale_write::PROPERTY,
     &errors::transactions::in_doubt::IN_DOUBT_PROPERTY,
@@ -312,7 +312,7 @@ pub(crate) static CATALOGUE: &[&Property] = &[
     &errors::transactions::in_doubt::NON_BLOCKING_PROPERTY,
     &failures::linearizable::PROPERTY,
     &failures::durable::PROPERTY,
-    &failures::regular::PROPERTY,
+    &failures::regular_register::PROPERTY,
     &failures::no_lost_update::PROPERTY,
     &failures::no_lost_write::PROPERTY,
     &failures::available::PROPERTY,
@@ -325,7 +325,7 @@ pub(crate) static CATALOGUE: &[&Property] = &[
     &progress::convergence::PROPERTY,
     &progress::strong_completeness::PROPERTY,
     &progress::eventual_accuracy::PROPERTY,
-    &progress::service_completeness::PROPERTY,
+    &progress::suspects_failing_service::PROPERTY,
     &progress::eventual_delivery::PROPERTY,
     &progress::membership_completeness::PROPERTY,
     &progress::metastable::PROPERTY,

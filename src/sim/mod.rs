@@ -34,7 +34,7 @@ pub use injection::fault_primitive::{
     NodeSelector, Of, Plan, StartCondition, TimedInput,
 };
 pub use injection::trigger::{Choice, Trigger, TriggerEvent};
-pub use kernel::faults::rollout::Setting;
+pub use kernel::faults::misconfiguration::Setting;
 pub use model::network::{Fate, Latency, Network};
 pub use model::node::{CrashDurability, ProcessState};
 pub use model::topology::{Domain, Place, Topology};

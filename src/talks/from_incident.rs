@@ -2,10 +2,10 @@
 //! asked which failure class it belongs to.
 
 use super::format::{Answer, Beat, Question, Talk};
-use super::from_replay::{caption_step, empty, run};
-use crate::lab::incidents::scenario_ref::World;
+use super::from_replay_or_lesson::{caption_step, empty, run};
+use crate::lab::incidents::scenario_reference::World;
 use crate::lab::incidents::{Class, Day, Incident};
-use crate::lab::session::service_meter::PERIOD;
+use crate::lab::session::service_samples::PERIOD;
 use crate::sim::Span;
 
 /// Failure classes used as wrong answers, each with an explanation of what it means.

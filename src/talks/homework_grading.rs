@@ -4,7 +4,7 @@ use super::format::Homework;
 use crate::faults;
 use crate::lab::replay::{Replay, ReplayError};
 use crate::lab::scenario::{Expectation, Scenario, builtin};
-use crate::lab::text::descriptions;
+use crate::lab::text::fault_descriptions;
 use crate::lab::{Origin, RunCommand, Seek, Session, read_scenario};
 use crate::oracles::display_names::{self, FailureClass};
 use crate::oracles::errors::gray_failure;
@@ -44,7 +44,7 @@ pub fn mark(replay: &Replay, homework: Option<&Homework>) -> Result<Marked, Repl
     let mut session = replay.open()?;
     session.seek(Seek::End);
     let by_hand = session.faults().into_iter().filter(|(fault, _)| fault.origin == Origin::Hand);
-    let injected = by_hand.map(|(fault, _)| descriptions::broke(&session, &fault));
+    let injected = by_hand.map(|(fault, _)| fault_descriptions::broke(&session, &fault));
     let how: Vec<String> = injected.chain(switches).collect();
     let verdicts = session.verdicts();
     let is_broken = |grade, state| grade != Severity::Deviation && state != State::Held;

@@ -1,7 +1,7 @@
 //! Talks: lectures defined in files, in which every step is reproducible.
 //!
 //! This module contains the file format (`format`) and its validation (`validate`), navigation
-//! between steps (`position`), audience votes (`votes`), the state saved for a notes window and for
+//! between steps (`navigation`), audience votes (`votes`), the state saved for a notes window and for
 //! resuming after a crash (`saved_state`), and the grading of homework (`homework`).
 //!
 //! Non-goals: clocks, file I/O, key handling, drawing and scripted outcomes. A step names a run, a
@@ -14,16 +14,16 @@ pub mod audience_votes;
 pub mod format;
 #[cfg(feature = "terminal")]
 pub(crate) mod from_incident;
-pub mod from_replay;
+pub mod from_replay_or_lesson;
 pub mod homework_grading;
-pub mod position;
+pub mod navigation;
 pub mod saved_state;
 mod validate;
 mod validate_commands;
 
 pub use audience_votes::Votes;
 pub use format::{Answer, Beat, Question, Run, Talk, Variant, View, read_talk};
-pub use position::{Phase, Stop};
+pub use navigation::{Phase, Stop};
 pub use saved_state::Kept;
 
 #[doc(hidden)]

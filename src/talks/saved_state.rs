@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::audience_votes::Votes;
 use super::format::Talk;
-use super::position::{Phase, Stop};
+use super::navigation::{Phase, Stop};
 
 /// The saved state of a talk in progress.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

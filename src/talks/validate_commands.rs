@@ -1,8 +1,8 @@
 //! Checks that the commands of a talk step refer to targets, faults and switches that exist.
 
 use super::format::Talk;
-use super::position::Stop;
-use crate::lab::incidents::scenario_ref::unknown;
+use super::navigation::Stop;
+use crate::lab::incidents::scenario_reference::unknown;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::scenario::PlannedFault;
 use crate::lab::scenario::validate::{Checked, injectable, require};

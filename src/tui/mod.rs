@@ -33,7 +33,7 @@ pub use app::state::State;
 pub use screen::startup_options::{EntryKind, Listed, Options, OwnLesson, Shared, Start};
 #[cfg(feature = "terminal")]
 pub use terminal::run;
-pub use views::context::{Hit, Pane, RunView, Selection, View, ViewOptions};
+pub use views::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
 pub use widgets::theme::Theme;
 
 #[doc(hidden)]

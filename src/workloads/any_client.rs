@@ -1,6 +1,6 @@
 //! An enum over all client types, so that the simulator can run them as one type.
 
-use super::monitor::Monitor;
+use super::health_monitor::Monitor;
 use super::register::RegisterClient;
 use super::service_users::Users;
 use crate::sim::{Client, ClientEvent, ClientOutbox};

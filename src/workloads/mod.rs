@@ -9,14 +9,14 @@
 mod anomaly_detection;
 pub mod any_client;
 pub mod endpoint_selection;
-pub mod monitor;
+pub mod health_monitor;
 pub mod register;
 pub mod service_users;
 
 pub use any_client::Actor;
 pub use breaker::BreakerSpec;
 pub use endpoint_selection::Pick;
-pub use monitor::{Monitor, MonitorSpec, Probe};
+pub use health_monitor::{Monitor, MonitorSpec, Probe};
 pub use register::{RegisterClient, RegisterSpec, With};
 pub use retry::{Jitter, RetrySpec};
 use serde::{Deserialize, Serialize};

@@ -11,7 +11,7 @@
 mod byzantine;
 mod commit;
 mod consensus;
-mod digest;
+mod hashed_value;
 mod model;
 mod node;
 mod oracle_state;

@@ -14,7 +14,7 @@ use faultlab::sim::{
 };
 use stateright::{Model, Property};
 
-use crate::digest::Shared;
+use crate::hashed_value::Shared;
 use crate::node::{Member, Turn};
 use crate::oracle_state::{Judge, Said};
 

@@ -8,7 +8,7 @@ use faultlab::sim::{
     Address, Effect, Event, EventKind, Instant, Outbox, Outcome, Protocol, WriteId,
 };
 
-use crate::digest::Shared;
+use crate::hashed_value::Shared;
 use crate::model::ModelSpec;
 use crate::oracle_state::{Said, is_relevant};
 

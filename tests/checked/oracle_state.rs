@@ -16,7 +16,7 @@ use faultlab::sim::{
     ProtocolEvent, Record,
 };
 
-use crate::digest::Digest;
+use crate::hashed_value::Digest;
 
 /// An event and the node or client that emitted it.
 pub type Said = (Option<Address>, EventKind);

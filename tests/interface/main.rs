@@ -23,8 +23,8 @@ mod cli {
 
 mod formats {
     mod aliases;
-    mod files;
-    mod stored;
+    mod backward_compatibility;
+    mod scenario_files;
     mod user_files;
 }
 
@@ -41,8 +41,8 @@ mod source {
 }
 
 mod tui {
-    mod boards;
     mod comparison;
+    mod computed_tables;
     mod custom_protocol;
     mod explanation;
     mod home_and_taxonomy;

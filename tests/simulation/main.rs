@@ -4,8 +4,8 @@ mod causes {
     mod blame;
 
     mod containment;
+    mod explanations;
     mod facebook;
-    mod key_steps;
     mod remedies;
     mod service_graphs;
 
@@ -13,7 +13,7 @@ mod causes {
 }
 
 mod experiments {
-    mod published;
+    mod published_results;
 }
 
 mod faults {
@@ -34,7 +34,7 @@ mod protocols {
     mod gossip_and_swim;
     mod mesh;
     mod mesh_combinations;
-    mod mesh_rules;
+    mod mesh_features;
     mod paxos;
     mod pbft;
     mod raft_membership;

@@ -4,12 +4,12 @@
 //! user input to it and reads back the screen changes, both as JSON. No generated bindings are
 //! needed, and the only unsafe code is the declarations of the few exported and imported functions.
 
-mod page;
-mod shelf;
+mod page_events;
+mod storage;
 
 use std::cell::{Cell, RefCell};
 
-use page::{Page, Request};
+use page_events::{Page, Request};
 
 thread_local! {
     /// The shared buffer. It holds the latest request, and then the response to it.

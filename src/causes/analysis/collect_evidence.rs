@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::causes::conditions::{ConditionDetector, Focus};
 use crate::causes::containment::{self, ContainmentEvent, node_placement};
-use crate::causes::counterfactual::pin_targets;
+use crate::causes::counterfactual::pin_fault_targets;
 use crate::causes::counterfactual::rerun::GRACE;
 use crate::causes::trace::backward_slice::Slice;
 use crate::causes::trace::index::{Index, Memory};
-use crate::causes::trace::shorten_path;
+use crate::causes::trace::shorten_causal_path;
 use crate::lab::{Scenario, Session};
-use crate::oracles::harm::HarmLog;
+use crate::oracles::client_harm::HarmLog;
 use crate::oracles::{Finding, Signal};
 use crate::sim::{
     Address, EventId, EventKind, FaultId, Instant, ProtocolEvent, Record, TimedInput,
@@ -84,7 +84,7 @@ impl OriginalRun {
         let index = Index::read(memory, memory.reach().1, &scenario.network);
         let mut slice = Slice::cut(memory, &index, finding);
         for proposal in &mut slice.proposals {
-            proposal.path = shorten_path::notable(memory, &proposal.path);
+            proposal.path = shorten_causal_path::notable(memory, &proposal.path);
         }
         let applied = memory.pulled();
         let (mut onsets, mut targets) = (BTreeMap::new(), BTreeMap::<_, BTreeSet<_>>::new());
@@ -108,7 +108,7 @@ impl OriginalRun {
             (&suspects, inputs),
             scenario.nodes,
         ));
-        let journal = pin_targets::pin(inputs, &applied);
+        let journal = pin_fault_targets::pin(inputs, &applied);
         let contained = contained(memory, finding.at + GRACE);
         OriginalRun { measurements, journal, slice, onsets, targets, containments, contained }
     }

@@ -1,13 +1,13 @@
 //! Selects the fault-tolerance mechanisms that contained the effects of the causing faults, and
 //! checks with reruns whether they prevented failures.
 
-use super::blame::NOISE;
+use super::blame_faults::NOISE;
 use super::collect_evidence::OriginalRun;
 use super::{CauseAnalysis, Rerun};
 use crate::causes::chain::Containment;
 use crate::causes::containment::{self, ContainmentEvent};
 use crate::mechanisms;
-use crate::oracles::harm::{Harm, HarmLog};
+use crate::oracles::client_harm::{Harm, HarmLog};
 
 fn is_built_in(mechanism: &str) -> bool {
     mechanisms::find(mechanism).is_some_and(|found| found.switch.is_none())

@@ -6,30 +6,30 @@
 //! The work is incremental so that the UI stays responsive. The choice and order of reruns depend
 //! only on earlier results, so the resulting chain does not depend on how the work is divided.
 
-pub(crate) mod blame;
+pub(crate) mod blame_faults;
+mod build_chain;
 pub(crate) mod collect_evidence;
-mod conclusion;
 mod containment_check;
-mod target;
+mod failure_window;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use blame::Omission;
+use blame_faults::Omission;
 use collect_evidence::{Measurements, OriginalRun};
-use target::FailureWindow;
+use failure_window::FailureWindow;
 
 use super::chain::Chain;
 use super::conditions::Focus;
 use super::containment::LOOK_AHEAD;
+use super::counterfactual::incremental_run::IncrementalRun;
 use super::counterfactual::necessary_faults::{self, Causes, Suspect, Unknown};
-use super::counterfactual::pin_targets;
+use super::counterfactual::pin_fault_targets;
 use super::counterfactual::rerun::{Answer, Question, Retrial, Shows, Sought};
-use super::counterfactual::sliced_run::IncrementalRun;
 use super::episodes::Episode;
 use super::trace::backward_slice::Strength;
 use super::trace::index::{Memory, Recalled, evidence};
 use crate::lab::{CustomProtocol, Scenario, Session, Trial};
-use crate::oracles::harm::Harm;
+use crate::oracles::client_harm::Harm;
 use crate::oracles::{Finding, Severity};
 use crate::sim::{EventId, FaultId, Instant, TimedInput, TraceLevel};
 
@@ -280,7 +280,8 @@ impl CauseAnalysis {
         // Omit faults that began after the failure: they cannot have caused it, but could cause a
         // similar failure in the rerun.
         let in_time = original.faults_until(self.target.cutoff);
-        let timely = |journal| pin_targets::without(journal, |fault| !in_time.contains(&fault));
+        let timely =
+            |journal| pin_fault_targets::without(journal, |fault| !in_time.contains(&fault));
         let (journal, question) = match rerun {
             Rerun::Blame(Omission::Faults(omitted)) => {
                 (timely(&original.journal), Question::Without(omitted.clone()))
@@ -340,7 +341,11 @@ impl CauseAnalysis {
                         - if is_lesser { log.size(Harm::Failed, window) } else { 0 },
                 )
             };
-            return blame::causes(&proposals.map(|it| it.fault).collect::<Vec<_>>(), &all, &size);
+            return blame_faults::causes(
+                &proposals.map(|it| it.fault).collect::<Vec<_>>(),
+                &all,
+                &size,
+            );
         }
         // An internal error has no client-visible harm to measure, so check instead whether each
         // rerun reproduces the error.
@@ -356,7 +361,7 @@ impl CauseAnalysis {
             // No candidate is a cause, so test the most recent faults instead. One fault can hide
             // another from the trace, as when two partitions cut the same link.
             Some(causes) if causes.is_empty() && all.len() > proposed.len() => {
-                let recent = all.iter().rev().take(blame::SUSPECTS_MAX);
+                let recent = all.iter().rev().take(blame_faults::SUSPECTS_MAX);
                 decide(&recent.map(|fault| (*fault, Strength::Strong)).collect::<Vec<_>>())
             }
             decided => Ok(decided),

@@ -1,19 +1,19 @@
 //! Conditions: typed, abnormal states of the cluster, such as a lost quorum or an expired lease.
 //!
 //! A [`ConditionDetector`] passes each trace record to the [`rules`], which write conditions to a log. A rule
-//! states only what it observed. Whether a condition explains a failure is decided by [`select`],
+//! states only what it observed. Whether a condition explains a failure is decided by [`select_relevant`],
 //! which compares the log with that of a rerun without the faults.
 
-pub(crate) mod cluster;
-pub(crate) mod kind;
-pub(crate) mod log;
+pub(crate) mod cluster_state;
+pub(crate) mod condition_kind;
+pub(crate) mod condition_log;
 mod rules;
-pub(crate) mod select;
+pub(crate) mod select_relevant;
 
 use std::collections::BTreeSet;
 
-use cluster::Cluster;
-use log::ConditionLog;
+use cluster_state::Cluster;
+use condition_log::ConditionLog;
 use rules::Rule;
 pub(super) use rules::membership::changes as changes_membership;
 

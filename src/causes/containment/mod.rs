@@ -12,7 +12,7 @@ pub(crate) mod node_placement;
 use std::collections::BTreeMap;
 
 use super::chain::Containment;
-use super::conditions::log::Condition;
+use super::conditions::condition_log::Condition;
 use super::counterfactual::rerun::{GRACE, Question};
 use super::trace::index::{Index, Memory, called, lever_of};
 use crate::mechanisms::catalogue::monitoring;
@@ -333,7 +333,7 @@ impl Search<'_> {
                 _ if self.masks_crash(record, from) => {
                     format!("{who}: {} masked the crash of {from}", title(by))
                 }
-                _ => crate::lab::text::descriptions::contained(who, by, from, "stopped"),
+                _ => crate::lab::text::fault_descriptions::contained(who, by, from, "stopped"),
             };
             self.credit(by, record.id, fault_set, text);
         }

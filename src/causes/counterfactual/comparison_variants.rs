@@ -5,13 +5,13 @@
 
 use std::fmt;
 
-use super::pin_targets;
+use super::pin_fault_targets;
 use super::remedy_candidates::{SafetyEffect, safety_effect};
 #[doc(hidden)]
 pub use crate::compat::types::causes_counterfactual_variants::*;
 use crate::lab::parse::name_lookup;
 use crate::lab::session::scenario_variant::as_written;
-use crate::lab::text::descriptions;
+use crate::lab::text::fault_descriptions;
 use crate::lab::{Change, ComparisonRun, Incident, Session};
 use crate::sim::{FaultId, Instant};
 
@@ -54,7 +54,7 @@ impl RunVariant {
     pub fn all(session: &Session, asked: &[String]) -> Vec<RunVariant> {
         let faults = session.faults();
         let without = faults.iter().rev().take(FAULTS_MAX).map(|(fault, stage)| {
-            RunVariant::Without(fault.id, descriptions::with_status(session, fault, *stage))
+            RunVariant::Without(fault.id, fault_descriptions::with_status(session, fault, *stage))
         });
         let scenario = session.scenario();
         let mut changes = Change::all(scenario, &session.scene().switches);
@@ -84,7 +84,9 @@ impl RunVariant {
     pub fn begin(&self, session: &Session) -> Option<ComparisonRun> {
         match self {
             RunVariant::Without(fault, _) => {
-                let plan = pin_targets::without(&pin_targets::named(session), |id| id == *fault);
+                let plan = pin_fault_targets::without(&pin_fault_targets::named(session), |id| {
+                    id == *fault
+                });
                 let targets = session.targets_of(*fault).unwrap_or_default().to_vec();
                 let faults = session.faults();
                 let since = faults.iter().find(|(known, _)| known.id == *fault)?.0.at;

@@ -8,7 +8,7 @@
 use super::rerun::{GRACE, Question, Retrial, Shows, Sought};
 use crate::causes::analysis::Progress;
 use crate::causes::chain::Chain;
-use crate::causes::trace::shorten_path::weight;
+use crate::causes::trace::shorten_causal_path::weight;
 #[doc(hidden)]
 pub use crate::compat::types::causes_counterfactual_failure_probability::*;
 use crate::lab::Session;

@@ -4,15 +4,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
-use super::pin_targets;
-use crate::causes::analysis::blame::NOISE;
+use super::pin_fault_targets;
+use crate::causes::analysis::blame_faults::NOISE;
 use crate::causes::render::list;
 use crate::causes::trace::index::Index;
 use crate::faults;
 use crate::faults::FaultSpec;
 use crate::lab::{Fault, Session};
 use crate::oracles::Signal;
-use crate::oracles::harm::Harm;
+use crate::oracles::client_harm::Harm;
 use crate::sim::{
     Address, EventId, EventKind, FaultId, ProcessState, Record, TimedInput, TraceLevel,
 };
@@ -30,7 +30,7 @@ pub fn harmless(session: &Session, named: &BTreeSet<FaultId>) -> Vec<(FaultId, S
     }
     let index = Index::read(session, session.next_record(), &session.scenario().network);
     let touched = affected_messages(session, &index);
-    let pinned = pin_targets::pinned(session);
+    let pinned = pin_fault_targets::pinned(session);
     let describe = |fault: &Fault| {
         let label = faults::label(&fault.spec);
         match touched.get(&fault.id) {
@@ -75,7 +75,8 @@ pub fn spared(session: &Session, pinned: &[TimedInput], fault: FaultId) -> usize
         log.kinds().into_iter().map(|harm| log.count(harm)).sum::<u64>()
     };
     let here = harmed(pinned.to_vec());
-    let fewer = here.saturating_sub(harmed(pin_targets::without(pinned, |other| other == fault)));
+    let fewer =
+        here.saturating_sub(harmed(pin_fault_targets::without(pinned, |other| other == fault)));
     if fewer > (2 * NOISE).max(here / 5) { fewer as usize } else { 0 }
 }
 

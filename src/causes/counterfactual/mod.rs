@@ -3,13 +3,13 @@
 pub mod comparison_variants;
 pub mod failure_probability;
 pub(crate) mod harmless_faults;
+pub(crate) mod incremental_run;
 pub mod necessary_faults;
-pub mod pin_targets;
+pub mod pin_fault_targets;
 pub mod remedies;
 mod remedy_candidates;
 pub(crate) mod remedy_evidence;
 pub mod rerun;
-pub(crate) mod sliced_run;
 
 #[doc(hidden)]
 pub use crate::compat::modules::causes_counterfactual::*;

@@ -7,10 +7,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::incremental_run::IncrementalRun;
 use super::remedy_candidates::{self, SafetyEffect, safety_effect};
 use super::remedy_evidence::{AGREEING_MIN, Comparison, Fix, Grade, is_reduced, size};
 use super::rerun::GRACE;
-use super::sliced_run::IncrementalRun;
 use crate::causes::analysis::Progress;
 use crate::causes::chain::Chain;
 pub use crate::causes::render::fixes::tell;
@@ -18,8 +18,8 @@ use crate::lab::scenario::build::journal;
 use crate::lab::session::scenario_variant::as_written;
 use crate::lab::{Change, CustomProtocol, Scenario, Session, Trial};
 use crate::oracles::Subject;
-use crate::oracles::harm::{Harm, HarmLog};
-use crate::oracles::impact::GIVEN_UP;
+use crate::oracles::client_harm::{Harm, HarmLog};
+use crate::oracles::impact_score::GIVEN_UP;
 use crate::sim::{Address, FaultId, Instant, TraceLevel};
 
 /// A rerun is cut off after this multiple of the original run's event count, plus `EVENTS_MARGIN`

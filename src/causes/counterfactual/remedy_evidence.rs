@@ -6,9 +6,9 @@
 use std::collections::BTreeSet;
 
 use super::remedy_candidates::SafetyEffect;
-use crate::causes::analysis::blame::NOISE;
+use crate::causes::analysis::blame_faults::NOISE;
 use crate::lab::Change;
-use crate::oracles::harm::{Harm, HarmLog};
+use crate::oracles::client_harm::{Harm, HarmLog};
 
 /// Minimum number of seeds with which a change must help.
 pub(super) const AGREEING_MIN: u64 = 3;

@@ -6,8 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::pin_targets;
-use super::sliced_run::IncrementalRun;
+use super::incremental_run::IncrementalRun;
+use super::pin_fault_targets;
 use crate::causes::containment::QUORUM;
 use crate::lab::{CustomProtocol, Scenario, Trial};
 use crate::oracles;
@@ -213,13 +213,13 @@ impl Retrial {
     ) -> Retrial {
         let (journal, until) = match question {
             Question::Without(gone) => {
-                (pin_targets::without(journal, |fault| gone.contains(&fault)), sought.until)
+                (pin_fault_targets::without(journal, |fault| gone.contains(&fault)), sought.until)
             }
             Question::Rest(gone) => {
-                (pin_targets::without(journal, |fault| gone.contains(&fault)), end)
+                (pin_fault_targets::without(journal, |fault| gone.contains(&fault)), end)
             }
             Question::AsWritten(gone) => {
-                (pin_targets::without(journal, |fault| fault == *gone), sought.until)
+                (pin_fault_targets::without(journal, |fault| fault == *gone), sought.until)
             }
             Question::SwitchedOff(switch) => {
                 let input = Input::Set { switch, on: false };
@@ -234,7 +234,7 @@ impl Retrial {
                 (std::iter::once(off).chain(rest).collect(), end)
             }
             Question::Majority(fault) => {
-                (pin_targets::widened(journal, *fault, scenario.nodes), end)
+                (pin_fault_targets::widened(journal, *fault, scenario.nodes), end)
             }
         };
         Retrial {

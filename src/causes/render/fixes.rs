@@ -4,8 +4,8 @@ use crate::causes::counterfactual::remedies::{Outcome, Remedy, SENTENCES_MAX};
 use crate::causes::counterfactual::remedy_evidence::{Effect, Fix, Grade};
 use crate::lab::Scenario;
 use crate::lab::scenario::overrides;
+use crate::oracles::client_harm::Harm;
 use crate::oracles::display_names;
-use crate::oracles::harm::Harm;
 use crate::sim::display_names::{list, thousands};
 
 /// Writes one setting as a command-line argument, quoted for a shell if necessary.

@@ -9,11 +9,11 @@ use std::collections::BTreeSet;
 use conditions::error_name;
 
 use super::chain::{Chain, Confirmed, Containment};
-use super::pending;
+use super::pending_request;
 use crate::lab::Session;
 use crate::mechanisms;
+use crate::oracles::client_harm::Harm;
 use crate::oracles::finding::counted;
-use crate::oracles::harm::Harm;
 pub(super) use crate::sim::display_names::list;
 use crate::sim::{FaultId, Instant, Rate};
 
@@ -108,7 +108,7 @@ impl Chain {
         let again = "rerun with the same seed";
         if self.faults.is_empty() {
             return match session.scenario().network.loss {
-                _ if pending::is_of_one(self) => {
+                _ if pending_request::is_of_one(self) => {
                     "The trace points to no fault, and no rerun has checked this yet.".to_owned()
                 }
                 Rate::NEVER => format!("This happens without any injected fault ({again})."),

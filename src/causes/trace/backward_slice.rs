@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, VecDeque};
 use smallvec::SmallVec;
 
 use super::index::{Index, Memory, lever_of};
-use super::lasting_effects::{self, misdated, writes_lost_at_boot};
+use super::lasting_fault_effects::{self, misdated, writes_lost_at_boot};
 use crate::oracles::{Finding, Severity, Subject};
 use crate::sim::{
     Address, CausalParent, DiskFault, DropReason, EventId, EventKind, FaultId, FaultPrimitive,
@@ -187,7 +187,7 @@ fn roots(memory: &dyn Memory, index: &Index, finding: &Finding) -> Steps {
         Subject::Epoch(_) | Subject::Slot(_) | Subject::Key(_) => {}
     }
     if matches!(finding.grade, Severity::Breach | Severity::Failure) {
-        evidence_nodes.extend(lasting_effects::evidence_nodes(memory, finding));
+        evidence_nodes.extend(lasting_fault_effects::evidence_nodes(memory, finding));
     }
     // A node that contradicts its earlier messages may have lost disk state, so add its last
     // restart with lost writes as a direct cause.

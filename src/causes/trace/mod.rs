@@ -2,5 +2,5 @@
 
 pub mod backward_slice;
 pub mod index;
-mod lasting_effects;
-pub(crate) mod shorten_path;
+mod lasting_fault_effects;
+pub(crate) mod shorten_causal_path;

@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use crate::cli::files;
-use crate::cli::output::progress::progress;
+use crate::cli::output::progress_line::progress;
 use crate::cli::output::text_layout::fit;
-use crate::cli::{BAD_INPUT, NOT_AS_EXPECTED, Result, print, print_error, run_argument};
+use crate::cli::{BAD_INPUT, NOT_AS_EXPECTED, Result, print, print_error, resolve_run_argument};
 use crate::lab::parse::FILE_BYTES_MAX;
 use crate::lab::run_source::{is_incident, is_lesson, is_talk};
 use crate::lab::scenario::builtin;
@@ -28,7 +28,7 @@ pub struct Args {
     #[arg(value_name = "PATH")]
     paths: Vec<PathBuf>,
     /// The random seed of each run
-    #[arg(long, default_value_t = run_argument::SEED)]
+    #[arg(long, default_value_t = resolve_run_argument::SEED)]
     seed: u64,
 }
 
@@ -77,7 +77,7 @@ fn check_file(name: &str, bytes: &[u8], seed: u64) -> Result<u8> {
             let (errors, warnings) = crate::tui::app::lint_lesson(name, &text);
             reports.extend(errors);
             for advice in
-                crate::lessons::lint::style::advice(name, &text).into_iter().chain(warnings)
+                crate::lessons::lint::text_style::advice(name, &text).into_iter().chain(warnings)
             {
                 print_error(&advice);
             }

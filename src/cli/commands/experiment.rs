@@ -3,11 +3,11 @@
 use std::process::ExitCode;
 
 use crate::cli::output::text_layout::{WIDTH, count, hanging, paragraph, thousands};
-use crate::cli::{Result, print, print_json_line, run_argument};
+use crate::cli::{Result, print, print_json_line, resolve_run_argument};
 use crate::experiments;
+use crate::experiments::harness::parameter::parameter_title;
+use crate::experiments::harness::table::in_columns;
 use crate::experiments::studies::incident_what_ifs;
-use crate::experiments::support::parameter::parameter_title;
-use crate::experiments::support::table::in_columns;
 use crate::experiments::{Cell, Outcome, Row};
 use crate::lab::incidents;
 use crate::lab::incidents::Incident;
@@ -24,7 +24,7 @@ pub struct Args {
     #[arg(long)]
     trials: Option<u64>,
     /// The seed from which the seed of each trial is derived
-    #[arg(long, default_value_t = run_argument::SEED)]
+    #[arg(long, default_value_t = resolve_run_argument::SEED)]
     seed: u64,
     /// Print the result as JSON
     #[arg(long)]
@@ -33,11 +33,12 @@ pub struct Args {
 
 /// Runs the experiment and prints the results.
 pub fn run(args: &Args) -> Result<ExitCode> {
-    let incident = if run_argument::is_file(&args.name) && experiments::find(&args.name).is_err() {
-        run_argument::with_incident(&args.name)?.1
-    } else {
-        incidents::find(&args.name)
-    };
+    let incident =
+        if resolve_run_argument::is_file(&args.name) && experiments::find(&args.name).is_err() {
+            resolve_run_argument::with_incident(&args.name)?.1
+        } else {
+            incidents::find(&args.name)
+        };
     if let Some(incident) = incident {
         return of_incident(incident, args);
     }

@@ -11,7 +11,7 @@ use super::present;
 use crate::cli::files;
 use crate::cli::homework_import::{self, Entry};
 use crate::cli::output::control_characters::single_line;
-use crate::cli::output::progress::progress;
+use crate::cli::output::progress_line::progress;
 use crate::cli::output::text_layout::{WIDTH, hanging, list};
 use crate::cli::{CliError, NOT_AS_EXPECTED, Result, print, print_error};
 use crate::lab::replay::{ReplayError, token};

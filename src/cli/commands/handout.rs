@@ -5,12 +5,12 @@ use std::process::ExitCode;
 
 use super::present;
 use crate::cli::files;
-use crate::cli::output::handout::{Handout, screen_file};
 use crate::cli::output::markdown;
+use crate::cli::output::talk_handout::{Handout, screen_file};
 use crate::cli::{Result, print, print_error};
 use crate::talks::Phase;
 use crate::tui::app::talk_rehearsal::Pace;
-use crate::tui::app::{talk_diagram, talk_rehearsal};
+use crate::tui::app::{question_sheet_diagram, talk_rehearsal};
 use crate::tui::export::svg::{Paper, svg};
 
 /// HTML that starts a new printed page, since Markdown has no page break syntax.
@@ -50,7 +50,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     let mut screens = screens.unwrap_or_default();
     // Skip the title screen, since the handout has its own title.
     screens.retain(|shown| shown.stop.phase != Phase::Opens);
-    let system = talk_diagram::draw(&talk);
+    let system = question_sheet_diagram::draw(&talk);
     let picture = svg(&system, &Paper::LIGHT);
     let links_screens = args.pictures.is_some();
     let diagram = match (args.html, links_screens) {

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use serde_json::json;
 
 use crate::cli::output::text_layout::{capitalised, definitions, fit, paragraph};
-use crate::cli::{NOT_AS_EXPECTED, Result, print, print_json_line, run_argument};
+use crate::cli::{NOT_AS_EXPECTED, Result, print, print_json_line, resolve_run_argument};
 use crate::experiments::Trials;
 use crate::experiments::failure_lattice::{ARROWS, BOUNDS, Claim, Proved};
 
@@ -17,7 +17,7 @@ pub struct Args {
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..=100_000))]
     trials: u64,
     /// The seed from which the seed of each run is derived
-    #[arg(long, default_value_t = run_argument::SEED)]
+    #[arg(long, default_value_t = resolve_run_argument::SEED)]
     seed: u64,
     /// Print the result as JSON
     #[arg(long)]

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf, absolute};
 
 use crate::cli::files;
 use crate::cli::files::FileError;
-use crate::cli::run_argument::{is_file, stem};
+use crate::cli::resolve_run_argument::{is_file, stem};
 use crate::cli::{CliError, Result, launch_tui};
 use crate::lab::decode;
 use crate::lab::parse::{FILE_BYTES_MAX, name_lookup};

@@ -2,8 +2,8 @@
 
 use std::process::ExitCode;
 
-use crate::cli::run_argument::RunSource;
-use crate::cli::{CliError, Result, event_limit, print, run_argument, web_url};
+use crate::cli::resolve_run_argument::RunSource;
+use crate::cli::{CliError, Result, event_limit, print, resolve_run_argument, web_build_url};
 use crate::lab::run_source::is_lesson;
 use crate::lab::{Replay, Session};
 use crate::lessons::LESSONS;
@@ -16,7 +16,7 @@ pub struct Args {
     #[arg(value_name = "RUN|LESSON", required = true)]
     what: Vec<String>,
     /// Open the run at this simulated time instead of at its start
-    #[arg(long, value_name = "TIME", value_parser = run_argument::instant)]
+    #[arg(long, value_name = "TIME", value_parser = resolve_run_argument::instant)]
     at: Option<Instant>,
     /// The random seed
     #[arg(long)]
@@ -28,7 +28,7 @@ pub struct Args {
 
 /// Prints one URL per argument.
 pub fn run(args: &Args) -> Result<ExitCode> {
-    let page = web_url::find(args.page.as_deref())?;
+    let page = web_build_url::find(args.page.as_deref())?;
     for what in &args.what {
         print(format_args!("{page}#{}\n", fragment(what, args)?))?;
     }
@@ -47,12 +47,12 @@ fn fragment(what: &str, args: &Args) -> Result<String> {
         }
         return Ok(what.to_owned());
     }
-    if run_argument::text(what).is_some_and(|text| is_lesson(&text)) {
+    if resolve_run_argument::text(what).is_some_and(|text| is_lesson(&text)) {
         return refuse(format!(
             "{what} is a lesson file, and only built-in lessons have a link; send the file instead"
         ));
     }
-    let (name, described) = match run_argument::given(what)? {
+    let (name, described) = match resolve_run_argument::given(what)? {
         RunSource::Replay(_) if args.seed.is_some() => {
             return refuse(
                 "--seed cannot be used with a replay, which has its own seed".to_owned(),
@@ -64,12 +64,14 @@ fn fragment(what: &str, args: &Args) -> Result<String> {
         }
         RunSource::Scenario(name, described) => (name, described),
     };
-    let is_builtin = RunSource::find(&name, false).is_some() && !run_argument::is_file(what);
+    let is_builtin =
+        RunSource::find(&name, false).is_some() && !resolve_run_argument::is_file(what);
     if is_builtin && args.at.is_none() && args.seed.is_none() {
         return Ok(name);
     }
     let until = Instant(described.scenario.until.0);
-    let mut session = Session::new(described.scenario, args.seed.unwrap_or(run_argument::SEED));
+    let mut session =
+        Session::new(described.scenario, args.seed.unwrap_or(resolve_run_argument::SEED));
     if let Some(at) = args.at
         && let Some(message) = event_limit::advance(&mut session, &name, at.min(until))?
     {

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::cli::output::text_layout::{definitions, hanging};
 use crate::cli::{Result, print, print_json_line};
 use crate::experiments;
-use crate::experiments::support::parameter::parameter_title;
+use crate::experiments::harness::parameter::parameter_title;
 use crate::faults::{CATALOGUE_CAPTION, FAULTS};
 use crate::lab::read_scenario;
 use crate::lab::scenario::builtin;

@@ -6,11 +6,11 @@ use std::process::ExitCode;
 
 use serde_json::json;
 
-use crate::cli::output::progress::progress;
+use crate::cli::output::progress_line::progress;
 use crate::cli::output::text_layout::{count, fit};
-use crate::cli::{NOT_AS_EXPECTED, Result, print, print_json_line, run_argument};
+use crate::cli::{NOT_AS_EXPECTED, Result, print, print_json_line, resolve_run_argument};
 use crate::experiments::Trials;
-use crate::experiments::matrix::table::{Line, in_words};
+use crate::experiments::matrix::results::{Line, in_words};
 use crate::experiments::matrix::{Cell, Demand, cells, compute};
 use crate::faults::{CATALOGUE_CAPTION, FAULTS};
 use crate::lab::parse::name_lookup;
@@ -30,7 +30,7 @@ pub struct Args {
     #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u64).range(0..=SEEDS_MAX))]
     seeds: u64,
     /// The seed from which the seed of each variation is derived
-    #[arg(long, default_value_t = run_argument::SEED)]
+    #[arg(long, default_value_t = resolve_run_argument::SEED)]
     seed: u64,
     /// Number of threads; it does not affect the result [default: the number of cores]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=256))]

@@ -7,7 +7,7 @@ use std::time::UNIX_EPOCH;
 use crate::cli::files;
 use crate::cli::files::Kept as Read;
 use crate::cli::output::text_layout::{count, fit, hanging, paragraph};
-use crate::cli::run_argument::is_file;
+use crate::cli::resolve_run_argument::is_file;
 use crate::cli::{CliError, NOT_AS_EXPECTED, Result, launch_tui, print};
 use crate::lab::parse::{FILE_BYTES_MAX, name_lookup};
 use crate::lab::replay::token;
@@ -15,7 +15,7 @@ use crate::lab::run_source::{is_incident, is_lesson};
 use crate::lab::{Replay, decode, incidents, read_ron, write_ron};
 use crate::lessons::{LESSONS, read_lesson};
 use crate::sim::Span;
-use crate::talks::{Kept, Phase, TALKS, Talk, from_replay, read_talk};
+use crate::talks::{Kept, Phase, TALKS, Talk, from_replay_or_lesson, read_talk};
 use crate::tui::app::talk_rehearsal;
 use crate::tui::screen::startup_options::Start;
 use crate::tui::talk::presenter::Presenter;
@@ -46,7 +46,10 @@ pub struct Args {
 /// Loads a talk and returns it with a name that can be used to load it again.
 pub fn talk(wanted: &str) -> Result<(String, Talk)> {
     if token::is_meant(wanted) {
-        return Ok((wanted.to_owned(), from_replay::of_run(&Replay::from_token(wanted)?)?));
+        return Ok((
+            wanted.to_owned(),
+            from_replay_or_lesson::of_run(&Replay::from_token(wanted)?)?,
+        ));
     }
     let names = TALKS.iter().chain(LESSONS).map(|(name, _)| *name);
     let names = names.chain(
@@ -56,7 +59,9 @@ pub fn talk(wanted: &str) -> Result<(String, Talk)> {
             .filter(|name| talks::find(name).is_none()),
     );
     if let Some(name) = name_lookup::find(wanted, names.clone()).filter(|_| !is_file(wanted)) {
-        let lesson = lessons::find(name).transpose()?.map(|lesson| from_replay::of_lesson(&lesson));
+        let lesson = lessons::find(name)
+            .transpose()?
+            .map(|lesson| from_replay_or_lesson::of_lesson(&lesson));
         let talk = talks::find(name).transpose()?.or(lesson);
         let talk = talk.or_else(|| incidents::find(name).map(talks::from_incident::talk));
         let talk = talk.expect("the name is in one of the lists");
@@ -70,7 +75,7 @@ pub fn talk(wanted: &str) -> Result<(String, Talk)> {
     let bytes = files::read_bytes(Path::new(wanted), FILE_BYTES_MAX as u64)?;
     let text = decode(wanted, &bytes)?;
     let talk = if is_lesson(&text) {
-        from_replay::of_lesson(&read_lesson(wanted, &text)?)
+        from_replay_or_lesson::of_lesson(&read_lesson(wanted, &text)?)
     } else if is_incident(&text) {
         crate::talks::from_incident::talk(incidents::read(wanted, &text)?)
     } else {

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use serde_json::{Value, json};
 
 use crate::cli::output::text_layout::{count, hanging, paragraph, thousands};
-use crate::cli::{Result, print, print_json_line, run_argument};
+use crate::cli::{Result, print, print_json_line, resolve_run_argument};
 use crate::experiments::Trials;
 use crate::experiments::remedies::{Comparison, Difference, Line, Metric, Played, Runs, Trend};
 use crate::faults::{CATALOGUE_CAPTION, FAULTS};
@@ -26,7 +26,7 @@ pub struct Args {
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=10_000))]
     seeds: u64,
     /// The seed from which the seeds of the runs are derived
-    #[arg(long, default_value_t = run_argument::SEED)]
+    #[arg(long, default_value_t = resolve_run_argument::SEED)]
     seed: u64,
     /// Print the result as JSON
     #[arg(long)]

@@ -8,14 +8,14 @@ use ratatui::layout::Rect;
 
 use super::run;
 use crate::cli::files;
-use crate::cli::{CliError, Result, analyse_run, run_argument};
+use crate::cli::{CliError, Result, explain_run, resolve_run_argument};
 use crate::lab::{Names, Session};
 use crate::tui::export::svg::{Paper, svg};
 use crate::tui::input::keymap::Keymap;
 use crate::tui::lab::overview_controls;
 use crate::tui::overview::{Controls, Picture};
-use crate::tui::views::context::{RunView, ViewOptions};
 use crate::tui::views::pane_layout::{HEIGHT_MIN, WIDTH_MIN};
+use crate::tui::views::view_inputs::{RunView, ViewOptions};
 use crate::tui::widgets::theme::{THEMES, Theme};
 use crate::tui::{overview, views};
 
@@ -29,8 +29,8 @@ pub struct Args {
     #[arg(value_name = "SCENARIO.ron|TOKEN")]
     what: String,
     /// The simulated time to render, such as 5.3s
-    #[arg(long, value_name = "TIME", value_parser = run_argument::Until::parse)]
-    at: run_argument::Until,
+    #[arg(long, value_name = "TIME", value_parser = resolve_run_argument::Until::parse)]
+    at: resolve_run_argument::Until,
     /// The terminal size in columns and rows
     #[arg(long, default_value = "120x36", value_parser = size)]
     size: (u16, u16),
@@ -61,7 +61,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
         let names = names.join(", ");
         CliError::from(format!("--theme: found `{}`, expected one of {names}", args.theme))
     })?;
-    let (source, incident) = run_argument::with_incident(&args.what)?;
+    let (source, incident) = resolve_run_argument::with_incident(&args.what)?;
     let (seed, at) = (source.seed(args.seed, incident), args.at.resolve(incident)?);
     let run::FinishedRun { session, limit_error, .. } =
         run::play(source.set(&args.set)?, seed, Some(at))?;
@@ -87,7 +87,7 @@ fn screen(session: &Session, theme: &Theme, args: &Args) -> Buffer {
     let (width, height) = args.size;
     let (scene, active, faults) = (session.scene(), session.active_findings(), session.faults());
     let chains: Vec<_> =
-        analyse_run::chains(session).into_iter().map(|explained| explained.chain).collect();
+        explain_run::chains(session).into_iter().map(|explained| explained.chain).collect();
     let run =
         RunView { session, scene: &scene, standing: &active, faults: &faults, chains: &chains };
     let mut buffer = Buffer::empty(Rect::new(0, 0, width, height));

@@ -7,16 +7,16 @@ use std::process::ExitCode;
 
 use serde::Serialize;
 
+use crate::cli::output::multi_seed_summary::Summary;
 use crate::cli::output::run_json::Outcome;
-use crate::cli::output::seeds::Summary;
 use crate::cli::output::service_graph::Internals;
 use crate::cli::output::service_graph::levels_json::Levels;
 use crate::cli::output::trace_json;
 use crate::cli::report::{Report, Source};
-use crate::cli::run_argument::RunSource;
+use crate::cli::resolve_run_argument::RunSource;
 use crate::cli::{
-    CliError, NOT_AS_EXPECTED, Result, analyse_run, event_limit, print, print_error,
-    print_json_line, run_argument, run_seeds,
+    CliError, NOT_AS_EXPECTED, Result, event_limit, explain_run, print, print_error,
+    print_json_line, resolve_run_argument, run_seeds,
 };
 use crate::lab::incidents::Incident;
 use crate::lab::replay::MOVES_MAX;
@@ -60,8 +60,8 @@ pub struct Args {
     )]
     seeds: Option<u64>,
     /// Stop at this simulated time, such as 60s, or at an incident's UTC time, such as 20:50
-    #[arg(long, value_name = "TIME", value_parser = run_argument::Until::parse)]
-    until: Option<run_argument::Until>,
+    #[arg(long, value_name = "TIME", value_parser = resolve_run_argument::Until::parse)]
+    until: Option<resolve_run_argument::Until>,
     /// Override a setting, such as "api.db.pool=20"; can be repeated
     ///
     /// Settings are named after the fields of the scenario file:
@@ -117,7 +117,7 @@ pub struct Args {
 
 /// Runs the scenario and prints the result.
 pub(crate) fn run(args: &Args) -> Result<ExitCode> {
-    let (run_source, incident) = run_argument::with_incident(&args.what)?;
+    let (run_source, incident) = resolve_run_argument::with_incident(&args.what)?;
     let (seed, run_source) = (run_source.seed(args.seed, incident), run_source.set(&args.set)?);
     warn(args, &run_source);
     let until = args.until.as_ref().map(|until| until.resolve(incident)).transpose()?;
@@ -125,7 +125,7 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode> {
         return run_with_seeds(
             args,
             run_source,
-            (seed.unwrap_or(run_argument::SEED), count),
+            (seed.unwrap_or(resolve_run_argument::SEED), count),
             until,
         );
     }
@@ -152,7 +152,7 @@ pub(crate) fn run(args: &Args) -> Result<ExitCode> {
         (one, met)
     });
     let what_if: Vec<(WhatIf, bool)> = what_if.collect();
-    let spellings = Spellings::read(&run_argument::text(&args.what).unwrap_or_default());
+    let spellings = Spellings::read(&resolve_run_argument::text(&args.what).unwrap_or_default());
     let (chains, remedies) = (Vec::new(), None);
     let source = Source {
         name: &name,
@@ -210,7 +210,7 @@ fn run_with_seeds(
     }
     let end = until.unwrap_or(Instant(file.scenario.until.0));
     let results = run_seeds::run(&file, &(first..=last), end)?;
-    let spellings = Spellings::read(&run_argument::text(&args.what).unwrap_or_default());
+    let spellings = Spellings::read(&resolve_run_argument::text(&args.what).unwrap_or_default());
     let expect = file.scenario.expect.iter().enumerate().map(|(k, one)| spellings.expect(k, one));
     let expectations =
         expect.chain(file.what_if.iter().map(|one| spellings.what_if(one))).collect();
@@ -233,9 +233,9 @@ fn print_json(
     parted: Option<Parted>,
     incident: Option<&'static Incident>,
 ) -> Result<()> {
-    let mut chains = if args.no_explain { Vec::new() } else { analyse_run::chains(session) };
-    let remedies = analyse_run::remedies(session, &chains);
-    analyse_run::decide(session, &mut chains);
+    let mut chains = if args.no_explain { Vec::new() } else { explain_run::chains(session) };
+    let remedies = explain_run::remedies(session, &chains);
+    explain_run::decide(session, &mut chains);
     let outcome =
         Outcome::of(name, session, parted, (&chains, remedies.as_ref())).with_what_ifs(what_if);
     let Some(recorder) = session.service_levels() else { return print_json_line(&outcome) };
@@ -258,8 +258,8 @@ fn print_report(args: &Args, unexplained: &Source) -> Result<()> {
     if is_slow {
         print(Report::new(unexplained).head())?;
     }
-    let chains = if args.no_explain { Vec::new() } else { analyse_run::chains(session) };
-    let remedies = analyse_run::remedies(session, &chains);
+    let chains = if args.no_explain { Vec::new() } else { explain_run::chains(session) };
+    let remedies = explain_run::remedies(session, &chains);
     let chains = chains.iter().map(|explained| &explained.chain).collect();
     let report = Report::new(&Source { chains, remedies: remedies.as_ref(), ..*unexplained });
     let head = if is_slow { String::new() } else { report.head() };
@@ -290,7 +290,7 @@ fn print_unfinished(name: &str, session: &Session) -> Result<()> {
 /// Prints validation warnings for the scenario with the `--set` overrides applied.
 fn warn(args: &Args, run_source: &RunSource) {
     let RunSource::Scenario(_, overridden) = run_source else { return };
-    let text = run_argument::text(&args.what).unwrap_or_default();
+    let text = resolve_run_argument::text(&args.what).unwrap_or_default();
     let in_file = read_scenario(&args.what, &text)
         .map(|written| warnings(&written, &text))
         .unwrap_or_default();
@@ -357,7 +357,7 @@ pub(super) fn play(
         RunSource::Scenario(name, described) => {
             let ScenarioFile { scenario, what_if } = *described;
             let until = until.unwrap_or(Instant(scenario.until.0));
-            let mut session = Session::new(scenario, seed.unwrap_or(run_argument::SEED));
+            let mut session = Session::new(scenario, seed.unwrap_or(resolve_run_argument::SEED));
             let limit_error = event_limit::advance(&mut session, &name, until)?;
             Ok(FinishedRun { name, session, divergence: None, what_if, limit_error })
         }

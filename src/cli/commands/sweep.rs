@@ -8,8 +8,8 @@ use serde_json::json;
 use unicode_width::UnicodeWidthStr;
 
 use crate::cli::output::text_layout::{hanging, list, paragraph};
-use crate::cli::run_argument::RunSource;
-use crate::cli::{CliError, Result, print, print_json_line, run_argument};
+use crate::cli::resolve_run_argument::RunSource;
+use crate::cli::{CliError, Result, print, print_json_line, resolve_run_argument};
 use crate::experiments::Trials;
 use crate::experiments::sweep::{Point, Sweep, Swept};
 use crate::oracles::display_names;
@@ -35,7 +35,7 @@ pub struct Args {
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=1_000))]
     seeds: u64,
     /// The first seed
-    #[arg(long, default_value_t = run_argument::SEED)]
+    #[arg(long, default_value_t = resolve_run_argument::SEED)]
     seed: u64,
     /// Print the result as JSON
     #[arg(long)]
@@ -44,11 +44,12 @@ pub struct Args {
 
 /// Runs the scenario with each value and prints the results.
 pub fn run(args: &Args) -> Result<ExitCode> {
-    let RunSource::Scenario(name, described) = run_argument::given(&args.what)? else {
+    let RunSource::Scenario(name, described) = resolve_run_argument::given(&args.what)? else {
         return Err(CliError::from("expected a scenario, found a replay".to_owned()));
     };
-    let sweep =
-        run_argument::current_or_former(&name, &described.scenario, |it| Sweep::new(it, &args.set));
+    let sweep = resolve_run_argument::current_or_former(&name, &described.scenario, |it| {
+        Sweep::new(it, &args.set)
+    });
     let sweep = sweep.map_err(|wrong| CliError::from(format!("--set: {wrong}")))?;
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     let swept = sweep.run(&Trials { count: args.seeds, seed: args.seed, threads });

@@ -4,22 +4,22 @@
 //! The stages are:
 //!
 //! 1. `charset` decodes the bytes.
-//! 2. `tokens` replaces each replay token in the text with a placeholder. A token has a length and
+//! 2. `replay_tokens` replaces each replay token in the text with a placeholder. A token has a length and
 //!    a checksum, so it can be reassembled without knowing the layout of the file.
 //! 3. `split_rows` splits the rest into rows and cells.
-//! 4. `student_columns` or `plain_text` finds the student's name for each row.
+//! 4. `students_in_table` or `students_in_text` finds the student's name for each row.
 //!
 //! Every token becomes an entry. A row without a token becomes one too, unless it is recognisably a
 //! header, a title or prose.
 
 mod charset;
 mod email_syntax;
-mod plain_text;
+mod keywords;
+mod name_detection;
+mod replay_tokens;
 mod split_rows;
-mod student_columns;
-mod tokens;
-mod vocabulary;
-mod words;
+mod students_in_table;
+mod students_in_text;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -91,15 +91,15 @@ pub(crate) fn read(bytes: &[u8]) -> Result<SubmissionList, String> {
     list.notes.extend(guessed.map(|encoding| {
         format!("read as {encoding}; if names look wrong, save the file with UTF-8 encoding")
     }));
-    let (text, tokens) = tokens::cut_out(&email_syntax::decode_quoted_printable(&text));
+    let (text, tokens) = replay_tokens::cut_out(&email_syntax::decode_quoted_printable(&text));
     if tokens.is_empty() {
         let found = if text.trim().is_empty() { "is empty" } else { "has no replay token" };
         return Err(format!("the list {found}; expected a name and a token (FL3-…) per student"));
     }
     let text = email_syntax::unquote(&text);
     match split_rows::table(&text, &tokens) {
-        Some(rows) => student_columns::read(&rows, &mut list)?,
-        None => plain_text::read(&split_rows::lines(&text, &tokens), &mut list),
+        Some(rows) => students_in_table::read(&rows, &mut list)?,
+        None => students_in_text::read(&split_rows::lines(&text, &tokens), &mut list),
     }
     list.distinguish_namesakes();
     Ok(list)

@@ -1,8 +1,8 @@
 //! Splits a list of homework submissions into rows and cells, and decides whether it is a table.
 
-use super::tokens::{TOKEN_MARK, Token};
-use super::vocabulary::{self, Column};
-use super::{email_syntax, words};
+use super::keywords::{self, Column};
+use super::replay_tokens::{TOKEN_MARK, Token};
+use super::{email_syntax, name_detection};
 use crate::lab::replay::token::{VERSION, is_token_char};
 
 /// Candidate column separators, in order of preference.
@@ -53,7 +53,7 @@ impl Row {
                     row.tokens.push(PositionedToken { text: token.text.clone(), cell, mark });
                 }
             }
-            row.cells.push(words::clean(raw));
+            row.cells.push(name_detection::clean(raw));
         }
         if row.tokens.is_empty() && !row.is_header() {
             row.take_fragment();
@@ -64,7 +64,7 @@ impl Row {
     /// Treats a long run of base64, or a word that only starts like a token, as a damaged token.
     fn take_fragment(&mut self) {
         let is_fragment = |word: &&str| {
-            let is_data = word.len() >= FRAGMENT_CHARS_MIN && words::is_random(word);
+            let is_data = word.len() >= FRAGMENT_CHARS_MIN && name_detection::is_random(word);
             let has_prefix = word.to_uppercase().starts_with(&format!("FL{VERSION}-"));
             (is_data || has_prefix) && word.chars().all(is_token_char)
         };
@@ -78,12 +78,12 @@ impl Row {
     }
 
     pub(super) fn cell(&self, index: usize) -> &str {
-        self.cells.get(index).map_or("", |cell| words::trim(cell))
+        self.cells.get(index).map_or("", |cell| name_detection::trim(cell))
     }
 
     /// Iterates over the cells that are not empty.
     pub(super) fn filled(&self) -> impl Iterator<Item = &str> {
-        self.cells.iter().map(String::as_str).filter(|cell| words::has_content(cell))
+        self.cells.iter().map(String::as_str).filter(|cell| name_detection::has_content(cell))
     }
 
     pub(super) fn text(&self) -> String {
@@ -108,11 +108,11 @@ impl Row {
     /// Returns whether the row could be a header: it has two known headings, a name heading, or one
     /// other heading and no person's name. So `Eve,link` and `Link,Tom` are student rows.
     pub(super) fn is_header(&self) -> bool {
-        let columns: Vec<Column> = self.filled().filter_map(vocabulary::column).collect();
+        let columns: Vec<Column> = self.filled().filter_map(keywords::column).collect();
         let is_header = match columns[..] {
             [] => false,
             [Column::Name | Column::FirstName | Column::LastName] => true,
-            [_] => !self.filled().any(words::is_name),
+            [_] => !self.filled().any(name_detection::is_name),
             _ => true,
         };
         self.tokens.is_empty() && is_header
@@ -120,15 +120,17 @@ impl Row {
 
     /// Returns whether all of the row's cells are known headings.
     pub(super) fn has_only_headings(&self) -> bool {
-        self.is_header() && self.filled().all(|cell| vocabulary::column(cell).is_some())
+        self.is_header() && self.filled().all(|cell| keywords::column(cell).is_some())
     }
 
     /// Returns whether the row's first replay token is in a different cell from the student's name.
     fn is_separated(&self) -> bool {
         self.tokens.first().is_some_and(|token| {
             let before = self.cells[token.cell].split(TOKEN_MARK).next().unwrap_or_default();
-            let has_name = words::has_content(before) && token.cell == 0;
-            self.cells.len() > 1 && !has_name && !words::is_name(&words::name_in(before))
+            let has_name = name_detection::has_content(before) && token.cell == 0;
+            self.cells.len() > 1
+                && !has_name
+                && !name_detection::is_name(&name_detection::name_in(before))
         })
     }
 }
@@ -159,7 +161,7 @@ pub(super) fn table(text: &str, tokens: &[Token]) -> Option<Vec<Row>> {
             header.filled().count() > 1 && submitted().any(|row| row.cells.len() > 1)
         });
         let separated = submitted().filter(|row| row.is_separated()).count();
-        let is_alone = |row: &&Row| !words::has_content(&row.cells[row.tokens[0].cell]);
+        let is_alone = |row: &&Row| !name_detection::has_content(&row.cells[row.tokens[0].cell]);
         let score = (has_header, separated, submitted().filter(is_alone).count());
         let is_table = has_header || (!is_mailbox && separated * 2 > submitted().count());
         is_table.then_some((score, rows))

@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use crate::causes::counterfactual::remedies;
 use crate::causes::{Chain, Confirmed, Containment, FailureProbability, Remedies, Remedy};
-use crate::cli::analyse_run::Explained;
+use crate::cli::explain_run::Explained;
 use crate::faults;
 use crate::lab::session::scenario_variant::as_written;
 use crate::lab::{Change, Replay, Session};

@@ -2,13 +2,13 @@
 
 mod chain_json;
 pub(crate) mod control_characters;
-pub(crate) mod handout;
 pub(crate) mod incident;
 pub(crate) mod markdown;
-pub(crate) mod progress;
+pub(crate) mod progress_line;
+pub(crate) mod talk_handout;
 
+pub(crate) mod multi_seed_summary;
 pub(crate) mod run_json;
-pub(crate) mod seeds;
 pub(crate) mod service_graph;
 pub(crate) mod text_layout;
 pub(crate) mod trace_json;

@@ -4,8 +4,8 @@ use serde::Serialize;
 
 use super::chain_json::ChainJson;
 use crate::causes::Remedies;
-use crate::cli::analyse_run;
-use crate::cli::analyse_run::Explained;
+use crate::cli::explain_run;
+use crate::cli::explain_run::Explained;
 use crate::lab::replay::Digest;
 use crate::lab::service_levels::Recovery;
 use crate::lab::{Names, Origin, Parted, Replay, Session, WhatIf};
@@ -132,7 +132,7 @@ impl Outcome {
             }
             _ => None,
         });
-        let mut involved = analyse_run::involved(session, chains);
+        let mut involved = explain_run::involved(session, chains);
         if is_harm_unexplained(session) {
             let all = session.faults().into_iter().map(|(fault, _)| fault.id);
             involved.extend(all.filter(|fault| session.activation_of(*fault).is_some()));

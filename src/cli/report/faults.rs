@@ -2,13 +2,13 @@
 
 use std::fmt::Write;
 
-use super::measurements::{Activity, Measured};
+use super::collect_run_data::{Activity, Measured};
 use crate::cli::output::text_layout::{count, list};
 use crate::faults;
 use crate::faults::classes::configuration::CONFIGURATION;
 use crate::faults::classes::{crash_recovery, crash_stop, overload, partition};
 use crate::faults::{Cut, FaultSpec};
-use crate::lab::text::descriptions;
+use crate::lab::text::fault_descriptions;
 use crate::lab::{Fault, Names, Session};
 use crate::sim::{Address, CrashDurability, FaultId, Instant};
 
@@ -133,7 +133,7 @@ impl<'a> Injected<'a> {
                 | FaultSpec::CrashRecovery { disk: CrashDurability::Durable, .. }
         );
         if !is_plain {
-            let _ = write!(text, ": {}", descriptions::broke(self.session, &self.fault));
+            let _ = write!(text, ": {}", fault_descriptions::broke(self.session, &self.fault));
         }
         text
     }

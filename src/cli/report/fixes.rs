@@ -7,7 +7,7 @@ use super::{Fix, Note};
 use crate::causes::counterfactual::remedy_evidence::Grade;
 use crate::causes::{Chain, Remedies};
 use crate::lab::Change;
-use crate::oracles::harm::Harm;
+use crate::oracles::client_harm::Harm;
 
 /// Maximum number of fixes per incident.
 const FIXES_MAX: usize = 3;

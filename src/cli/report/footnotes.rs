@@ -9,8 +9,8 @@ use super::impact::unsuccessful;
 use super::incident_section::{Context, limiting_mechanisms};
 use crate::causes::{Chain, pinned, spared};
 use crate::cli::output::text_layout::{count, list};
-use crate::lab::session::outage_classification;
-use crate::lab::text::descriptions::asked_for;
+use crate::lab::session::outage_or_gray_failure;
+use crate::lab::text::fault_descriptions::asked_for;
 use crate::oracles::errors::{false_alarm, gray_failure};
 use crate::oracles::state::observed_health::Cell;
 use crate::oracles::{Severity, display_names};
@@ -106,7 +106,7 @@ impl Context<'_> {
         let found = self.session.signals().filter_map(oracles::Signal::raised);
         let found = found.filter(|finding| {
             finding.property == property
-                && !outage_classification::explains_at(
+                && !outage_or_gray_failure::explains_at(
                     self.session,
                     property,
                     finding.subject,

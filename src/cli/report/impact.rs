@@ -5,13 +5,13 @@
 
 use std::collections::BTreeSet;
 
+use super::collect_run_data::{Measured, Request};
 use super::incorrect_reads::bad_reads;
-use super::measurements::{Measured, Request};
 use crate::cli::output::text_layout::{capitalised, count, thousands};
-use crate::experiments::support::request_counts::RequestOutcome;
+use crate::experiments::harness::request_counts::RequestOutcome;
 use crate::oracles::display_names::{Category, FailureClass, Names};
 use crate::oracles::failures::success_rate::{FAST, FRESH, SERVED, WHOLE};
-use crate::oracles::failures::{available, latency_slo, linearizable, regular};
+use crate::oracles::failures::{available, latency_slo, linearizable, regular_register};
 use crate::oracles::progress::consensus_progress;
 use crate::oracles::{Finding, Severity, Subject, display_names};
 use crate::sim::{Address, Instant, Outcome};
@@ -99,7 +99,7 @@ fn of_property<'a>(
     };
     let calls: BTreeSet<_> = findings.iter().filter_map(|finding| call(finding)).collect();
     let mut impacts: Vec<Impact> = Vec::new();
-    if [linearizable::KIND.property, regular::KIND.property].contains(&property) {
+    if [linearizable::KIND.property, regular_register::KIND.property].contains(&property) {
         let bad = bad_reads(run);
         for (unit, mut reads) in [(Unit::WrongRead, bad.wrong), (Unit::StaleRead, bad.stale)] {
             reads.retain(|read| (first.at..=until).contains(&read.ended));

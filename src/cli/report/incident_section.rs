@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
+use super::collect_run_data::{Measured, Request};
 use super::faults::Injected;
 use super::group_violations::Incident;
 use super::impact::{Impact, Unit};
-use super::measurements::{Measured, Request};
 use super::service_summary::Services;
 use super::{IncidentSection, Note, Stage, Step};
 use crate::causes;
@@ -14,10 +14,10 @@ use crate::causes::{Chain, Confirmed};
 use crate::cli::output::text_layout::{capitalised, list, percent};
 use crate::lab::Session;
 use crate::lab::scenario::build::judged;
+use crate::oracles::client_harm::Harm;
 use crate::oracles::failures::linearizable;
 use crate::oracles::failures::success_rate::FAST;
 use crate::oracles::finding::exact;
-use crate::oracles::harm::Harm;
 use crate::oracles::progress::{convergence, eventual_delivery};
 use crate::oracles::{Finding, Severity, Signal};
 use crate::sim::{FaultId, Op, Outcome};

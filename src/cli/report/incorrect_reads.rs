@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use super::measurements::{Measured, Request};
-use crate::experiments::support::request_counts::RequestOutcome;
+use super::collect_run_data::{Measured, Request};
+use crate::experiments::harness::request_counts::RequestOutcome;
 use crate::sim::client::DELETED;
 use crate::sim::{Instant, Op, Outcome};
 

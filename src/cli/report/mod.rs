@@ -3,6 +3,7 @@
 //! [`Report::new`] builds it from the causal chains and from measurements of the run, and
 //! `render` lays it out.
 
+mod collect_run_data;
 mod faults;
 mod fixes;
 mod footnotes;
@@ -10,7 +11,6 @@ mod group_violations;
 mod impact;
 mod incident_section;
 mod incorrect_reads;
-mod measurements;
 mod notation;
 mod passed_checks;
 mod render;
@@ -19,16 +19,16 @@ mod summary_line;
 
 use std::collections::BTreeSet;
 
+use collect_run_data::Measured;
 use faults::Injected;
 use fixes::FixSelector;
 use incident_section::Context;
-use measurements::Measured;
 use service_summary::Services;
 use summary_line::Status;
 
 use super::output::text_layout::count;
-use crate::causes::{Chain, Remedies, pending};
-use crate::experiments::support::request_counts::RequestOutcome;
+use crate::causes::{Chain, Remedies, pending_request};
+use crate::experiments::harness::request_counts::RequestOutcome;
 use crate::lab::replay::Digest;
 use crate::lab::scenario::Expectation;
 use crate::lab::scenario::expectations::Spellings;
@@ -190,7 +190,7 @@ fn pending_chain(source: &Source, run: &Measured) -> Option<Chain> {
         chain.finding.grade != Severity::Deviation && !group_violations::is_safety(&chain.finding)
     };
     run.overdue().next().filter(|_| !source.chains.iter().any(is_liveness))?;
-    pending::waiting(source.session).filter(|chain| !chain.faults.is_empty())
+    pending_request::waiting(source.session).filter(|chain| !chain.faults.is_empty())
 }
 
 fn heading(Source { name, session, .. }: &Source) -> String {
@@ -218,7 +218,7 @@ impl Requests {
         let percentile = |percent: usize| latencies[(latencies.len() * percent).div_ceil(100) - 1];
         let timed_out = run.count(|request| run.timed_out(request));
         let outcome =
-            |request: &measurements::Request| request.operation.returned.map(|(_, it)| it);
+            |request: &collect_run_data::Request| request.operation.returned.map(|(_, it)| it);
         Requests {
             ok: latencies.len() as u64,
             partial: run.count(|request| outcome(request) == Some(Outcome::IN_PART)),

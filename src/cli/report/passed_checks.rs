@@ -1,14 +1,16 @@
 //! The guarantees that were not violated: those that passed, and those that the run did not test.
 
 use super::Note;
+use super::collect_run_data::Request;
 use super::footnotes::NAMED_MAX;
 use super::incident_section::Context;
-use super::measurements::Request;
 use super::service_summary::Services;
-use crate::experiments::support::request_counts::RequestOutcome;
+use crate::experiments::harness::request_counts::RequestOutcome;
 use crate::lab::service_levels::Recovery;
 use crate::oracles::errors::{agreement, leader_completeness, state_machine_safety, validity};
-use crate::oracles::failures::{available, latency_slo, linearizable, regular, success_rate};
+use crate::oracles::failures::{
+    available, latency_slo, linearizable, regular_register, success_rate,
+};
 use crate::oracles::progress::{
     consensus_progress, membership_completeness, metastable, strong_completeness,
 };
@@ -77,7 +79,7 @@ impl Context<'_> {
             self.has_recovered()
         } else if is(&[&available::KIND, &success_rate::SERVED, &consensus_progress::KIND]) {
             !run.requests.is_empty()
-        } else if is(&[&linearizable::KIND, &regular::KIND]) {
+        } else if is(&[&linearizable::KIND, &regular_register::KIND]) {
             run.requests.iter().any(|request| is_ok(request) && request.written().is_none())
         } else {
             verdict.grade != Severity::Failure || run.requests.iter().any(is_ok)

@@ -8,7 +8,7 @@ use super::group_violations::Incident;
 use super::impact::{Impact, Unit, impacts, unsuccessful};
 use super::incident_section::Context;
 use crate::cli::output::text_layout::{WIDTH, count, percent, thousands};
-use crate::experiments::support::request_counts::RequestOutcome;
+use crate::experiments::harness::request_counts::RequestOutcome;
 use crate::lab::Names;
 use crate::oracles::Finding;
 use crate::oracles::finding::exact;

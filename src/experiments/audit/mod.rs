@@ -5,31 +5,31 @@
 //! [`Audit::find_fixes`] searches for changes. The results do not depend on the number of threads.
 
 mod call_latency;
-mod candidates;
+mod candidate_fixes;
+mod fault_timing;
 mod faults;
+mod fix_search;
+mod fix_settings;
 mod harm;
 mod objectives;
-mod optional;
-mod schedule;
-mod search;
-mod setting;
-mod simulation;
+mod optional_dependencies;
+mod request_rates;
+mod service_level_run;
 #[cfg(test)]
 mod tests;
-mod traffic;
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use call_latency::{CallTimer, Latencies};
+pub(crate) use fault_timing::{DURATION_MAX, Schedule};
 pub(crate) use faults::{Fault, FaultKind, Severity};
+pub(crate) use fix_search::{Fix, SEEDS, Search};
+pub(crate) use fix_settings::{Edge, Setting};
 use harm::{Harm, loses_requests};
-pub(crate) use schedule::{DURATION_MAX, Schedule};
-pub(crate) use search::{Fix, SEEDS, Search};
-pub(crate) use setting::{Edge, Setting};
-use simulation::Simulation;
+use service_level_run::Simulation;
 
-use super::support::trials::parallel_map;
+use super::harness::trials::parallel_map;
 use crate::lab::Scenario;
 use crate::lab::replay::MOVES_MAX;
 use crate::lab::scenario::PlannedFault;
@@ -112,7 +112,7 @@ impl Audit {
         duration: Option<Span>,
     ) -> Result<Audit, AuditError> {
         let layout = original.service_graph().ok_or(AuditError::NotServiceGraph)?;
-        traffic::streams(&layout).next().ok_or(AuditError::NoTraffic)?;
+        request_rates::streams(&layout).next().ok_or(AuditError::NoTraffic)?;
         let mut scenario =
             Scenario { faults: Vec::new(), expect: Vec::new(), cell: None, ..original.clone() };
         let mut pilot = Simulation::new(&scenario, seed, TraceLevel::Milestones);
@@ -152,7 +152,7 @@ impl Audit {
     /// their objectives to be judged.
     pub fn rare_groups(&self) -> Vec<&str> {
         let is_rare = |group: Group| {
-            let time = traffic::time_for(&self.layout, group, REQUESTS_MIN);
+            let time = request_rates::time_for(&self.layout, group, REQUESTS_MIN);
             time.is_some_and(|time| time > self.schedule.duration)
         };
         let groups = Group::list(&self.layout).into_iter();
@@ -188,8 +188,9 @@ impl Audit {
         let levels = run.levels();
         let pairs = levels.levels.iter().zip(&self.healthy.levels);
         let losers = pairs.filter(|(level, healthy)| loses_requests(level, healthy));
-        let barriers =
-            |level: &Level| optional::optional_edges_to(&self.layout, level.group, fault.service);
+        let barriers = |level: &Level| {
+            optional_dependencies::optional_edges_to(&self.layout, level.group, fault.service)
+        };
         Row {
             fault,
             overall: levels.overall().clone(),
@@ -212,7 +213,7 @@ impl Audit {
         let events_max = SEARCH_EVENTS_MAX.min(ALL_SEARCH_EVENTS_MAX / rows.len().max(1) as u64);
         let results = parallel_map(rows.len(), threads, |index| {
             let fault = rows[index].fault;
-            let (found, events) = search::search(self, fault, events_max);
+            let (found, events) = fix_search::search(self, fault, events_max);
             // Hanging a single-instance service is equivalent to losing that instance, so also
             // search for a fix that adds a replica.
             let is_single_point = fault.kind == FaultKind::Hang
@@ -222,7 +223,8 @@ impl Audit {
                 return (found, None, events);
             }
             let loss = Fault { kind: FaultKind::ReplicaLoss, ..fault };
-            let (replicated, more) = search::search(self, loss, events_max.saturating_sub(events));
+            let (replicated, more) =
+                fix_search::search(self, loss, events_max.saturating_sub(events));
             (found, replicated.fix().cloned(), events + more)
         });
         for (row, (search, replica_fix, events)) in rows.into_iter().zip(results) {

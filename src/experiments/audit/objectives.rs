@@ -1,7 +1,7 @@
 //! The objectives of an audit: the default ones, and what counts as missing one.
 
+use super::request_rates::time_for;
 use super::round_up;
-use super::traffic::time_for;
 use crate::lab::scenario::slo::{Objectives, Slo};
 use crate::lab::scenario::validate::RUN_MAX;
 use crate::lab::service_levels::{

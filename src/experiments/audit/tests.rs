@@ -1,6 +1,6 @@
 //! Tests of the audit on small service graphs whose expected results can be derived by hand.
 
-use super::candidates::Candidates;
+use super::candidate_fixes::Candidates;
 use super::*;
 use crate::lab::read_scenario;
 use crate::lab::scenario::overrides;
@@ -101,7 +101,7 @@ fn a_required_only_instance_has_no_fix_but_can_be_replicated() {
     let row = searched(&audit, "db", "hang");
     assert!(matches!(row.search, Some(Search::Exhausted)), "{:?}", row.search);
     assert!(text(&audit, row.replica_fix.as_ref()).starts_with("db.replicas=2, api.db."));
-    let (unfinished, _) = search::search(&audit, row.fault, 1);
+    let (unfinished, _) = fix_search::search(&audit, row.fault, 1);
     assert!(matches!(unfinished, Search::Unfinished));
 }
 
@@ -171,7 +171,7 @@ fn every_setting_reads_back_as_what_was_tried() {
     for setting in settings {
         let text = setting.text(scenario);
         let read = overrides::set(scenario, &text).unwrap_or_else(|error| panic!("{error}"));
-        assert_eq!(Some(read), setting::changed(scenario, &[setting]), "{text}");
+        assert_eq!(Some(read), fix_settings::changed(scenario, &[setting]), "{text}");
     }
 }
 

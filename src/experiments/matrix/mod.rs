@@ -7,21 +7,21 @@
 //!
 //! Non-goals: stored results. A cell shows the scenario's expectation next to the measured outcome.
 
+pub mod results;
+pub mod seed_sweep;
 mod shrink;
-pub mod sweep;
-pub mod table;
 mod variations;
 pub mod verdict;
 
+use results::Line;
+use seed_sweep::variation;
+pub use seed_sweep::{Sweep, sweep};
 use serde::Serialize;
-use sweep::variation;
-pub use sweep::{Sweep, sweep};
-use table::Line;
 use verdict::play;
 pub use verdict::{Judgement, judge};
 
 use super::Trials;
-use super::support::trials::parallel_map;
+use super::harness::trials::parallel_map;
 #[doc(hidden)]
 pub use crate::compat::modules::experiments_matrix::*;
 use crate::lab::scenario::builtin;

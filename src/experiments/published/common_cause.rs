@@ -1,6 +1,6 @@
 //! The beta-factor model: availability of a majority quorum under common-cause failures.
 
-use crate::experiments::support::table::{Cell, Row};
+use crate::experiments::harness::table::{Cell, Row};
 
 /// Citation for the reference values, shown next to the measured results.
 pub const SOURCE: &str = "the beta-factor model for majority quorums, with 1% unavailability \

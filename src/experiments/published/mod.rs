@@ -11,7 +11,7 @@ pub mod swim;
 
 use serde::Serialize;
 
-use super::support::table::Row;
+use super::harness::table::Row;
 
 /// Published figures to compare a measurement with.
 #[derive(Clone, Debug, PartialEq, Serialize)]

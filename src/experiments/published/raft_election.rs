@@ -1,7 +1,7 @@
 //! Published measurements of how long a Raft cluster has no leader after a crash.
 
-use crate::experiments::support::parameter::Bounds;
-use crate::experiments::support::table::{Cell, Row};
+use crate::experiments::harness::parameter::Bounds;
+use crate::experiments::harness::table::{Cell, Row};
 
 /// Citation for the published measurements, shown next to the measured results.
 pub const SOURCE: &str = "Ongaro and Ousterhout, In search of an understandable consensus \

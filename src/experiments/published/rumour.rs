@@ -1,6 +1,6 @@
 //! Published results for rumour mongering (epidemic dissemination).
 
-use crate::experiments::support::table::{Cell, Row};
+use crate::experiments::harness::table::{Cell, Row};
 
 /// Citation for the published tables, shown next to the measured results.
 pub const SOURCE: &str = "Demers, Greene, Hauser, Irish, Larson, Shenker, Sturgis, Swinehart and \

@@ -1,7 +1,7 @@
 //! Published split-vote probabilities for Raft elections.
 
-use crate::experiments::support::parameter::Bounds;
-use crate::experiments::support::table::{Cell, Row};
+use crate::experiments::harness::parameter::Bounds;
+use crate::experiments::harness::table::{Cell, Row};
 
 /// Source of the figures and the formula.
 pub const SOURCE: &str = "Ongaro, Consensus: bridging theory and practice, dissertation, Stanford \

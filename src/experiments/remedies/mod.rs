@@ -4,26 +4,26 @@
 //! from seed to seed. Every run is repeated with each mechanism toggled, and the runs with and
 //! without it are compared. A run without faults measures the mechanism's cost.
 
-mod comparison;
+mod paired_runs;
 
 use std::ops::ControlFlow;
 
 #[cfg(feature = "terminal")]
-pub(crate) use comparison::Metric;
-use comparison::Pair;
-pub(crate) use comparison::{Comparison, Difference, Trend};
+pub(crate) use paired_runs::Metric;
+use paired_runs::Pair;
+pub(crate) use paired_runs::{Comparison, Difference, Trend};
 use serde::Serialize;
 
 use super::Trials;
-use super::support::request_counts::Losses;
-use super::support::trials::parallel_map;
+use super::harness::request_counts::Losses;
+use super::harness::trials::parallel_map;
 use crate::faults::classes::overload;
 use crate::faults::{Class, FAULTS, Target, Variant};
 use crate::lab::scenario::{PlannedFault, ServiceSpec, builtin};
 use crate::lab::session::scenario_variant::name_of;
 use crate::lab::{Change, Report, Scenario, Trial, read_scenario};
 use crate::oracles::display_names::Category;
-use crate::oracles::impact::FailureImpact;
+use crate::oracles::impact_score::FailureImpact;
 use crate::oracles::{History, Severity, State, Verdict, display_names};
 use crate::protocols::{self, Entry};
 use crate::sim::{Address, Instant, Span, TraceLevel};

@@ -10,9 +10,9 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
-use crate::experiments::support::parameter::{Kind, Parameter, Settings};
-use crate::experiments::support::statistics::Sample;
-use crate::experiments::support::table::{Cell, Row};
+use crate::experiments::harness::parameter::{Kind, Parameter, Settings};
+use crate::experiments::harness::statistics::Sample;
+use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::{Experiment, Measured, Trials};
 use crate::faults::{FaultSpec, Target};
 use crate::lab::Trial;

@@ -5,10 +5,10 @@
 //! independent. Each trial samples which servers are down, runs Raft without them, and checks
 //! whether a request gets a response. The analytical result is shown for comparison.
 
+use crate::experiments::harness::parameter::{Kind, Parameter, Settings};
+use crate::experiments::harness::statistics::share;
+use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::published::{Published, common_cause as published};
-use crate::experiments::support::parameter::{Kind, Parameter, Settings};
-use crate::experiments::support::statistics::share;
-use crate::experiments::support::table::{Cell, Row};
 use crate::experiments::{Experiment, Measured, Trials};
 use crate::faults::{FaultSpec, Target};
 use crate::lab::scenario::PlannedFault;

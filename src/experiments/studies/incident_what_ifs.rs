@@ -1,8 +1,8 @@
 //! Runs an incident and each of its what-ifs over many seeds, and tabulates the figures that the
 //! incident file defines.
 
-use crate::experiments::support::table::{Cell, Row};
-use crate::experiments::support::trials::parallel_map;
+use crate::experiments::harness::table::{Cell, Row};
+use crate::experiments::harness::trials::parallel_map;
 use crate::experiments::{Experiment, Measured, Trials};
 use crate::lab::incidents::{Day, Incident, Rerun, Statistic};
 use crate::lab::{Scenario, incidents};

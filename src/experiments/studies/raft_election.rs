@@ -10,11 +10,11 @@
 //! of 4 ms approximate its broadcast time of about 15 ms (a round trip, the disk write of a vote,
 //! and processing overhead).
 
+use crate::experiments::harness::idle_client::Silent;
+use crate::experiments::harness::parameter::{Bounds, Kind, Parameter, Settings};
+use crate::experiments::harness::statistics::Sample;
+use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::published::{Published, raft_election as published};
-use crate::experiments::support::idle_client::Silent;
-use crate::experiments::support::parameter::{Bounds, Kind, Parameter, Settings};
-use crate::experiments::support::statistics::Sample;
-use crate::experiments::support::table::{Cell, Row};
 use crate::experiments::{Experiment, Measured, Trials};
 use crate::protocols::raft::{Raft, RaftSpec};
 use crate::sim::model::disk::DiskSpec;

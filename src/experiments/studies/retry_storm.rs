@@ -13,8 +13,8 @@
 //! Responses to stale requests are discarded. Background load is evenly spread: each server sends
 //! its next request a fixed time after its last response.
 
-use crate::experiments::support::parameter::{Kind, Parameter, Settings};
-use crate::experiments::support::table::{Cell, Row};
+use crate::experiments::harness::parameter::{Kind, Parameter, Settings};
+use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::{Experiment, Measured, Trials};
 use crate::sim::client::CallId;
 use crate::sim::model::disk::DiskSpec;

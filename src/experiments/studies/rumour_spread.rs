@@ -7,9 +7,9 @@
 //! Non-goals: the mean time until a site receives the update. With the paper's definition it is
 //! lower than in the paper's tables, under every interpretation of the rules that was tried.
 
+use crate::experiments::harness::parameter::{Kind, Parameter, Settings};
+use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::published::{Published, rumour as published};
-use crate::experiments::support::parameter::{Kind, Parameter, Settings};
-use crate::experiments::support::table::{Cell, Row};
 use crate::experiments::{Experiment, Measured, Trials};
 use crate::protocols::gossip::{Gossip, GossipSpec, Way};
 use crate::sim::model::disk::DiskSpec;
@@ -153,7 +153,7 @@ fn one_of(
     words: &[&'static str],
 ) -> Result<usize, String> {
     let (found, name) =
-        (settings.name(name), crate::experiments::support::parameter::parameter_title(name));
+        (settings.name(name), crate::experiments::harness::parameter::parameter_title(name));
     words
         .iter()
         .position(|word| *word == found)

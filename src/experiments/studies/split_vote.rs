@@ -8,11 +8,11 @@
 //!
 //! Non-goals: later terms. All timers restart, so each term would have the same probability.
 
+use crate::experiments::harness::idle_client::Silent;
+use crate::experiments::harness::parameter::{Bounds, Kind, Parameter, Settings, written};
+use crate::experiments::harness::statistics::share;
+use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::published::{Published, split_vote as published};
-use crate::experiments::support::idle_client::Silent;
-use crate::experiments::support::parameter::{Bounds, Kind, Parameter, Settings, written};
-use crate::experiments::support::statistics::share;
-use crate::experiments::support::table::{Cell, Row};
 use crate::experiments::{Experiment, Measured, Trials};
 use crate::protocols::raft::{Raft, RaftSpec};
 use crate::sim::model::disk::DiskSpec;

@@ -4,10 +4,10 @@
 //! period begins. The experiment uses this crate's SWIM and simulator, with the periods of all
 //! members aligned so that they can be counted.
 
+use crate::experiments::harness::idle_client::Silent;
+use crate::experiments::harness::parameter::{Kind, Parameter, Settings};
+use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::published::{Published, swim as published};
-use crate::experiments::support::idle_client::Silent;
-use crate::experiments::support::parameter::{Kind, Parameter, Settings};
-use crate::experiments::support::table::{Cell, Row};
 use crate::experiments::{Experiment, Measured, Trials};
 use crate::protocols::swim::{Health, Swim, SwimSpec};
 use crate::sim::model::disk::DiskSpec;

@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use serde::Deserialize;
 
-use crate::lab::session::service_meter::PERIOD;
+use crate::lab::session::service_samples::PERIOD;
 use crate::sim::{Instant, Span};
 
 const DAY: u64 = 24 * 3_600;

@@ -5,9 +5,9 @@ use std::sync::OnceLock;
 use serde::Deserialize;
 
 use super::clock::{Clock, Time};
-use super::scenario_ref::World;
+use super::scenario_reference::World;
 use crate::lab::Scenario;
-use crate::lab::session::service_meter::{Samples, State};
+use crate::lab::session::service_samples::{Samples, State};
 use crate::protocols::mesh::value_types::Named;
 
 /// A real outage: the scenario that models it, how to display a run of it, and the facts documented

@@ -3,26 +3,26 @@
 //! An incident file names a scenario and defines gauges, which are quantities measured in its run.
 //! Conditions on those gauges determine what the system diagram, the status indicators and the
 //! timeline show. The file never dictates an outcome. Facts documented by the sources are stored
-//! separately, and `verify_sources` compares the run with them.
+//! separately, and `compare_with_sources` compares the run with them.
 //!
 //! To add a built-in incident, put its file in `assets/incidents` and list it in `INCIDENTS`.
 
+pub mod builtin_summaries;
 mod clock;
-mod evaluate;
+mod compare_with_sources;
+mod display_text;
 mod format;
-mod format_values;
+mod measure_run;
 #[cfg(test)]
 mod outcome_tests;
-pub(crate) mod scenario_ref;
-pub mod summary;
+pub(crate) mod scenario_reference;
 mod validate;
-mod verify_sources;
 mod what_if_run;
 
 use std::sync::OnceLock;
 
-pub use evaluate::Day;
 pub use format::{Case, Class, Element, Incident, Indicator, Role, Statistic, Step, Test, Tone};
+pub use measure_run::Day;
 pub use what_if_run::Rerun;
 
 use super::parse::source_map::Step::{Field, Item};

@@ -4,12 +4,12 @@
 use std::ops::ControlFlow;
 
 use super::format::Measure;
-use super::scenario_ref::unknown;
+use super::scenario_reference::unknown;
 use super::{Day, Incident};
 use crate::lab::parse::source_map::Step;
 use crate::lab::scenario::overrides;
 use crate::lab::scenario::overrides::Unsettable;
-use crate::lab::session::service_meter::{Meter, PERIOD, Samples};
+use crate::lab::session::service_samples::{Meter, PERIOD, Samples};
 use crate::lab::{Problem, Scenario, Session, Trial};
 use crate::sim::{Instant, TraceLevel};
 

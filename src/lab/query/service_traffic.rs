@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::lab::session::Session;
-use crate::lab::session::call_meter::{Calls, Instance};
+use crate::lab::session::recent_calls::{Calls, Instance};
 use crate::protocols::mesh::{Layout, Part};
 use crate::sim::{Address, CallFailure};
 

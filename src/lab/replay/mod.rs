@@ -5,7 +5,7 @@
 //! scenario is stored as its name and a content hash; any other is stored in full. Only the current
 //! branch is saved.
 
-pub(crate) mod older_engine;
+pub(crate) mod other_engine_version;
 pub mod token;
 
 use std::fmt;

@@ -27,7 +27,7 @@ use crate::protocols::three_phase_commit::ThreePhaseCommit;
 use crate::protocols::two_phase_commit::TwoPhaseCommit;
 use crate::sim::kernel::faults::corruption::{CHECKSUM, SCRUB};
 use crate::sim::kernel::faults::disk_stall::WATCHDOG;
-use crate::sim::kernel::faults::rollout::STAGED_ROLLOUT;
+use crate::sim::kernel::faults::misconfiguration::STAGED_ROLLOUT;
 use crate::sim::model::disk::DiskSpec as SimDisk;
 use crate::sim::model::work_queue::{BULKHEAD, CAPACITY_LIMIT, DEADLINES, INBOX_FIRST, SHEDDING};
 use crate::sim::{

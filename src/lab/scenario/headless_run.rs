@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 
 use super::custom_protocol::{CustomProtocol, world_and_oracles};
 use super::{Scenario, build};
-use crate::lab::driver::{Driver, Position};
+use crate::lab::simulation_driver::{Driver, Position};
 use crate::oracles::{OracleSet, Signal};
 use crate::sim::{Instant, Record, Sim, TimedInput, TraceLevel, TraceSink};
 

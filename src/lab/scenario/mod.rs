@@ -22,9 +22,9 @@ use super::parse;
 use super::parse::{Problem, Report};
 use crate::faults::FaultSpec;
 use crate::oracles::Severity;
-use crate::oracles::harm::HarmLog;
+use crate::oracles::client_harm::HarmLog;
 use crate::protocols::ProtocolSpec;
-pub(crate) use crate::protocols::common::characteristics::{
+pub(crate) use crate::protocols::common::explanation_facts::{
     Characteristics, Detection, OnSilence, QuorumRule, Rotation,
 };
 use crate::protocols::common::fault_bounds;

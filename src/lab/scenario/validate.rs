@@ -12,7 +12,7 @@ use crate::oracles::{ORACLES, Severity};
 use crate::protocols::{ProtocolSpec, TIMER_MIN};
 use crate::sim::display_names::thousands;
 use crate::sim::{Span, SpanRange};
-use crate::workloads::monitor::MONITORS_MAX;
+use crate::workloads::health_monitor::MONITORS_MAX;
 use crate::workloads::{RegisterSpec, RetrySpec, WorkloadSpec};
 use crate::{faults, oracles};
 

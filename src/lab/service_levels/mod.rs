@@ -4,14 +4,14 @@
 //! A [`Recorder`] collects the requests from a trace, and [`Recorder::levels`] measures them.
 //! `docs/slo.md` defines every figure.
 
-mod judge;
+mod objectives;
 mod recorder;
 mod recovery;
 mod stats;
 
 use std::ops::Range;
 
-pub(crate) use judge::{Indicator, Judgement, REQUESTS_MIN, Status, Value};
+pub(crate) use objectives::{Indicator, Judgement, REQUESTS_MIN, Status, Value};
 pub(crate) use recorder::Recorder;
 pub(crate) use recovery::Recovery;
 pub(crate) use stats::{Stats, percentile};

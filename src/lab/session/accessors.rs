@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use super::Session;
-use super::call_meter::CallMeter;
 use super::command::{Fault, FaultStatus};
 use super::milestone::Milestone;
+use super::recent_calls::CallMeter;
 use super::request_log::RequestLog;
-use super::service_meter::Samples;
+use super::service_samples::Samples;
 use crate::lab::service_levels::Recorder;
 use crate::oracles::finding_facts::Evidence;
 use crate::oracles::{Finding, OracleSet, Signal, Verdict};

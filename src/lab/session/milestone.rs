@@ -5,7 +5,7 @@ use std::fmt;
 use imbl::OrdMap;
 
 use super::command::asked_for;
-use super::outage_classification;
+use super::outage_or_gray_failure;
 #[doc(hidden)]
 pub use crate::compat::types::lab_session_milestone::*;
 use crate::lab::Session;
@@ -165,7 +165,7 @@ impl Milestone {
     /// was in fact crashed, paused, partitioned or just recovering.
     pub(crate) fn is_explained_by_outage(&self, session: &Session) -> bool {
         let MilestoneEvent::Found(property, _, subject) = self.what else { return false };
-        outage_classification::explains_at(session, property, subject, self.at)
+        outage_or_gray_failure::explains_at(session, property, subject, self.at)
     }
 
     /// Returns the milestone for a trace record, or `None` if the event is not notable or has

@@ -5,28 +5,28 @@
 //! Non-goals: rendering and wall-clock time. The caller decides how far simulated time advances.
 
 mod accessors;
-pub(crate) mod call_meter;
+mod branch_history;
 pub mod command;
 pub mod comparison_run;
 pub mod milestone;
-pub(crate) mod outage_classification;
+pub(crate) mod outage_or_gray_failure;
+pub(crate) mod recent_calls;
 pub(crate) mod request_log;
 pub mod scenario_variant;
-pub(crate) mod service_meter;
-mod timeline;
+pub(crate) mod service_samples;
 mod trace_buffer;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use branch_history::{Snapshot, Timeline};
 use command::{Fault, Origin, RunCommand};
 use milestone::{Kind, Milestone};
-use timeline::{Snapshot, Timeline};
 
-use super::driver::{Driver, Position};
 use super::scenario::custom_protocol::{CustomProtocol, world_and_oracles};
 use super::scenario::headless_run::Trial;
 use super::scenario::{Scenario, build};
+use super::simulation_driver::{Driver, Position};
 #[doc(hidden)]
 pub use crate::compat::modules::lab_session::*;
 use crate::sim::model::work_queue::CAPACITY_LIMIT;

@@ -1,6 +1,6 @@
 //! Describes each fault primitive in one sentence.
 
-use super::descriptions::group;
+use super::fault_descriptions::group;
 use crate::oracles::finding::counted;
 use crate::sim::{
     Content, DiskFault, Fate, FaultPrimitive, Lie, NodeSelector, ProcessState, Rate, Rejection,

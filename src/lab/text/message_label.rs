@@ -7,7 +7,7 @@
 use crate::protocols::message_labels::{self, Label};
 use crate::sim::client::{ANSWER, DELETED};
 use crate::sim::{MessageSummary, Op, Outcome};
-use crate::workloads::monitor::RESERVED_KEYS;
+use crate::workloads::health_monitor::RESERVED_KEYS;
 
 /// Maximum length of a message's abbreviated name, such as `vote req`.
 pub(crate) const SHORT_MAX: usize = 9;

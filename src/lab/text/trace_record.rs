@@ -1,7 +1,7 @@
 //! Describes a trace record in one sentence.
 
-use super::descriptions::{asked_for, contained, remark};
 use super::durations::span;
+use super::fault_descriptions::{asked_for, contained, remark};
 use super::{client_reports, fault_primitives, message_label, service_events};
 use crate::mechanisms;
 use crate::oracles::finding::counted;

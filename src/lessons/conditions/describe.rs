@@ -3,7 +3,7 @@
 use std::fmt;
 
 use super::predicate::{Calls, Predicate, Who};
-use crate::lab::text::descriptions::names;
+use crate::lab::text::fault_descriptions::names;
 use crate::oracles::finding::counted;
 
 impl fmt::Display for Who {

@@ -396,7 +396,7 @@ fn fault_of(look: &Look<'_>, fits: impl Fn(&Fault, FaultStatus) -> bool) -> Opti
         FaultStatus::Dormant | FaultStatus::Healed => injected,
     };
     let at = look.session.record(record).map_or(fault.at, |record| record.at);
-    let text = crate::lab::text::descriptions::broke(look.session, &fault);
+    let text = crate::lab::text::fault_descriptions::broke(look.session, &fault);
     let who = target_of(look.session, &fault);
     Some(Match { record, at, who, term: None, text, took: None, count: 1 })
 }

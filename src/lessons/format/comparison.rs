@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::pictures_and_measures::{Measure, Picture};
+use super::diagrams_and_metrics::{Measure, Picture};
 use super::{Choice, Lesson, Move, World};
 use crate::lab::Session;
 use crate::lab::scenario::PlannedFault;

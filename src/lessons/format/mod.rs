@@ -2,22 +2,22 @@
 
 pub mod accessors;
 pub mod comparison;
+pub mod diagrams_and_metrics;
+pub(crate) mod extract_text;
 pub mod incident_steps;
-pub(crate) mod list_texts;
-pub mod pictures_and_measures;
-pub mod probe;
-pub(crate) mod run_of_step;
+pub mod learner_experiment;
+pub(crate) mod step_start_state;
 pub mod template;
 
 use comparison::{Compare, Scene};
+use diagrams_and_metrics::{Measure, Picture, Shown};
 use incident_steps::{Choose, Classify};
-use pictures_and_measures::{Measure, Picture, Shown};
-use probe::Probe;
+use learner_experiment::Probe;
 use serde::{Deserialize, Serialize};
 
 use super::conditions::predicate::{Predicate, Who};
 use crate::faults::FaultSpec;
-pub use crate::lab::incidents::scenario_ref::World;
+pub use crate::lab::incidents::scenario_reference::World;
 use crate::sim::{FaultId, Span};
 
 /// A lesson. Any text in it may contain placeholders, such as `{back.time}`, that are filled from

@@ -4,15 +4,15 @@
 //! solution. Every event that feedback refers to must occur in the run.
 
 pub mod autoplay;
-pub(crate) mod literals;
-pub mod style;
+pub(crate) mod hard_coded_values;
+pub mod text_style;
 pub(crate) mod visit_pages;
 
 use autoplay::{Answers, Choices, Trouble, TroubleKind, play};
 
 use super::format::{Lesson, LessonStep};
 use super::read::read_with_problems;
-use super::tutor::probe::missing_event_label;
+use super::tutor::learner_experiment::missing_event_label;
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::{Problem, Report};
@@ -36,7 +36,7 @@ pub fn lint(name: &str, text: &str) -> Vec<Report> {
         check_playthroughs(&lesson, &mut problems);
     }
     if problems.is_empty() && lesson.is_strict() {
-        problems = literals::check(&lesson);
+        problems = hard_coded_values::check(&lesson);
     }
     problems.into_iter().map(|problem| problem.report(name, text)).collect()
 }

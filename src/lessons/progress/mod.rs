@@ -4,13 +4,13 @@
 //! the date.
 
 pub mod checkpoint;
-pub mod schedule;
+pub mod review_schedule;
 
 use std::collections::BTreeMap;
 use std::fmt;
 
 use checkpoint::{Done, Start, Step};
-use schedule::Due;
+use review_schedule::Due;
 use serde::{Deserialize, Serialize};
 
 use super::conditions::Match;

@@ -4,7 +4,7 @@
 use super::page_writer::PageWriter;
 use super::{StepState, Tutor};
 use crate::lab::incidents::{Day, Incident};
-use crate::lab::session::service_meter::PERIOD;
+use crate::lab::session::service_samples::PERIOD;
 use crate::lab::{Session, incidents};
 use crate::lessons::format::incident_steps::{
     CLASS_COUNT, Choose, Classify, classes, right_answer,

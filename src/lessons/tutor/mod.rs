@@ -6,15 +6,15 @@
 //! It is deterministic: the same inputs produce the same pages.
 
 pub mod comparison;
+pub(crate) mod diagrams_and_metrics;
 pub(crate) mod incident_steps;
+pub mod learner_experiment;
 mod page_writer;
-pub(crate) mod pictures_and_measures;
-pub mod probe;
 mod resume;
-pub mod review;
 pub(crate) mod run_control;
-mod shuffle;
-mod step_runs;
+mod shuffle_questions;
+pub mod spaced_review;
+mod step_snapshots;
 
 use std::collections::BTreeMap;
 
@@ -101,7 +101,8 @@ pub struct Tutor {
 impl Tutor {
     /// Starts a lesson. `kept` is the progress saved from earlier attempts.
     pub fn begin(lesson: Lesson, kept: LessonProgress) -> (Tutor, Session) {
-        let lesson = if lesson.exam { shuffle::attempt(lesson, kept.finished) } else { lesson };
+        let lesson =
+            if lesson.exam { shuffle_questions::attempt(lesson, kept.finished) } else { lesson };
         Tutor::as_written(lesson, kept)
     }
 

@@ -145,7 +145,7 @@ impl Tutor {
     /// unless the scenario, the step order or the current step has changed.
     pub fn revise(&mut self, session: &mut Session, lesson: Lesson) {
         let lesson = if lesson.exam {
-            super::shuffle::attempt(lesson, self.saved_progress.finished)
+            super::shuffle_questions::attempt(lesson, self.saved_progress.finished)
         } else {
             lesson
         };

@@ -3,7 +3,7 @@
 use super::Validator;
 use crate::lab::incidents;
 use crate::lab::incidents::Incident;
-use crate::lab::incidents::scenario_ref::unknown;
+use crate::lab::incidents::scenario_reference::unknown;
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lessons::format::incident_steps::{Choose, Classify, right_answer};

@@ -1,13 +1,13 @@
 //! Semantic validation of a lesson. Each problem carries the path of the offending field.
 
+mod comparisons_and_probes;
 mod incident_steps;
-mod measures;
-mod names;
-mod side_runs;
+mod metrics;
+mod predicates;
 
 use std::collections::BTreeSet;
 
-use names::Scope;
+use predicates::Scope;
 
 use super::format::accessors::Asked;
 use super::format::template::{FIELDS, Piece, RUN, SEEN, SETTINGS, SINCE, pieces};
@@ -155,7 +155,7 @@ impl<'a> Validator<'a> {
                 if let Some(name) = &end.incident {
                     let known = incidents::INCIDENTS.iter().map(|(name, _)| *name);
                     let path = [path, &[Field("incident")]].concat();
-                    names::require_one_of(
+                    predicates::require_one_of(
                         name,
                         "built-in incident",
                         known,
@@ -176,7 +176,7 @@ impl<'a> Validator<'a> {
         let path = [path, &[Field("from")]].concat();
         let runs = self.scope.runs.iter().map(String::as_str);
         let what = "earlier step or run of a comparison";
-        names::require_one_of(from, what, runs, &path, &mut self.problems);
+        predicates::require_one_of(from, what, runs, &path, &mut self.problems);
     }
 
     /// Declares an event name, so that later predicates and placeholders may refer to it.
@@ -229,7 +229,7 @@ impl<'a> Validator<'a> {
             let Piece::Slot(name, field) = piece else { continue };
             if name == RUN {
                 let settings = SETTINGS.into_iter();
-                names::require_one_of(
+                predicates::require_one_of(
                     field,
                     "setting of the run",
                     settings,
@@ -239,17 +239,23 @@ impl<'a> Validator<'a> {
                 continue;
             }
             if let Some(other) = field.strip_prefix(SINCE) {
-                names::check_event_name(other, path, &self.scope, &mut self.problems);
+                predicates::check_event_name(other, path, &self.scope, &mut self.problems);
             } else {
                 let fields = FIELDS.iter().map(|(known, _)| *known);
-                names::require_one_of(field, "field of an event", fields, path, &mut self.problems);
+                predicates::require_one_of(
+                    field,
+                    "field of an event",
+                    fields,
+                    path,
+                    &mut self.problems,
+                );
             }
             if name == SEEN && !seen {
                 let message = "`seen` isn't available here";
                 let expected = "`seen` only in the reply of an answer that names an event";
                 self.problems.push(Problem::at(path, message, expected));
             } else if name != SEEN {
-                names::check_event_name(name, path, &self.scope, &mut self.problems);
+                predicates::check_event_name(name, path, &self.scope, &mut self.problems);
             }
         }
     }
@@ -305,19 +311,19 @@ impl<'a> Validator<'a> {
         if let Some(predicate) = choice.evidence() {
             let field = if choice.is_right() { "shown_by" } else { "refuted_by" };
             let path = [path, &[Field(field)]].concat();
-            names::predicate(predicate, &path, &self.scope, &mut self.problems);
+            predicates::predicate(predicate, &path, &self.scope, &mut self.problems);
         }
     }
 
     fn task(&mut self, task: &Task, path: &[Step]) {
         if let Some(who) = &task.select {
             let path = [path, &[Field("select")]].concat();
-            names::node_selector(who, &path, &self.scope, &mut self.problems);
+            predicates::node_selector(who, &path, &self.scope, &mut self.problems);
         }
         self.keys(&task.keys, path);
         self.text(&task.task, path, "task", false);
         let goal = [path, &[Field("goal")]].concat();
-        names::predicate(&task.goal, &goal, &self.scope, &mut self.problems);
+        predicates::predicate(&task.goal, &goal, &self.scope, &mut self.problems);
         if task.hints.is_empty() {
             self.report(path, "hints", "there is no hint", "at least one");
         }
@@ -350,7 +356,13 @@ impl<'a> Validator<'a> {
             Move::Press(key) => {
                 let known = keys.iter().map(|known| known.key.as_str());
                 let path = [path, &[Item(0)]].concat();
-                names::require_one_of(key, "key of this task", known, &path, &mut self.problems);
+                predicates::require_one_of(
+                    key,
+                    "key of this task",
+                    known,
+                    &path,
+                    &mut self.problems,
+                );
             }
             Move::Heal(_) | Move::Set { .. } | Move::Wait(_) => {}
         }
@@ -371,7 +383,7 @@ impl<'a> Validator<'a> {
     fn watch(&mut self, watch: &Watch, path: &[Step]) {
         self.text(&watch.text, path, "text", false);
         let until = [path, &[Field("until")]].concat();
-        names::predicate(&watch.until, &until, &self.scope, &mut self.problems);
+        predicates::predicate(&watch.until, &until, &self.scope, &mut self.problems);
         self.limit(watch.limit, path);
         self.live_data(&watch.shows, path);
         self.declare_event(&watch.name);
@@ -379,7 +391,7 @@ impl<'a> Validator<'a> {
 
     fn label(&mut self, label: &Label, path: &[Step]) {
         let event = [path, &[Field("event")]].concat();
-        names::predicate(&label.event, &event, &self.scope, &mut self.problems);
+        predicates::predicate(&label.event, &event, &self.scope, &mut self.problems);
         if label.boundary.trim().is_empty() {
             let expected = "a component, such as \"the disk\"";
             self.report(path, "boundary", "the boundary is empty", expected);
@@ -393,13 +405,13 @@ impl<'a> Validator<'a> {
             let path = [path, &[Field("events"), Item(k)]].concat();
             self.name(&event.name, &[&path[..], &[Field("name")]].concat());
             let is = [&path[..], &[Field("is")]].concat();
-            names::predicate(&event.is, &is, &self.scope, &mut self.problems);
+            predicates::predicate(&event.is, &is, &self.scope, &mut self.problems);
             self.declare_event(&event.name);
         }
         self.live_data(&explain.shows, path);
         for (k, lane) in explain.lanes.iter().enumerate() {
             let path = [path, &[Field("lanes"), Item(k), Field("is")]].concat();
-            names::predicate(&lane.is, &path, &self.scope, &mut self.problems);
+            predicates::predicate(&lane.is, &path, &self.scope, &mut self.problems);
         }
         self.text(&explain.text, path, "text", false);
         let Some(name) = &explain.compares else { return };
@@ -409,7 +421,7 @@ impl<'a> Validator<'a> {
             let path = [path, &[Field("compares")]].concat();
             let open = self.unresolved_predictions.iter().map(|(open, _)| open.name.as_str());
             let what = "unresolved prediction";
-            names::require_one_of(name, what, open, &path, &mut self.problems);
+            predicates::require_one_of(name, what, open, &path, &mut self.problems);
             return;
         };
         let (question, path) = self.unresolved_predictions.remove(place);

@@ -13,6 +13,7 @@
 
 pub mod accountability;
 pub mod agreement;
+pub mod deleted_item_reappears;
 pub mod diverged_log;
 pub mod election_safety;
 pub mod false_alarm;
@@ -28,17 +29,16 @@ pub mod leader_completeness;
 pub mod log_matching;
 pub mod membership_accuracy;
 pub mod no_leader;
-pub mod one_certificate;
-pub mod one_vote_a_term;
+pub mod one_vote_per_term;
 pub mod operators_locked_out;
 pub mod overloaded;
-pub mod proven_culprit;
-pub mod resurrection;
+pub mod proven_misbehaviour;
 pub mod stale_leader;
 pub mod stale_write;
 pub mod state_machine_safety;
 pub mod transactions;
 pub mod two_leaders;
+pub mod unique_certificate;
 pub mod validity;
 
 #[doc(hidden)]

@@ -1,6 +1,6 @@
 //! Oracles for failures: incorrect service that clients can observe.
 //!
-//! They cover wrong responses (`linearizable`, `regular`), lost writes (`durable`,
+//! They cover wrong responses (`linearizable`, `regular_register`), lost writes (`durable`,
 //! `no_lost_update`, `no_lost_write`), missing responses (`available`), late responses
 //! (`latency_slo`), and aggregate service levels (`success_rate`). Only the lost-write oracles
 //! inspect the cluster's internal state, so that they detect a loss when it happens rather than at
@@ -15,7 +15,7 @@ pub mod latency_slo;
 pub mod linearizable;
 pub mod no_lost_update;
 pub mod no_lost_write;
-pub mod regular;
+pub mod regular_register;
 pub mod success_rate;
 
 #[doc(hidden)]

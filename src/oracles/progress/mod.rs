@@ -15,8 +15,8 @@ pub mod membership_completeness;
 pub(crate) mod message_backlog;
 pub mod metastable;
 mod partition_sides;
-pub mod service_completeness;
 pub mod strong_completeness;
+pub mod suspects_failing_service;
 
 #[doc(hidden)]
 pub use crate::compat::modules::oracles_progress::*;

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use imbl::OrdMap;
 
-use super::history::History;
+use super::client_history::History;
 use super::log_tracker::{Decision, Entry, Log, LogTracker};
 use super::observed_health::ObservedHealth;
 #[doc(hidden)]

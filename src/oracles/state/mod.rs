@@ -1,7 +1,7 @@
 //! State that is derived from the trace once and shared by all oracles.
 
+pub mod client_history;
 pub mod ground_truth;
-pub mod history;
 pub mod log_tracker;
 pub mod observed_health;
 pub(crate) mod register_linearizability;

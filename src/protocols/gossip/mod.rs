@@ -14,7 +14,7 @@
 //! | `rumour.rs` | rumour mongering: spreading rumours and losing interest |
 //! | `anti_entropy.rs` | comparing whole stores |
 //! | `byzantine.rs` | message forgery and bit flips |
-//! | `inspect.rs` | status summary and inspector report |
+//! | `status_report.rs` | status summary and inspector report |
 //!
 //! # The problem
 //!
@@ -66,10 +66,10 @@
 
 mod anti_entropy;
 mod byzantine;
-mod inspect;
 pub(crate) mod message;
 mod rumour;
 mod state;
+mod status_report;
 mod step;
 #[cfg(test)]
 mod tests;

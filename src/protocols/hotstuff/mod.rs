@@ -14,7 +14,7 @@
 //! | `phases.rs` | algorithm 2: leader and replica rules |
 //! | `pacemaker.rs` | view timeouts and view synchronisation |
 //! | `byzantine.rs` | message forgery and bit flips |
-//! | `inspect.rs` | status summary and inspector report |
+//! | `status_report.rs` | status summary and inspector report |
 //!
 //! # The problem
 //!
@@ -58,11 +58,11 @@
 //! every replica and accepts a result after `f + 1` matching replies.
 
 mod byzantine;
-mod inspect;
 pub(crate) mod message;
 mod pacemaker;
 mod phases;
 mod state;
+mod status_report;
 mod step;
 #[cfg(test)]
 mod tests;
@@ -77,7 +77,7 @@ use step::Step;
 
 use super::common::bft_block::bears;
 use super::{Entry as Listed, ProtocolSpec, Wrong};
-use crate::protocols::common::rotation;
+use crate::protocols::common::leader_rotation;
 use crate::sim::{
     Address, Asks, ByzantineSigner, Calls, Enumerable, Event, Flip, MessageSummary, NodeStatus,
     Outbox, Protocol, ProtocolEvent, Report, Role, Span, Terminology, TimerKind,
@@ -190,7 +190,7 @@ impl HotStuff {
 
     /// Returns the leader of a view. Leadership rotates round robin.
     pub fn leader(&self, view: u64) -> u16 {
-        rotation::hotstuff(view, self.nodes)
+        leader_rotation::hotstuff(view, self.nodes)
     }
 }
 

@@ -31,10 +31,10 @@
 //! Non-goals: request payloads.
 
 pub(crate) mod field_names;
+pub mod human_operators;
 mod instance;
+mod long_outage_spec;
 pub(crate) mod message;
-pub mod operators;
-mod recovery_spec;
 pub mod service_graph;
 pub mod spec;
 pub mod validate;
@@ -46,9 +46,9 @@ pub use instance::disk::{DiskContents, DiskWrite};
 pub use instance::message_queue::Queued;
 pub use instance::recovery::{Control, RecoveryTimer};
 pub use instance::state::State;
-use instance::{Step, inspect, recovery};
+use instance::{Step, recovery, status_report};
+pub use long_outage_spec::{Action, ActionSpec, LeaseSpec, ReleaseSpec, ReplicaSpec, UpdatesSpec};
 pub use message::{Answer, Message};
-pub use recovery_spec::{Action, ActionSpec, LeaseSpec, ReleaseSpec, ReplicaSpec, UpdatesSpec};
 pub use service_graph::{Kind, Layout, Part};
 pub use spec::{
     AutoscaleSpec, CheckSpec, CommandSpec, KeepsSpec, KindSpec, LivenessSpec, MeshSpec, NeedSpec,
@@ -267,15 +267,15 @@ impl Protocol for Mesh {
     }
 
     fn glance(&self, state: &State) -> NodeStatus {
-        inspect::status_summary(state)
+        status_report::status_summary(state)
     }
 
     fn report(&self, state: &State, _rows: usize) -> Report {
-        inspect::full_report(self, self.service_of(state.me), state)
+        status_report::full_report(self, self.service_of(state.me), state)
     }
 
     fn pressure(&self, state: &State) -> Option<Utilisation> {
-        Some(inspect::utilisation(self.service_of(state.me), state))
+        Some(status_report::utilisation(self.service_of(state.me), state))
     }
 
     fn describe(msg: &Message) -> MessageSummary {

@@ -9,7 +9,7 @@
 
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::recovery_spec::{ActionSpec, LeaseSpec, ReleaseSpec, ReplicaSpec, UpdatesSpec};
+use super::long_outage_spec::{ActionSpec, LeaseSpec, ReleaseSpec, ReplicaSpec, UpdatesSpec};
 use super::value_types::{Named, PerTime, ServiceTime, Times, names_or_map};
 use crate::mechanisms::circuit_breaker::{Breaker, BreakerSpec};
 use crate::mechanisms::load_balancer::Balancer;

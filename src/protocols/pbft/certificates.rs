@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::Pbft;
 use super::message::{Digest, Mark, Order, Phase, Request, Statement};
-use crate::protocols::common::rotation;
+use crate::protocols::common::leader_rotation;
 use crate::sim::{Address, Signed};
 
 /// Proof of a stable checkpoint: a quorum signed the same state digest (§4.3).
@@ -140,7 +140,7 @@ impl Pbft {
 
     /// Returns the primary of a view: p = v mod n (§4).
     pub const fn primary(&self, view: u64) -> u16 {
-        rotation::pbft(view, self.nodes)
+        leader_rotation::pbft(view, self.nodes)
     }
 
     /// Returns the ID of the signer, or `None` if it is not a replica.

@@ -11,12 +11,12 @@
 //! | `certificates.rs` | certificates and their validation |
 //! | `state.rs` | persistent and volatile state |
 //! | `step.rs` | shared helpers: sending, persistence, timers |
-//! | `ordering.rs` | the three phases, and execution |
+//! | `normal_case.rs` | the three phases, and execution |
 //! | `checkpoint.rs` | garbage collection and state transfer |
 //! | `view_change.rs` | replacing the primary |
 //! | `retransmission.rs` | recovery from lost messages |
 //! | `byzantine.rs` | message forgery and bit flips |
-//! | `inspect.rs` | status reports for the UI |
+//! | `status_report.rs` | status reports for the UI |
 //!
 //! # The problem
 //!
@@ -86,11 +86,11 @@
 mod byzantine;
 mod certificates;
 mod checkpoint;
-mod inspect;
 pub(crate) mod message;
-mod ordering;
+mod normal_case;
 mod retransmission;
 mod state;
+mod status_report;
 mod step;
 #[cfg(test)]
 mod tests;

@@ -10,7 +10,7 @@
 //! | `interval_window.rs` | observed heartbeat intervals |
 //! | `suspicion_level.rs` | the suspicion level, computed from those intervals |
 //! | `kv_service.rs` | the service that a node runs alongside the detector |
-//! | `inspect.rs` | the state that a node reports for inspection |
+//! | `status_report.rs` | the state that a node reports for inspection |
 //!
 //! # The problem
 //!
@@ -54,9 +54,9 @@
 //! crashed peer appears to have just sent a heartbeat. A monotonic clock cannot jump; with
 //! `monotonic_clock` off, the detector reads the wall clock.
 
-mod inspect;
 mod interval_window;
 mod kv_service;
+mod status_report;
 mod suspicion_level;
 #[cfg(test)]
 mod tests;

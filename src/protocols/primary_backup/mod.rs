@@ -14,7 +14,7 @@
 //! | `lock_server.rs` | granting and renewing leases |
 //! | `primary.rs` | failover, writes, reads and stepping down |
 //! | `replica.rs` | applying updates, and fencing |
-//! | `inspect.rs` | status reports for the UI |
+//! | `status_report.rs` | status reports for the UI |
 //! | `byzantine.rs` | message forgery and bit flips |
 //!
 //! # Leases
@@ -60,11 +60,11 @@
 //! not apply to it. With `lease_reads` off, the primary first confirms its epoch with a majority.
 
 mod byzantine;
-mod inspect;
 mod lock_server;
 pub(crate) mod message;
 mod primary;
 mod replica;
+mod status_report;
 
 pub use message::{
     ACK, ACQUIRE, CLOSED, CONFIRM, CONFIRMED, COPY, DENIED, FENCE, GRANTED, Message, RENEW, UPDATE,

@@ -14,8 +14,8 @@
 //! | `election.rs` | leader election |
 //! | `replication.rs` | log replication and commitment |
 //! | `membership.rs`, `membership_change.rs` | configurations and membership changes |
-//! | `clients.rs` | client requests, and reads that bypass the log |
-//! | `inspect.rs` | status reports for the UI |
+//! | `client_requests.rs` | client requests, and reads that bypass the log |
+//! | `status_report.rs` | status reports for the UI |
 //! | `byzantine.rs` | message forgery and bit flips |
 //!
 //! # The problem
@@ -111,15 +111,15 @@
 //! `sync_first` off reproduces it.
 
 mod byzantine;
-mod clients;
+mod client_requests;
 mod election;
-mod inspect;
 mod log;
 pub mod membership;
 mod membership_change;
 pub(crate) mod message;
 mod replication;
 mod state;
+mod status_report;
 mod step;
 #[cfg(test)]
 mod tests;

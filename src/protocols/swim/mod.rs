@@ -12,7 +12,7 @@
 //! | `step.rs` | protocol periods, probes and acks |
 //! | `member_status.rs` | precedence and dissemination of updates |
 //! | `byzantine.rs` | message forgery and bit flips |
-//! | `inspect.rs` | status reports for the UI |
+//! | `status_report.rs` | status reports for the UI |
 //!
 //! # Two components
 //!
@@ -61,10 +61,10 @@
 //! second-hand death is treated as a suspicion.
 
 mod byzantine;
-mod inspect;
 mod member_status;
 pub(crate) mod message;
 mod state;
+mod status_report;
 mod step;
 #[cfg(test)]
 mod tests;

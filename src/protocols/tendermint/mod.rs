@@ -12,11 +12,11 @@
 //! | `message.rs` | messages, in protocol order |
 //! | `votes.rs`, `state.rs` | received proposals and votes; volatile and durable state |
 //! | `step.rs` | event handling, and persisting votes before sending them |
-//! | `rules.rs` | algorithm 1 |
+//! | `consensus_rules.rs` | algorithm 1 |
 //! | `catch_up.rs` | recovery from lost messages |
 //! | `evidence.rs` | proof of misbehavior |
 //! | `byzantine.rs` | Byzantine behavior and bit flips |
-//! | `inspect.rs` | status reports |
+//! | `status_report.rs` | status reports |
 //!
 //! # The problem
 //!
@@ -69,11 +69,11 @@
 
 mod byzantine;
 mod catch_up;
+mod consensus_rules;
 mod evidence;
-mod inspect;
 pub(crate) mod message;
-mod rules;
 mod state;
+mod status_report;
 mod step;
 #[cfg(test)]
 mod tests;
@@ -93,7 +93,7 @@ pub use votes::{Choice, Round, Rounds};
 
 use super::common::bft_block::bears;
 use super::{Entry as Listed, ProtocolSpec, TIMER_MAX, Wrong};
-use crate::protocols::common::rotation;
+use crate::protocols::common::leader_rotation;
 use crate::sim::{
     Address, Asks, ByzantineSigner, Calls, Enumerable, Event, Flip, MessageSummary, NodeStatus,
     Outbox, Protocol, ProtocolEvent, Report, Span, Terminology, TimerKind,
@@ -198,7 +198,7 @@ impl Tendermint {
 
     /// Returns the proposer of a round, chosen round-robin (`proposer(h, r)`).
     pub fn proposer(&self, height: u64, round: u64) -> u16 {
-        rotation::tendermint(height, round, self.nodes)
+        leader_rotation::tendermint(height, round, self.nodes)
     }
 
     /// Returns the timeout for a round.

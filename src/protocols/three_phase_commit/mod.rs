@@ -14,7 +14,7 @@
 //! | `coordinator.rs` | collecting votes, pre-committing and deciding |
 //! | `participant.rs` | voting and applying the outcome |
 //! | `termination.rs` | the termination protocol and crash recovery |
-//! | `inspect.rs` | status reports |
+//! | `status_report.rs` | status reports |
 //! | `byzantine.rs` | Byzantine behavior and bit flips |
 //!
 //! The code shared with two-phase commit (locks, the store, recorded outcomes) is in
@@ -53,9 +53,9 @@
 
 mod byzantine;
 mod coordinator;
-mod inspect;
 pub(crate) mod message;
 mod participant;
+mod status_report;
 mod termination;
 
 use std::collections::{BTreeMap, BTreeSet};

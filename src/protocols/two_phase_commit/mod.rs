@@ -14,7 +14,7 @@
 //! | `message.rs` | messages, in protocol order |
 //! | `coordinator.rs` | collecting votes, deciding and sending the outcome |
 //! | `participant.rs` | voting and resolving transactions in doubt |
-//! | `inspect.rs` | status reports |
+//! | `status_report.rs` | status reports |
 //! | `byzantine.rs` | Byzantine behavior and bit flips |
 //!
 //! The code shared with three-phase commit (locks, the store, recorded outcomes) is in
@@ -64,9 +64,9 @@
 
 mod byzantine;
 mod coordinator;
-mod inspect;
 pub(crate) mod message;
 mod participant;
+mod status_report;
 
 use std::collections::BTreeSet;
 

@@ -10,7 +10,7 @@ use super::trigger::{Choice, Trigger};
 #[doc(hidden)]
 pub use crate::compat::types::sim_injection_fault_primitive::*;
 use crate::sim::address::Address;
-use crate::sim::kernel::faults::rollout::Setting;
+use crate::sim::kernel::faults::misconfiguration::Setting;
 use crate::sim::model::network::Fate;
 use crate::sim::model::node::{CrashDurability, ProcessState};
 use crate::sim::model::topology::Domain;

@@ -9,8 +9,8 @@ mod causality;
 pub(crate) mod faults;
 pub(crate) mod host;
 pub(crate) mod schedule;
-mod send;
-pub(crate) mod service_dependencies;
+mod send_message;
+pub(crate) mod service_nodes;
 mod step;
 mod take_snapshot;
 
@@ -19,7 +19,7 @@ use std::sync::Arc;
 
 use faults::byzantine::SecondInstance;
 use faults::corruption::Safeguards;
-use faults::rollout::ChangedNode;
+use faults::misconfiguration::ChangedNode;
 use host::client_host::ClientHost;
 use host::{HostEffect, HostEvent, Program, StepContext};
 use schedule::event_queue::Queue;

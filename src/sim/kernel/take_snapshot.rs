@@ -3,7 +3,7 @@
 use super::Kernel;
 use super::faults::corruption::{CHECKSUM, SCRUB};
 use super::faults::disk_stall::WATCHDOG;
-use super::faults::rollout::STAGED_ROLLOUT;
+use super::faults::misconfiguration::STAGED_ROLLOUT;
 use super::schedule::pending_event::{Payload, Pending};
 use crate::sim::address::Address;
 use crate::sim::client::{

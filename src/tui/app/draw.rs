@@ -8,15 +8,15 @@ use unicode_width::UnicodeWidthStr;
 use super::state::{Overlay, State};
 use crate::talks::audience_votes;
 use crate::tui::input::action::{ACTIONS, Action, Entry};
-use crate::tui::lab::{Lab, overview_content};
+use crate::tui::lab::{Lab, choose_overview};
 use crate::tui::overlays::prompt::{Ask, Prompt};
-use crate::tui::overlays::{explanation, fault_variant_menu, help, palette, share};
-use crate::tui::overview::footer::class_bar;
+use crate::tui::overlays::{explanation, fault_variant_menu, help, palette, share_token};
+use crate::tui::overview::footer::failure_class_keys;
 use crate::tui::overview::side_by_side;
 use crate::tui::screen::{Place, key_hints, with_run_view};
-use crate::tui::views::context::Drawn;
 use crate::tui::views::pane_layout;
 use crate::tui::views::pane_layout::HEIGHT_MIN;
+use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::{boxed, put, show, wipe};
 use crate::tui::widgets::paragraphs::{Prose, first_visible, hidden_rows, split, wrapped};
 use crate::tui::widgets::text::clip;
@@ -73,8 +73,11 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
             None if shows_overview(lab, area) => draw_lab(state, lab, area, buf, &mut drawn),
             None => {
                 let has_bar = area.height >= CLASS_BAR_HEIGHT_MIN;
-                let bar =
-                    if has_bar { class_bar::height(&state.keymap, area.width - 2) } else { 0 };
+                let bar = if has_bar {
+                    failure_class_keys::height(&state.keymap, area.width - 2)
+                } else {
+                    0
+                };
                 draw_lab(
                     state,
                     lab,
@@ -111,7 +114,7 @@ fn draw_overlay(state: &State, area: Rect, buf: &mut Buffer, drawn: &mut Drawn) 
         }
         Some(Overlay::Glossary(lookup)) => lookup.draw(&state.theme, area, buf),
         Some(Overlay::Why) => explanation::draw(&state.context(), area, buf),
-        Some(Overlay::Share(shared)) => share::draw(&state.context(), shared, area, buf),
+        Some(Overlay::Share(shared)) => share_token::draw(&state.context(), shared, area, buf),
         Some(Overlay::Prompt(prompt)) => draw_prompt(state, prompt, area, buf, drawn),
     }
 }
@@ -128,7 +131,7 @@ fn draw_lab(state: &State, lab: &Lab, area: Rect, buf: &mut Buffer, drawn: &mut 
     let hits = &mut drawn.hits;
     with_run_view(&state.context(), lab, |moment, options| {
         if shows_overview(lab, area) {
-            overview_content::draw(
+            choose_overview::draw(
                 lab,
                 moment,
                 options,
@@ -150,14 +153,20 @@ fn draw_lab(state: &State, lab: &Lab, area: Rect, buf: &mut Buffer, drawn: &mut 
 /// Draws the bar of nine failure classes just above the last row of `area`. Returns the part of
 /// `area` above the bar.
 fn draw_class_bar(state: &State, area: Rect, buf: &mut Buffer) -> Rect {
-    let height = class_bar::height(&state.keymap, area.width - 2);
+    let height = failure_class_keys::height(&state.keymap, area.width - 2);
     let (above, below) = split(area, area.height.saturating_sub(height + 1));
     let bar = split(below, height).0;
     wipe(&state.theme, bar, buf);
     let faults = state.lab.as_ref().map_or(&[][..], |lab| &lab.faults);
     // Use the same one-column margin as the overview screen, so that the bar of failure classes
     // does not shift when the user switches views.
-    class_bar::draw(&state.keymap, faults, &state.theme, bar.inner(Margin::new(1, 0)), buf);
+    failure_class_keys::draw(
+        &state.keymap,
+        faults,
+        &state.theme,
+        bar.inner(Margin::new(1, 0)),
+        buf,
+    );
     above
 }
 

@@ -1,16 +1,16 @@
 //! The application's update logic: applies keys, mouse events and actions to the state.
 
 pub mod draw;
-mod lesson_lint;
-pub mod mouse;
+mod lesson_layout_lint;
+pub mod mouse_and_arrows;
+#[cfg(feature = "terminal")]
+pub(crate) mod question_sheet_diagram;
 pub mod screens;
 pub mod state;
-#[cfg(feature = "terminal")]
-pub(crate) mod talk_diagram;
 pub mod talk_rehearsal;
 pub mod touch_buttons;
 
-pub use lesson_lint::lint as lint_lesson;
+pub use lesson_layout_lint::lint as lint_lesson;
 use state::{Overlay, State};
 
 use super::boards::Board;
@@ -21,9 +21,9 @@ use super::lab::remedy_search::RemedySearch;
 use super::overlays::palette::Palette;
 use super::overlays::prompt::{Ask, Prompt};
 use super::overview::Picture;
-use super::screen::builtin_entries;
+use super::screen::builtin_content;
 use super::screen::startup_options::Shared;
-use super::views::context::{Pane, Selection};
+use super::views::view_inputs::{Pane, Selection};
 use super::widgets::theme::THEMES;
 use crate::causes::RunVariant;
 #[doc(hidden)]
@@ -46,7 +46,7 @@ pub fn input(state: &mut State, event: impl Into<Event>) -> bool {
             self::key(state, key);
             true
         }
-        Event::Mouse(does, at) => mouse::input(state, does, at),
+        Event::Mouse(does, at) => mouse_and_arrows::input(state, does, at),
         Event::Resize(width, height) => {
             state.size = (width, height);
             true
@@ -199,7 +199,7 @@ fn open_listed(state: &mut State, place: usize) {
 /// Opens the lesson or scenario that shows a glossary term.
 fn open_term(state: &mut State, index: usize) {
     if let Some(term) = glossary::terms().nth(index) {
-        state.open_or_report(builtin_entries::see(&term.see));
+        state.open_or_report(builtin_content::see(&term.see));
     }
 }
 
@@ -341,7 +341,7 @@ fn update_run_screen(state: &mut State, action: Action) {
         Action::Move(Arrow::Right) if on_timeline(state) => {
             return update(state, Action::NextMilestone);
         }
-        Action::Move(way) => return mouse::move_selection(state, way),
+        Action::Move(way) => return mouse_and_arrows::move_selection(state, way),
         Action::SwitchBranch => {
             let prompt = state.lab.as_ref().map(|lab| Prompt::branches(lab.session()));
             state.over = prompt.map(Overlay::Prompt);
@@ -354,7 +354,7 @@ fn update_run_screen(state: &mut State, action: Action) {
             return;
         }
         Action::Page(way) if state.lab.as_ref().is_some_and(|lab| lab.shows_rows()) => {
-            mouse::select_row(state, way == Arrow::Up, PAGE as usize);
+            mouse_and_arrows::select_row(state, way == Arrow::Up, PAGE as usize);
             return;
         }
         Action::Class(digit) => return begin_fault(state, digit),

@@ -18,7 +18,7 @@ use crate::tui::screen::Context;
 pub use crate::tui::screen::Place;
 use crate::tui::screen::startup_options::{FIRST_RUN, Options, Shared, Start, first_run};
 use crate::tui::talk::presenter::Presenter;
-pub use crate::tui::views::context::Drawn;
+pub use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::theme::Theme;
 
 /// How many ticks a toast stays visible, about five seconds. Any key dismisses it.

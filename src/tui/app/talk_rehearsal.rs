@@ -22,7 +22,7 @@ use crate::tui::overview::summary::RunSummary;
 use crate::tui::screen::startup_options::{Options, Start};
 use crate::tui::talk::presenter::Presenter;
 use crate::tui::talk::variant_runs::VariantRuns;
-use crate::tui::views::context::RunView;
+use crate::tui::views::view_inputs::RunView;
 use crate::tui::widgets::theme::StyleRole;
 
 /// The screen size that a talk must fit, as (columns, rows). It is legible from the back of a

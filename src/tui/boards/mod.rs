@@ -6,7 +6,7 @@
 //!
 //! To add a board, add a file here, a `Board` variant and an action.
 
-mod lattice;
+mod failure_lattice;
 mod mechanism_switches;
 mod outcome_cell;
 mod remedies;
@@ -14,7 +14,7 @@ mod scrolling_table;
 pub(crate) mod taxonomy;
 mod tolerance_table;
 
-pub use lattice::Lattice;
+pub use failure_lattice::Lattice;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 pub use remedies::Remedies;
@@ -28,7 +28,7 @@ use super::widgets::text::Row;
 use super::widgets::theme::{StyleRole, Theme};
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::screen::Context;
-use crate::tui::views::context::Drawn;
+use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::wipe;
 
 /// Message shown when Enter is pressed on a run that has not finished.

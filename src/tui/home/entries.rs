@@ -8,9 +8,9 @@ use crate::lessons;
 use crate::lessons::{COURSE, LESSONS, glossary};
 use crate::talks::TALKS;
 use crate::tui::input::action::Action;
-use crate::tui::screen::builtin_entries::Status;
+use crate::tui::screen::builtin_content::Status;
 use crate::tui::screen::startup_options::{EntryKind, Listed};
-use crate::tui::screen::{Context, builtin_entries};
+use crate::tui::screen::{Context, builtin_content};
 use crate::tui::widgets::text::count;
 
 /// Name of the protocol that simulates service graphs.
@@ -120,7 +120,7 @@ fn of_listed<'a>(listed: &'a Listed, target: Target<'a>) -> Entry<'a> {
     };
     match listed.room {
         EntryKind::Replay => file("Saved runs"),
-        EntryKind::Lesson if name == builtin_entries::REVIEW => {
+        EntryKind::Lesson if name == builtin_content::REVIEW => {
             let about = "Asks questions from your lessons again, each with a different run.";
             entry(START, target, ["Review", line, about])
         }
@@ -180,7 +180,7 @@ fn reference() -> Vec<Entry<'static>> {
 fn incidents<'a>() -> impl Iterator<Item = Entry<'a>> {
     incidents::INCIDENTS.iter().filter_map(|(name, text)| {
         let (title, about) =
-            (builtin_entries::incident_title(name), builtin::field(text, "summary")?);
+            (builtin_content::incident_title(name), builtin::field(text, "summary")?);
         let place = (Page::Top, Section::Incidents);
         Some(entry(
             place,
@@ -270,7 +270,7 @@ fn terms<'a>() -> impl Iterator<Item = Entry<'a>> {
     terms.enumerate().map(|(index, (section, term))| {
         let place = (Page::Glossary, Section::Other(&section.title));
         let about =
-            format!("{} Enter opens {}.", term.definition, builtin_entries::see_label(&term.see));
+            format!("{} Enter opens {}.", term.definition, builtin_content::see_label(&term.see));
         entry(place, Target::Action(Action::Term(index)), [&term.name, &term.definition, &about])
     })
 }

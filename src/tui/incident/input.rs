@@ -3,12 +3,12 @@
 use super::text_pages;
 use super::view::View;
 use crate::lab::Names;
-use crate::lab::session::service_meter::PERIOD;
+use crate::lab::session::service_samples::PERIOD;
 use crate::sim::{Instant, Span};
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::lab::Lab;
 use crate::tui::lab::incident_player::{Page, Player, SeekTarget};
-use crate::tui::views::context::Selection;
+use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::theme::Theme;
 
 /// How many rows a page key scrolls.

@@ -5,10 +5,10 @@
 //! does the background work; `input` handles keys; the other files draw.
 
 mod banner;
-mod cascade;
 mod chart;
+mod failure_cascade;
 mod input;
-mod map;
+mod system_diagram;
 mod text_pages;
 mod view;
 

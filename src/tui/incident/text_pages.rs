@@ -4,7 +4,7 @@
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::cascade::{details, role_style};
+use super::failure_cascade::{details, role_style};
 use super::view::{View, rule};
 use crate::lab::incidents::Step;
 use crate::tui::lab::incident_player::{Page, Player};

@@ -3,7 +3,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 
-use super::{banner, cascade, chart, map, text_pages};
+use super::{banner, chart, failure_cascade, system_diagram, text_pages};
 use crate::lab::incidents::{Day, Incident, Tone};
 use crate::lessons::tutor::incident_steps::Visibility;
 use crate::tui::input::action::Action;
@@ -132,7 +132,7 @@ pub(crate) fn picture(
 pub(crate) fn draw_map(lab: &Lab, theme: &Theme, buf: &mut Buffer) {
     let Some(player) = lab.incident.as_deref() else { return };
     let view = View::of(player, lab);
-    let map = map::Map::new(&view, theme, buf.area.width);
+    let map = system_diagram::Map::new(&view, theme, buf.area.width);
     map.draw(split(buf.area, map.height()).0, buf);
 }
 
@@ -248,7 +248,7 @@ impl<'a> Layout<'a> {
     /// banner keeps its size when one appears.
     fn draw(&self, steady: u16, area: Rect, buf: &mut Buffer) {
         let (view, theme, width) = (self.view, self.theme, area.width);
-        let map = map::Map::new(view, theme, width);
+        let map = system_diagram::Map::new(view, theme, width);
         let steps = view.incident.cascade.iter().filter(|step| !step.only_in_what_ifs).count();
         let captions = if view.lab.cue.is_some() { 0 } else { 5 };
         let spare = steady.saturating_sub(map.height() + steps as u16 + 2 + captions);
@@ -297,13 +297,13 @@ impl<'a> Layout<'a> {
         if view.real.is_some() && view.player.selected.is_none() {
             take(chart(), gap);
             let figures = take(text_pages::figures(view, theme, width), gap);
-            let steps = take(cascade::rows(view, theme, width, usize::MAX), gap);
+            let steps = take(failure_cascade::rows(view, theme, width, usize::MAX), gap);
             return (figures, steps);
         }
-        let steps = take(cascade::rows(view, theme, width, room), gap);
+        let steps = take(failure_cascade::rows(view, theme, width, room), gap);
         let is_free = view.lab.is_free();
         let caption =
-            if is_free { take(cascade::caption(view, theme, width), gap) } else { vec![] };
+            if is_free { take(failure_cascade::caption(view, theme, width), gap) } else { vec![] };
         take(chart(), gap);
         let suggestion = take(self.suggestion().into_iter().collect(), gap);
         ([steps, caption].concat(), suggestion)

@@ -4,13 +4,11 @@
 //! to text fields. `crossterm` converts crossterm's events. Unix uses a custom reader, because
 //! crossterm's reader waits for the end of anything that looks like a terminal response and
 //! delivers no keys until then. `parser` turns bytes into events without a clock or I/O, and `unix`
-//! supplies both. `bursts` recognises pasted text that the terminal did not mark.
+//! supplies both. `paste_detection` recognises pasted text that the terminal did not mark.
 //!
 //! The effects of keys are implemented in `app`.
 
 pub mod action;
-#[cfg(feature = "terminal")]
-pub(crate) mod bursts;
 #[cfg(feature = "terminal")]
 mod crossterm;
 #[cfg(feature = "terminal")]
@@ -23,7 +21,9 @@ mod non_unix;
 #[cfg(feature = "terminal")]
 pub mod parser;
 #[cfg(feature = "terminal")]
-pub(crate) mod raw_mode;
+pub(crate) mod paste_detection;
+#[cfg(feature = "terminal")]
+pub(crate) mod restore_terminal;
 #[cfg(all(feature = "terminal", unix))]
 mod unix;
 

@@ -15,8 +15,8 @@ use tokio::sync::mpsc;
 use super::EVENTS_MAX;
 use super::keymap::Keymap;
 use super::parser::Parser;
-use crate::tui::input::raw_mode;
-use crate::tui::input::raw_mode::HUNG_UP;
+use crate::tui::input::restore_terminal;
+use crate::tui::input::restore_terminal::HUNG_UP;
 
 /// The longest pause allowed within an escape sequence. A terminal sends a sequence at once,
 /// whereas typing is slower.
@@ -145,7 +145,7 @@ fn force_exit_if_stuck(ended: &StopReason, closed: &UnixStream) {
     if !has_ended {
         // Lock stdout so that no frame is drawn after the terminal is restored.
         let _lock = io::stdout().lock();
-        raw_mode::leave();
+        restore_terminal::leave();
         process::exit(i32::from(*code));
     }
 }

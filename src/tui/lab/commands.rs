@@ -8,7 +8,7 @@ use super::Lab;
 use crate::faults::Target;
 use crate::lab::{Fault, FaultStatus, Kind, RunCommand, Seek, Session};
 use crate::sim::{Address, EventId, FaultId, Instant};
-use crate::tui::views::context::Selection;
+use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::event_text;
 
 /// Maximum number of steps simulated when searching for the next election, fault, error or failure:

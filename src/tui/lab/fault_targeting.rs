@@ -8,7 +8,7 @@ use crate::lab::{Fault, FaultStatus, RunCommand};
 use crate::sim::model::work_queue::{CAPACITY_LIMIT, LIMITED_SERVICE_TIME, SHEDDING};
 use crate::sim::{Address, Domain, EventKind, NodeSnapshot, ProcessState, Span};
 use crate::tui::views::RECORDS_READ_MAX;
-use crate::tui::views::context::Selection;
+use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::event_text;
 
 impl Lab {

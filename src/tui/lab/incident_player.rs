@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::lab::incidents::{Day, Incident, Rerun};
-use crate::lab::session::service_meter::PERIOD;
+use crate::lab::session::service_samples::PERIOD;
 use crate::lab::{Scenario, Seek, Session};
 use crate::sim::Instant;
 use crate::tui::lab::Lab;

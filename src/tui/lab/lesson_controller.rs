@@ -8,15 +8,15 @@ use std::collections::VecDeque;
 
 use crate::lab::{RunCommand, Session};
 use crate::lessons;
-use crate::lessons::format::pictures_and_measures::Picture;
+use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::lessons::page::{Block, FREE_PLAY, Offer};
 use crate::lessons::tutor::comparison::Beside;
-use crate::lessons::tutor::review::Card;
+use crate::lessons::tutor::spaced_review::Card;
 use crate::lessons::{Input, Lesson, Page, Tutor};
 use crate::sim::{Instant, Span};
 use crate::tui::input::Code;
 use crate::tui::lab::Lab;
-use crate::tui::views::context::Selection;
+use crate::tui::views::view_inputs::Selection;
 
 /// The longest that a learner should wait for a lesson step to play, in wall-clock microseconds.
 /// Playback speeds up to stay within it.

@@ -3,12 +3,12 @@
 //! The user commands that change the run are in `commands`.
 
 pub mod auto_speed;
+pub(crate) mod choose_overview;
 mod commands;
 pub mod comparison_run;
 mod fault_targeting;
 pub(crate) mod incident_player;
 pub mod lesson_controller;
-pub(crate) mod overview_content;
 pub mod overview_controls;
 pub mod playback_speed;
 pub mod remedy_search;
@@ -17,16 +17,16 @@ pub mod status_line;
 use std::collections::BTreeSet;
 use std::mem::discriminant;
 
+use choose_overview::Watcher;
 pub use commands::Cue;
 pub(super) use commands::new_branch_message;
 use comparison_run::Other;
-use overview_content::Watcher;
 use playback_speed::Pace;
 use remedy_search::RemedySearch;
 use status_line::Line;
 
 use super::overview::Picture;
-use super::views::context::{GLOW, Pane, Selection};
+use super::views::view_inputs::{GLOW, Pane, Selection};
 use crate::causes::{CauseAnalysis, Chain};
 use crate::faults;
 use crate::lab::incidents::Incident;

@@ -3,7 +3,7 @@
 use crate::faults::Target;
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::input::keymap::Keymap;
-use crate::tui::overview::footer::suggestion;
+use crate::tui::overview::footer::next_step_hint;
 use crate::tui::overview::{Controls, Picture};
 
 /// The keys that the overview lists, most useful first.
@@ -26,7 +26,7 @@ pub(in crate::tui) const KEYS: [(&[Action], &str); 12] = [
 pub(crate) fn target(keymap: &Keymap, target: &Target) -> (String, String) {
     (
         [Arrow::Left, Arrow::Right].map(|way| keymap.key(Action::Move(way))).concat(),
-        suggestion::breaks(target),
+        next_step_hint::breaks(target),
     )
 }
 

@@ -1,8 +1,8 @@
 //! Draws a lesson's page. Its Markdown is limited to paragraphs, lists, bold, italics and code.
 
 pub(crate) mod glossary;
+mod run_timelines;
 pub(crate) mod screen;
-mod timelines;
 
 pub use glossary::Lookup;
 use ratatui::buffer::Buffer;

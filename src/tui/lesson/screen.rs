@@ -4,13 +4,13 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 
 use super::{Sheet, body, header};
-use crate::lessons::format::pictures_and_measures::Picture;
+use crate::lessons::format::diagrams_and_metrics::Picture;
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::lab::lesson_controller::LessonController;
-use crate::tui::lab::{Lab, overview_content};
-use crate::tui::overview::footer::class_bar;
+use crate::tui::lab::{Lab, choose_overview};
+use crate::tui::overview::footer::failure_class_keys;
 use crate::tui::screen::{Context, with_run_view};
-use crate::tui::views::context::Hit;
+use crate::tui::views::view_inputs::Hit;
 use crate::tui::widgets::drawing::wipe;
 use crate::tui::widgets::paragraphs::{split, wrapped};
 use crate::tui::widgets::text::{Row, rows};
@@ -115,7 +115,7 @@ fn least_height(context: &Context<'_>, lab: &Lab, lesson: &LessonController, wid
         Picture::Taxonomy => boards::taxonomy::overview_height(width),
         _ if incident::is_shown(lab) || lab.details => incident::ROWS_MIN,
         _ => with_run_view(context, lab, |moment, options| {
-            overview_content::with_figure(lab, lesson, moment, |figure| {
+            choose_overview::with_figure(lab, lesson, moment, |figure| {
                 figure.min_height(options, width)
             })
         }),
@@ -149,7 +149,7 @@ fn draw_figure(
         if lab.details {
             views::draw(&moment, options, area, buf, hits);
         } else {
-            overview_content::with_figure(lab, lesson, moment, |figure| {
+            choose_overview::with_figure(lab, lesson, moment, |figure| {
                 figure.draw(options, area, buf, hits);
             });
         }
@@ -169,10 +169,10 @@ fn draw_keys(
     let (needed, optional) = keys(context, lab, lesson);
     sheet.keys(&needed, &optional);
     let is_task = lesson.locked().is_none();
-    let bar = if is_task { class_bar::height(context.keymap, area.width) } else { 0 };
+    let bar = if is_task { failure_class_keys::height(context.keymap, area.width) } else { 0 };
     let (rest, bottom) = split(area, area.height.saturating_sub(bar + sheet.rows.len() as u16));
     let (bar, bottom) = split(bottom, bar);
-    class_bar::draw(context.keymap, &lab.faults, context.theme, bar, buf);
+    failure_class_keys::draw(context.keymap, &lab.faults, context.theme, bar, buf);
     sheet.rows.iter().zip(rows(bottom)).for_each(|(row, at)| row.draw(at, buf));
     rest
 }

@@ -10,7 +10,7 @@ use crate::faults::TargetKind;
 use crate::tui::input::action;
 use crate::tui::input::action::Action;
 use crate::tui::screen::Context;
-use crate::tui::views::context::Drawn;
+use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::wipe;
 use crate::tui::widgets::paragraphs::split;
 use crate::tui::widgets::text;

@@ -5,4 +5,4 @@ pub(crate) mod fault_variant_menu;
 pub mod help;
 pub mod palette;
 pub mod prompt;
-pub mod share;
+pub mod share_token;

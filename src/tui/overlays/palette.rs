@@ -12,8 +12,8 @@ use crate::lessons::glossary::{Term, contains_words};
 use crate::tui::input::action::{ACTIONS, Action};
 use crate::tui::input::{Code, Key, action, type_into};
 use crate::tui::screen::startup_options::EntryKind;
-use crate::tui::screen::{Context, builtin_entries};
-use crate::tui::views::context::Drawn;
+use crate::tui::screen::{Context, builtin_content};
+use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::{boxed, put};
 use crate::tui::widgets::paragraphs::{Prose, first_visible, hidden_rows, split};
 use crate::tui::widgets::text::{Row, clip};
@@ -285,7 +285,7 @@ fn about<'a>(context: &Context<'a>, item: &Item, width: u16) -> Prose<'a> {
         prose.text(
             1,
             StyleRole::Accent,
-            &format!("Enter opens {}", builtin_entries::see_label(&term.see)),
+            &format!("Enter opens {}", builtin_content::see_label(&term.see)),
         );
     }
     prose

@@ -10,7 +10,7 @@ use super::summary::error_and_failure::Diagnosis;
 use crate::faults;
 use crate::lab::session::request_log::{Counts, Status};
 use crate::sim::{Instant, Span};
-use crate::tui::views::context::ViewOptions;
+use crate::tui::views::view_inputs::ViewOptions;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::event_text::{exact, format_over_bound, span};
 use crate::tui::widgets::theme::StyleRole;

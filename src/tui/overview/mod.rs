@@ -1,19 +1,19 @@
 //! The overview of a run, which is the lab's initial screen.
 //!
 //! From top to bottom: a header, the `headline`, the `cluster` (or `service_graph`) with a
-//! `sidebar`, the `latency_chart` (or `service_levels`), the fault → error → failure `chain_strip`,
+//! `sidebar`, the `latency_chart` (or `service_levels`), the fault → error → failure `fault_error_failure_strip`,
 //! and a `footer` with a suggestion, the class bar and the keys. All of them read one `RunSummary`
 //! and one `Diagnosis` of the run.
 //!
 //! Like every view, it handles no input and never changes the run.
 
-pub(crate) mod chain_strip;
 pub mod cluster;
+pub(crate) mod fault_error_failure_strip;
 pub mod footer;
 pub mod headline;
 mod latency_chart;
 pub(crate) mod lesson_figure;
-pub mod local_view;
+pub mod observer_view;
 pub(crate) mod service_graph;
 mod service_levels;
 pub mod side_by_side;
@@ -23,7 +23,7 @@ pub mod summary;
 #[cfg(test)]
 mod tests;
 
-use footer::suggestion::Next;
+use footer::next_step_hint::Next;
 use headline::Headline;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -34,8 +34,8 @@ use unicode_width::UnicodeWidthStr;
 
 use super::input::action::Action;
 use super::input::keymap::Keymap;
-use super::views::context::{Hit, Pane, RunView, Selection, ViewOptions};
 use super::views::sequence_diagram;
+use super::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use super::widgets::big_text::Size;
 use super::widgets::canvas::Canvas;
 use super::widgets::event_text::instant;
@@ -150,8 +150,8 @@ pub fn draw(
     // On a short screen, omit the fault → error → failure strip if the service level table is
     // shown, because the table needs those rows.
     if !options.asks && (levels.is_none() || gap > 0) {
-        let at = rows.bottom(chain_strip::HEIGHT);
-        chain_strip::draw(&summary, &diagnosis, &verdict, options, at, buf, hits);
+        let at = rows.bottom(fault_error_failure_strip::HEIGHT);
+        fault_error_failure_strip::draw(&summary, &diagnosis, &verdict, options, at, buf, hits);
         rows.bottom(gap);
     }
     if let Picture::SpaceTime(opened) = controls.picture {
@@ -186,8 +186,9 @@ fn footer(
     }
     classes(summary.moment.faults, options, controls, rows, buf);
     if controls.card.is_none() || controls.said.is_some() {
-        let next =
-            footer::suggestion::read(summary, &controls.aim, &|action| controls.keymap.key(action));
+        let next = footer::next_step_hint::read(summary, &controls.aim, &|action| {
+            controls.keymap.key(action)
+        });
         draw_prompt(
             controls.said.as_deref(),
             &next,
@@ -211,8 +212,9 @@ fn classes(
         && !controls.keys.is_empty()
         && rows.remaining.height >= CLASS_BAR_MIN_ROWS
     {
-        let area = rows.bottom(footer::class_bar::height(controls.keymap, rows.remaining.width));
-        footer::class_bar::draw(controls.keymap, faults, options.theme, area, buf);
+        let area =
+            rows.bottom(footer::failure_class_keys::height(controls.keymap, rows.remaining.width));
+        footer::failure_class_keys::draw(controls.keymap, faults, options.theme, area, buf);
     }
 }
 

@@ -6,7 +6,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::footer::suggestion;
+use super::footer::next_step_hint;
 use super::headline::Headline;
 use super::sidebar::client_status;
 use super::slide::{Page, caption};
@@ -16,8 +16,8 @@ use super::{
 };
 use crate::lab::{ComparisonRun, Incident, Session};
 use crate::sim::{EventId, Span};
-use crate::tui::views::context::{Hit, RunView, ViewOptions};
 use crate::tui::views::sequence_diagram;
+use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::event_text::{describe, format_over_bound, instant};
@@ -97,7 +97,7 @@ pub fn draw(
     keys(controls, options, rows.bottom(1), buf);
     super::classes(first.moment.faults, options, controls, &mut rows, buf);
     let notice = controls.said.as_deref().filter(|notice| !notice.is_empty()).unwrap_or(text);
-    draw_prompt(Some(notice), &suggestion::Next::default(), options, rows.bottom(2), buf);
+    draw_prompt(Some(notice), &next_step_hint::Next::default(), options, rows.bottom(2), buf);
     draw_lanes(lanes, &summaries, options, controls.picture, rows.remaining, buf, hits);
 }
 
@@ -122,7 +122,7 @@ pub(crate) fn captioned(
     if controls.said.is_some() {
         draw_prompt(
             controls.said.as_deref(),
-            &suggestion::Next::default(),
+            &next_step_hint::Next::default(),
             options,
             rows.bottom(2),
             buf,

@@ -9,7 +9,7 @@ use crate::sim::Span;
 use crate::tui::input::keymap::Keymap;
 use crate::tui::lab::{Lab, overview_controls};
 use crate::tui::screen::startup_options::first_run;
-use crate::tui::views::context::{RunView, ViewOptions};
+use crate::tui::views::view_inputs::{RunView, ViewOptions};
 use crate::tui::widgets::theme::Theme;
 
 /// Renders the overview as text, without trailing spaces.

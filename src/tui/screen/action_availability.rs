@@ -3,7 +3,7 @@
 use super::{Context, Place};
 use crate::tui::input::action::{Action, classes};
 use crate::tui::lab::Lab;
-use crate::tui::views::context::{Pane, Selection};
+use crate::tui::views::view_inputs::{Pane, Selection};
 
 impl Action {
     /// Returns why the action is unavailable, or `None` if it is available.

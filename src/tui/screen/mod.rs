@@ -1,7 +1,7 @@
 //! What all screens share: a read-only view of the application, and the runs that they can open.
 
 mod action_availability;
-pub mod builtin_entries;
+pub mod builtin_content;
 pub(crate) mod key_hints;
 pub mod startup_options;
 
@@ -13,7 +13,7 @@ pub use crate::compat::modules::tui_screen::*;
 use crate::tui::input::keymap::Keymap;
 use crate::tui::lab::Lab;
 use crate::tui::talk::presenter::Presenter;
-use crate::tui::views::context::{Pace, RunView, ViewOptions};
+use crate::tui::views::view_inputs::{Pace, RunView, ViewOptions};
 use crate::tui::widgets::theme::Theme;
 
 /// Calls `draw` with a read-only view of the run and the view options.

@@ -9,7 +9,7 @@ use crate::sim::display_names::thousands;
 use crate::tui::overview::headline::Headline;
 use crate::tui::overview::slide::Row;
 use crate::tui::overview::summary::RunSummary;
-use crate::tui::views::context::RunView;
+use crate::tui::views::view_inputs::RunView;
 use crate::tui::widgets::event_text::{format_over_bound, span};
 use crate::tui::widgets::text::count;
 use crate::tui::widgets::theme::StyleRole;

@@ -32,11 +32,11 @@ use super::app;
 use super::app::draw;
 use super::app::state::{Overlay, State};
 use super::input::action::Action;
-use super::input::bursts::{self, Arrival};
+use super::input::paste_detection::{self, Arrival};
 use super::input::{Code, Event, Input, Mouse};
 use super::screen::startup_options::{Options, Start};
 use crate::tui::app::screens;
-use crate::tui::input::raw_mode::{HUNG_UP, IS_RAW_MODE, leave};
+use crate::tui::input::restore_terminal::{HUNG_UP, IS_RAW_MODE, leave};
 use crate::tui::screen::Place;
 
 /// Frame duration while there is ongoing work: 30 frames per second.
@@ -189,7 +189,7 @@ async fn event_loop(state: &mut State) -> Result<u8> {
                 if read == 0 {
                     return Ok(HUNG_UP);
                 }
-                dirty |= apply_events(state, bursts::gather(&mut input, &mut batch).await);
+                dirty |= apply_events(state, paste_detection::gather(&mut input, &mut batch).await);
             }
             _ = frames.tick(), if state.is_busy() => {
                 let now = Instant::now();

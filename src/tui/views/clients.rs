@@ -3,8 +3,8 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::context::{Hit, Pane, RunView, Selection, View, ViewOptions};
-use super::{RECORDS_READ_MAX, draw_pane_border, health, is_selected};
+use super::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
+use super::{RECORDS_READ_MAX, draw_pane_border, is_selected, node_health};
 use crate::sim::{Address, CallId, ClientReport, EventKind, Instant, Op, Outcome, Record, Span};
 use crate::tui::widgets::text::{Row, rows};
 use crate::tui::widgets::theme::StyleRole;
@@ -111,7 +111,9 @@ fn monitors(
 ) -> Rect {
     let mut used = 0;
     let room = Rect { height: area.height / 2, ..area };
-    for ((monitor, row), place) in health::monitor_summaries(run, options).iter().zip(rows(room)) {
+    for ((monitor, row), place) in
+        node_health::monitor_summaries(run, options).iter().zip(rows(room))
+    {
         row.draw(place, buf);
         let target = Selection::Member(*monitor);
         if is_selected(options, target) {

@@ -6,8 +6,8 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::context::{Hit, Pane, RunView, View, ViewOptions};
 use super::draw_pane_border;
+use super::view_inputs::{Hit, Pane, RunView, View, ViewOptions};
 use crate::tui::widgets::text::Row;
 use crate::tui::widgets::theme::StyleRole;
 

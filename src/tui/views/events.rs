@@ -5,7 +5,7 @@ use std::iter::Peekable;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::context::{Hit, Pane, RunView, Selection, View, ViewOptions};
+use super::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
 use super::{RECORDS_READ_MAX, draw_pane_border, found_so_far, is_selected, milestones_so_far};
 use crate::lab::{Kind, Milestone, MilestoneEvent, Session};
 use crate::oracles::Severity;

@@ -4,11 +4,11 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Rect, Size};
 
-use super::chain_lanes::grade_mark;
-use super::context::{Hit, Pane, RunView, Selection, View, ViewOptions};
-use super::{clients, draw_pane_border, health};
+use super::fault_chain::grade_mark;
+use super::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
+use super::{clients, draw_pane_border, node_health};
 use crate::lab::Session;
-use crate::lab::session::outage_classification;
+use crate::lab::session::outage_or_gray_failure;
 use crate::lab::text::message_label;
 use crate::oracles::{Severity, Signal, State, Verdict, display_names};
 use crate::sim::display_names::timer_title;
@@ -95,7 +95,7 @@ fn lines<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, size: Size) -> (Strin
             )
         }
         Selection::Member(who @ Address::Monitor(_)) => {
-            (who.to_string(), plain(health::monitor_rows(run, options, who, size)))
+            (who.to_string(), plain(node_health::monitor_rows(run, options, who, size)))
         }
         Selection::Member(who) => (who.to_string(), plain(client_rows(run, options, who))),
         Selection::Link(from, to) => {
@@ -144,10 +144,10 @@ fn node_rows<'a>(
             let (class, variant) = (faults::class(&fault.spec), faults::variant(&fault.spec));
             let (glyph, state) = (stage.glyph(), stage.title());
             let text = format!("{id} {glyph} {state}: {}, {}", class.title(), variant.title());
-            lines.push(pair(options, "fault", super::chain_lanes::status_style(*stage), text));
+            lines.push(pair(options, "fault", super::fault_chain::status_style(*stage), text));
         }
     }
-    lines.extend(health::node_rows(run, options, scene.address, size));
+    lines.extend(node_health::node_rows(run, options, scene.address, size));
     if scene.life == ProcessState::Down {
         lines.push(heading(options, "last state before the crash"));
     }
@@ -338,7 +338,7 @@ fn record_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, id: EventId) ->
         ));
     }
     let found = run.standing.iter().filter(|finding| finding.event == id);
-    for finding in found.filter(|finding| !outage_classification::explains(run.session, finding)) {
+    for finding in found.filter(|finding| !outage_or_gray_failure::explains(run.session, finding)) {
         let (glyph, style) = grade_mark(finding.grade);
         let text = format!(
             "{glyph} {}: {}",
@@ -394,7 +394,7 @@ fn is_only_outages(session: &Session, verdict: &Verdict) -> bool {
     let mut raised = raised.filter(|found| found.property == verdict.property);
     verdict.state == State::Violated
         && raised.all(|found| {
-            outage_classification::explains_at(session, found.property, found.subject, found.at)
+            outage_or_gray_failure::explains_at(session, found.property, found.subject, found.at)
         })
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::context::{Hit, Pane, RunView, Selection, ViewOptions};
+use super::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use super::{RECORDS_READ_MAX, is_selected};
 use crate::lab::text::message_label;
 use crate::sim::{

@@ -6,29 +6,29 @@
 //! To add a view, create a module with a type that implements `View`, add a `Pane` variant, list
 //! the type in `VIEWS`, and give it a position in `pane_layout`.
 
-pub mod chain_lanes;
 pub mod clients;
-pub mod context;
 pub mod diagnostic_log;
 pub mod events;
+pub mod fault_chain;
 pub mod grid;
-mod health;
 pub mod inspector;
 mod messages_in_flight;
+mod node_health;
 pub mod pane_layout;
 pub mod sequence_diagram;
 pub mod timeline;
+pub mod view_inputs;
 
-use context::{Hit, Pane, RunView, Selection, View, ViewOptions};
 use pane_layout::{HEIGHT_MIN, WIDTH_MIN};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
+use view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
 
 use super::widgets::text::Row;
 use super::widgets::theme::{StyleRole, Theme};
 #[doc(hidden)]
 pub use crate::compat::modules::tui_views::*;
-use crate::lab::session::call_meter::Phase;
+use crate::lab::session::recent_calls::Phase;
 use crate::lab::{Kind, Milestone, Origin, Session};
 use crate::oracles::finding::counted;
 use crate::sim::EventId;
@@ -38,7 +38,7 @@ use crate::tui::widgets::text::capitalised;
 /// All views, in the order in which the Tab key cycles through them.
 pub static VIEWS: [&dyn View; 7] = [
     &grid::Grid,
-    &chain_lanes::Chain,
+    &fault_chain::Chain,
     &inspector::Inspector,
     &clients::Clients,
     &events::Events,

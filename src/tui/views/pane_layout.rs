@@ -4,7 +4,7 @@
 
 use ratatui::layout::Rect;
 
-use super::context::Pane;
+use super::view_inputs::Pane;
 
 /// Minimum usable width of the lab, in columns.
 pub const WIDTH_MIN: u16 = 40;

@@ -3,7 +3,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::context::{Hit, Pane, RunView, View, ViewOptions};
+use super::view_inputs::{Hit, Pane, RunView, View, ViewOptions};
 use super::{MILESTONES_READ_MAX, milestones_so_far};
 use crate::lab::{Kind, Session};
 use crate::sim::{Instant, Span};

@@ -3,8 +3,8 @@
 
 use super::theme::StyleRole;
 use crate::lab::Session;
-pub use crate::lab::text::descriptions::{fault, group};
 pub use crate::lab::text::durations::{ago, instant, of, span, waits};
+pub use crate::lab::text::fault_descriptions::{fault, group};
 pub(crate) use crate::lab::text::trace_record::gave_up;
 pub use crate::lab::text::trace_record::{describe, message, plain, withheld};
 pub(crate) use crate::oracles::finding::{exact, format_over_bound};

@@ -13,7 +13,7 @@ use faultlab::lab::{Replay, RunCommand, Session, read_scenario};
 use faultlab::lessons::LESSONS;
 use faultlab::sim::{Address, CrashDurability, Instant, Rate, Span};
 use faultlab::talks::homework_grading::mark;
-use faultlab::talks::{Answer, Phase, Stop, TALKS, Talk, from_replay, read_talk};
+use faultlab::talks::{Answer, Phase, Stop, TALKS, Talk, from_replay_or_lesson, read_talk};
 use faultlab::tui::app::talk_rehearsal::{Pace, give, look, rehearse, surprises, try_things};
 use faultlab::tui::screen::startup_options::{Options, Start};
 use faultlab::tui::talk::presenter::Presenter;
@@ -251,18 +251,19 @@ fn submission() -> Replay {
 #[test]
 fn replays_and_lessons_convert_to_talks() {
     let replay = submission();
-    let talk = from_replay::of_run(&replay).unwrap();
+    let talk = from_replay_or_lesson::of_run(&replay).unwrap();
     let last = talk.stops().next_back().unwrap();
     assert_eq!((last.beat, last.phase), (1, Phase::Stands));
     assert_eq!(talk.reach(last, None).digest(), replay.digest.0);
     for (name, _) in LESSONS {
-        let talk = from_replay::of_lesson(&lessons::find(name).unwrap().unwrap());
+        let talk = from_replay_or_lesson::of_lesson(&lessons::find(name).unwrap().unwrap());
         assert!(talk.beats.iter().all(|beat| beat.asks.is_some()), "{name} asks");
         if let Some(last) = talk.stops().next_back() {
             assert_eq!(talk.reach(last, None).clock(), talk.at(last), "{name}");
         }
     }
-    let lesson = from_replay::of_lesson(&lessons::find("fault-error-failure").unwrap().unwrap());
+    let lesson =
+        from_replay_or_lesson::of_lesson(&lessons::find("fault-error-failure").unwrap().unwrap());
     assert!(!lesson.beats.is_empty());
     assert_eq!(give(&lesson, Pace::Hurried, |_, _| {}).len(), lesson.stops().count());
 }

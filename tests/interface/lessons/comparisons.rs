@@ -4,7 +4,7 @@
 use faultlab::faults::{FaultSpec, Target};
 use faultlab::lab::{RunCommand, Session};
 use faultlab::lessons::format::Choice;
-use faultlab::lessons::lint::style;
+use faultlab::lessons::lint::text_style;
 use faultlab::lessons::page::{Block, Reply};
 use faultlab::lessons::{
     Input, LESSONS, Lesson, LessonProgress, LessonStep, Progress, Tutor, lint, read_lesson,
@@ -180,7 +180,7 @@ fn lessons_with_a_guiding_question_pass_the_style_check() {
     let start = ("start.ron", faultlab::lessons::START);
     for (name, text) in LESSONS.iter().copied().chain([start, ("silent.ron", SILENT)]) {
         let lesson = read_lesson(name, text).expect("it is a lesson");
-        let advice = style::advice(name, text);
+        let advice = text_style::advice(name, text);
         let advice: Vec<String> = advice.iter().map(ToString::to_string).collect();
         assert!(lesson.question.is_none() || advice.is_empty(), "{}", advice.join("\n\n"));
     }
@@ -195,7 +195,7 @@ fn style_problems_are_reported_with_their_location() {
         (&"Three short words. ".repeat(21), "many for one step"),
     ] {
         let text = SMALL.replace("Let it begin.", bad);
-        let advice = style::advice("bad.ron", &text);
+        let advice = text_style::advice("bad.ron", &text);
         assert!(advice.iter().any(|a| a.message.contains(said) && a.line == 17), "{advice:?}");
     }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use faultlab::lessons::format::Choice;
 use faultlab::lessons::page::Block;
-use faultlab::lessons::tutor::review::due;
+use faultlab::lessons::tutor::spaced_review::due;
 use faultlab::lessons::{
     COURSE, Input, LESSONS, Lesson, LessonProgress, LessonStep, Progress, Tutor, find, lint,
 };
@@ -75,7 +75,7 @@ fn findings_about_a_version_1_lesson_are_only_warnings() {
     let (errors, warnings) = app::lint_lesson("old.ron", &text);
     assert!(lint("old.ron", &text).is_empty() && errors.is_empty());
     assert_eq!(warnings.len(), 1);
-    let advice = faultlab::lessons::lint::style::advice("old.ron", &text);
+    let advice = faultlab::lessons::lint::text_style::advice("old.ron", &text);
     assert!(advice.iter().any(|report| report.message.contains("no `n4`")), "{advice:?}");
 }
 

@@ -5,7 +5,7 @@ use std::sync::Mutex;
 
 use crossterm::event::KeyCode;
 use faultlab::lab::Session;
-use faultlab::lab::query::local_knowledge;
+use faultlab::lab::query::received_messages;
 use faultlab::lessons::progress::Answer;
 use faultlab::lessons::{Input, LessonProgress, Tutor, find};
 use faultlab::sim::{Address, Instant, Span};
@@ -101,7 +101,7 @@ fn local_view_shows_silence_instead_of_a_crash() {
     assert!(seen.contains("as c1 sees it") && seen.contains("last message"), "{seen}");
     assert!(!seen.contains("crashed") && !seen.contains("NO LEADER"), "{seen}");
     let other = Address::Node(if leader == Address::Node(1) { 2 } else { 1 });
-    let words = local_knowledge::last_words(&state.lab.expect("it is open").session, &[other]);
+    let words = received_messages::last_words(&state.lab.expect("it is open").session, &[other]);
     assert!(words[&leader].at.since(now) < Span::millis(10), "{words:?}");
 }
 
@@ -109,5 +109,5 @@ fn local_view_shows_silence_instead_of_a_crash() {
 fn local_knowledge_is_empty_before_any_message() {
     let lesson = find(FIRST).expect("it is listed").expect("it is a lesson");
     let run = Session::new(lesson.scenario().clone(), 1);
-    assert!(local_knowledge::last_words(&run, &[Address::Node(1)]).is_empty());
+    assert!(received_messages::last_words(&run, &[Address::Node(1)]).is_empty());
 }

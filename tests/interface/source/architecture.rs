@@ -567,7 +567,8 @@ fn no_unfinished_code_or_ignored_tests() {
 
 #[test]
 fn the_core_of_cause_analysis_names_no_property_or_protocol() {
-    let core = ["analysis", "episodes.rs", "conditions/select.rs", "conditions/log.rs"];
+    let core =
+        ["analysis", "episodes.rs", "conditions/select_relevant.rs", "conditions/condition_log.rs"];
     let properties = faultlab::oracles::ORACLES.iter().map(|kind| kind.property);
     let names: Vec<&str> =
         properties.chain(faultlab::protocols::PROTOCOLS.iter().map(|it| it.name)).collect();

@@ -6,7 +6,7 @@ use std::thread;
 
 use faultlab::faults::FAULTS;
 use faultlab::lab::scenario::builtin;
-use faultlab::lab::text::descriptions;
+use faultlab::lab::text::fault_descriptions;
 use faultlab::lab::{Session, read_scenario};
 use faultlab::mechanisms;
 use faultlab::oracles::ORACLES;
@@ -118,9 +118,10 @@ fn wording_problems(name: &str, text: &str) -> BTreeSet<String> {
     let events = events.map(|record| describe(record, terms));
     let milestones = session.milestones().map(ToString::to_string);
     let found = session.signals().filter_map(|signal| signal.raised());
-    let found = found.flat_map(|finding| [finding.text.clone(), descriptions::found(finding)]);
+    let found =
+        found.flat_map(|finding| [finding.text.clone(), fault_descriptions::found(finding)]);
     let broke = session.faults();
-    let broke = broke.iter().map(|(fault, _)| descriptions::broke(&session, fault));
+    let broke = broke.iter().map(|(fault, _)| fault_descriptions::broke(&session, fault));
     let texts = events.chain(milestones).chain(found).chain(broke);
     texts.filter_map(|text| banned_phrase_error(&text)).collect()
 }
@@ -182,8 +183,8 @@ fn string_literals_have_no_banned_phrases() {
             let path = entry.expect("it can be read").path();
             if path.is_dir() {
                 folders.push(path);
-            } else if !path.ends_with("tests.rs") && !path.ends_with("lint/style.rs") {
-                // `lint/style.rs` is excluded above, because it contains a list of banned phrases
+            } else if !path.ends_with("tests.rs") && !path.ends_with("lint/text_style.rs") {
+                // `lint/text_style.rs` is excluded above, because it contains a list of banned phrases
                 // itself.
                 let texts = string_literals(&std::fs::read_to_string(&path).expect("it is text"));
                 read += texts.len();

@@ -10,7 +10,7 @@ use faultlab::tui::app::touch_buttons::Button;
 use faultlab::tui::app::{draw, screens};
 use faultlab::tui::input::{Code, Event, Key, Mouse, action};
 use faultlab::tui::screen::startup_options::{Listed, Options, Start};
-use faultlab::tui::screen::{Place, builtin_entries};
+use faultlab::tui::screen::{Place, builtin_content};
 use faultlab::tui::{State, app};
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
@@ -19,14 +19,14 @@ const CLASSES: &str = "1 crash-stop, 2 crash-recovery, 3 omission, 4 timing, 5 g
                        7 correlated, 8 partition, 9 overload";
 
 fn listed(progress: &BTreeMap<String, LessonProgress>) -> Vec<Listed> {
-    [builtin_entries::course(progress, 0), builtin_entries::scenarios()].concat()
+    [builtin_content::course(progress, 0), builtin_content::scenarios()].concat()
 }
 
 fn at_home(size: (u16, u16)) -> State {
     let options = Options {
         listing: || listed(&BTreeMap::new()),
         open: |kind, name| {
-            builtin_entries::lesson(kind, name).map_or_else(|| builtin_entries::named(name), Ok)
+            builtin_content::lesson(kind, name).map_or_else(|| builtin_content::named(name), Ok)
         },
         ..Options::default()
     };
@@ -158,7 +158,7 @@ fn the_taxonomy_shows_all_classes_and_injects_each_into_a_cluster_with_a_leader(
         let lab = state.lab.as_ref().expect("a run is open");
         let [(fault, _)] = &lab.faults[..] else { panic!("one fault: {:?}", lab.faults) };
         let default = action::variants(digit).next().expect("each class has a variant");
-        assert_eq!(faults::label::variant(&fault.spec).name, default.name);
+        assert_eq!(faults::describe::variant(&fault.spec).name, default.name);
         assert!(lab.running && state.over.is_none());
         assert!(lab.scene.nodes.iter().any(|node| node.glance.leader.is_some()));
     }
@@ -214,7 +214,7 @@ fn the_details_and_the_variant_menu_keep_the_nine_classes_in_view() {
     press(&mut state, "3");
     click(&mut state, "receive omission");
     let lab = state.lab.as_ref().expect("a run is open");
-    assert_eq!(faults::label::variant(&lab.faults[0].0.spec).name, "receive omission");
+    assert_eq!(faults::describe::variant(&lab.faults[0].0.spec).name, "receive omission");
 }
 
 #[test]

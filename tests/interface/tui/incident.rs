@@ -6,7 +6,7 @@ use faultlab::tui::app::talk_rehearsal::Pace;
 use faultlab::tui::app::touch_buttons::Button;
 use faultlab::tui::app::{draw, talk_rehearsal};
 use faultlab::tui::input::Code;
-use faultlab::tui::screen::builtin_entries;
+use faultlab::tui::screen::builtin_content;
 use faultlab::tui::screen::startup_options::{Options, Start};
 use faultlab::tui::{State, app};
 use ratatui::buffer::{Buffer, Cell};
@@ -19,7 +19,7 @@ fn open(start: Start) -> State {
 }
 
 fn replay() -> State {
-    open(builtin_entries::named("facebook-2021").expect("it is built in"))
+    open(builtin_content::named("facebook-2021").expect("it is built in"))
 }
 
 /// Presses keys that are named as in a keymap, and lets the background work finish after each.
@@ -89,7 +89,7 @@ fn the_other_incidents_fit_every_size_and_say_who_proposed_each_what_if() {
         ("crowdstrike-2024", "CrowdStrike", "05:27 recovery The update is withdrawn*"),
     ];
     for (name, proposer, step) in incidents {
-        let mut state = open(builtin_entries::named(name).expect("it is built in"));
+        let mut state = open(builtin_content::named(name).expect("it is built in"));
         let mut seen = String::new();
         for _ in 0..13 {
             press(&mut state, "]");

@@ -10,7 +10,7 @@ use faultlab::lab::{Change, Session, read_scenario};
 use faultlab::oracles::{Severity, Signal};
 use faultlab::sim::{Instant, Span};
 
-use super::key_steps;
+use super::explanations;
 
 /// Runs a built-in scenario for `seconds` of simulated time.
 fn run_builtin(name: &str, seconds: u64) -> Session {
@@ -150,8 +150,8 @@ fn idempotency_keys_are_the_remedy_for_a_write_that_was_applied_twice() {
 }
 
 fn relevant_remedies(text: &str, property: &str) -> Vec<String> {
-    let session = key_steps::run(text, 1);
-    let all = evaluate_remedies(&session).of(&key_steps::explained(&session, property));
+    let session = explanations::run(text, 1);
+    let all = evaluate_remedies(&session).of(&explanations::explained(&session, property));
     all.iter().filter(|remedy| remedy.is_apt).map(|remedy| remedy.change.to_string()).collect()
 }
 
@@ -162,8 +162,9 @@ fn unsafe_settings_are_named_as_latent_conditions() {
         ("primary-backup-v3-clock-steps-back", 3, "linearizable", "lease reads enabled"),
         ("two-phase-commit-v2-heuristic", 1, "AC1 agreement", "heuristic decisions enabled"),
     ] {
-        let session = key_steps::run(name, seed);
-        let (chain, all) = (key_steps::explained(&session, property), evaluate_remedies(&session));
+        let session = explanations::run(name, seed);
+        let (chain, all) =
+            (explanations::explained(&session, property), evaluate_remedies(&session));
         assert_eq!(all.dormant(&chain, &all.of(&chain)), [latent], "{name}");
     }
 }
@@ -174,7 +175,7 @@ fn read_index_ranks_above_check_quorum_against_stale_reads() {
                     workload: Register(clients: 6, rate_per_second: 120, keys: 2)";
     let cut = r#"at: "4s", until: "8s", fault: Partition(kind: Complete, isolate: Leader)"#;
     assert_eq!(
-        relevant_remedies(&key_steps::scenario(settings, &[cut]), "linearizable")[0],
+        relevant_remedies(&explanations::scenario(settings, &[cut]), "linearizable")[0],
         "ReadIndex on"
     );
 }
@@ -200,7 +201,7 @@ fn more_nodes_are_not_suggested_if_quorums_would_stop_overlapping() {
     let settings = "protocol: QuorumStore(read: 1, write: 3), nodes: 3";
     let crash = r#"at: "3s", until: "7s", fault: CrashStop(node: Node("n3"))"#;
     assert_eq!(
-        relevant_remedies(&key_steps::scenario(settings, &[crash]), "available"),
+        relevant_remedies(&explanations::scenario(settings, &[crash]), "available"),
         ["majority quorums"]
     );
 }

@@ -1,7 +1,7 @@
 //! Checks that the explanations of well-known outage patterns in service graphs, such as a pool
 //! deadlock, say how the failure arose.
 
-use super::key_steps::told;
+use super::explanations::told;
 
 /// Runs a service graph with one fault (or none if `fault` is empty), and returns the explanation
 /// of why `property` was violated.

@@ -9,9 +9,9 @@
 
 mod paxos_sweep;
 mod protocol_adapters;
+mod raft_sweep;
 mod script;
 mod stepped_cluster;
-mod sweep;
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use super::{Rule, field};
 use crate::causes::conditions::Observation;
-use crate::causes::conditions::cluster::Impairment;
-use crate::causes::conditions::kind::Kind;
-use crate::causes::conditions::log::{ConditionLog, Fact};
+use crate::causes::conditions::cluster_state::Impairment;
+use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::condition_log::{ConditionLog, Fact};
 use crate::sim::{Address, CorruptionSite, EventKind, FaultPrimitive, Lie, MessageSummary};
 
 /// The message fields that identify which consensus instance a message belongs to.

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Rule;
 use crate::causes::conditions::Observation;
-use crate::causes::conditions::cluster::{Cluster, Impairment, Trigger};
-use crate::causes::conditions::kind::Kind;
-use crate::causes::conditions::log::{ConditionLog, Fact, OpenStates};
+use crate::causes::conditions::cluster_state::{Cluster, Impairment, Trigger};
+use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::condition_log::{ConditionLog, Fact, OpenStates};
 use crate::sim::{
     Address, ClientReport, EventKind, Instant, MessageClass, Outcome, ProtocolEvent, Role, Span,
 };

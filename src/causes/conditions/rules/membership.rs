@@ -9,8 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Rule;
 use crate::causes::conditions::Observation;
-use crate::causes::conditions::kind::Kind;
-use crate::causes::conditions::log::{ConditionLog, Fact};
+use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::condition_log::{ConditionLog, Fact};
 use crate::sim::{Address, EventKind, Instant, ProtocolEvent, Record, Role};
 
 /// The text of the protocol event that a leader reports when it adds a member.

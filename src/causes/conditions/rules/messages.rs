@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use super::{Rule, field};
 use crate::causes::conditions::Observation;
-use crate::causes::conditions::cluster::Trigger;
-use crate::causes::conditions::kind::Kind;
-use crate::causes::conditions::log::{ConditionLog, Fact};
+use crate::causes::conditions::cluster_state::Trigger;
+use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::condition_log::{ConditionLog, Fact};
 use crate::causes::trace::index::noise;
 use crate::lab::Scenario;
 use crate::lab::scenario::OnSilence;

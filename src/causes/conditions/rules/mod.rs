@@ -1,18 +1,18 @@
 //! The rules that detect abnormal conditions, such as a lost quorum, in a trace.
 //!
-//! To add a condition, add a [`Kind`](super::kind::Kind), log it in a rule here, and give it a
+//! To add a condition, add a [`Kind`](super::condition_kind::Kind), log it in a rule here, and give it a
 //! sentence in `render::conditions`.
 
 mod byzantine;
+mod client_requests;
+mod failed_rounds;
 mod leadership;
 pub(super) mod membership;
 mod messages;
 mod oracle_errors;
 mod quorum;
-mod replicas;
-mod requests;
-mod rounds;
-mod services;
+mod replica_data;
+mod service_calls;
 #[cfg(test)]
 mod tests;
 mod transactions;
@@ -20,7 +20,7 @@ mod transactions;
 use std::fmt::Debug;
 
 use super::Observation;
-use super::log::ConditionLog;
+use super::condition_log::ConditionLog;
 use crate::lab::Scenario;
 use crate::lab::scenario::build;
 use crate::sim::{MessageSummary, TraceLevel, TraceSink};
@@ -37,16 +37,16 @@ pub(super) fn all(scenario: &Scenario) -> Vec<Box<dyn Rule>> {
         Box::new(messages::Messages::new(scenario)),
         Box::<byzantine::Tampering>::default(),
     ];
-    if let Some(services) = services::Services::new(scenario) {
+    if let Some(services) = service_calls::Services::new(scenario) {
         rules.push(Box::new(services));
         return rules;
     }
-    rules.push(Box::new(requests::Requests::new(scenario)));
-    rules.push(Box::new(replicas::Replicas::new(scenario)));
+    rules.push(Box::new(client_requests::Requests::new(scenario)));
+    rules.push(Box::new(replica_data::Replicas::new(scenario)));
     rules.push(Box::<leadership::Leadership>::default());
     rules.push(Box::<transactions::Transactions>::default());
     rules.push(Box::<quorum::Quorum>::default());
-    rules.push(Box::<rounds::Rounds>::default());
+    rules.push(Box::<failed_rounds::Rounds>::default());
     rules.push(Box::<membership::Membership>::default());
     rules
 }

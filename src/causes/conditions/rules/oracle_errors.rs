@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use super::Rule;
 use crate::causes::conditions::Observation;
-use crate::causes::conditions::cluster::Impairment;
-use crate::causes::conditions::kind::{Explains, Importance, Kind, Relevance};
-use crate::causes::conditions::log::{ConditionLog, Fact};
+use crate::causes::conditions::cluster_state::Impairment;
+use crate::causes::conditions::condition_kind::{Explains, Importance, Kind, Relevance};
+use crate::causes::conditions::condition_log::{ConditionLog, Fact};
 use crate::oracles::{Finding, Severity, Signal, Subject};
 use crate::sim::{Address, EventKind, ProtocolEvent};
 

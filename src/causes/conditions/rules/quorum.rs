@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use super::Rule;
 use crate::causes::conditions::Observation;
-use crate::causes::conditions::cluster::{Cluster, Impairment};
-use crate::causes::conditions::kind::Kind;
-use crate::causes::conditions::log::{ConditionLog, Fact, OpenStates};
+use crate::causes::conditions::cluster_state::{Cluster, Impairment};
+use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::condition_log::{ConditionLog, Fact, OpenStates};
 use crate::lab::scenario::OnSilence;
 use crate::sim::{Address, EventKind, ProtocolEvent, Role};
 

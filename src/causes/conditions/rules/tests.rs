@@ -3,9 +3,9 @@
 use std::ops::ControlFlow;
 
 use super::*;
-use crate::causes::conditions::cluster::Impairment;
-use crate::causes::conditions::kind::Kind;
-use crate::causes::conditions::log::Condition;
+use crate::causes::conditions::cluster_state::Impairment;
+use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::condition_log::Condition;
 use crate::causes::conditions::{ConditionDetector, Focus};
 use crate::lab::{Trial, read_scenario};
 use crate::sim::{Address, Instant, TraceLevel};
@@ -62,8 +62,11 @@ fn heartbeats_keep_a_deaf_leader_but_not_a_partitioned_one() {
 fn a_failed_view_or_round_is_charged_to_its_own_leader() {
     for protocol in ["HotStuff()", "Tendermint()"] {
         let cluster = format!("protocol: {protocol}, nodes: 4");
-        let conditions =
-            logged(|_| rounds::Rounds::default(), &cluster, r#"CrashStop(node: Node("n3"))"#);
+        let conditions = logged(
+            |_| failed_rounds::Rounds::default(),
+            &cluster,
+            r#"CrashStop(node: Node("n3"))"#,
+        );
         let most = conditions.iter().max_by_key(|it| it.count).expect("views fail");
         assert_eq!(most.fact.node, Some(Address::Node(3)), "{protocol}");
         assert!(matches!(
@@ -76,7 +79,8 @@ fn a_failed_view_or_round_is_charged_to_its_own_leader() {
 #[test]
 fn equal_election_timeouts_split_the_vote() {
     let cluster = r#"protocol: Raft(election_timeout: "150ms..152ms"), nodes: 4"#;
-    let conditions = logged(|_| rounds::Rounds::default(), cluster, "CrashStop(node: Leader)");
+    let conditions =
+        logged(|_| failed_rounds::Rounds::default(), cluster, "CrashStop(node: Leader)");
     assert!(conditions.iter().any(|it| matches!(it.fact.kind, Kind::SplitVote { .. })));
 }
 
@@ -117,7 +121,7 @@ fn a_crashed_instance_stays_in_rotation_until_its_health_check_expires() {
         "users": (calls: "50/s", needs: {"api": ()}),
         "api": (copies: 2, check: (every: "200ms", timeout: "100ms", misses: 3)),
     })"#;
-    let rule = |scenario: &Scenario| services::Services::new(scenario).expect("it is a graph");
+    let rule = |scenario: &Scenario| service_calls::Services::new(scenario).expect("it is a graph");
     let conditions = logged(rule, cluster, r#"CrashStop(node: Node("api.2"))"#);
     let found = conditions.iter().find(|it| it.fact.kind == Kind::InRotation(Impairment::Down));
     let until = found.and_then(|it| it.until).expect("it is removed");

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Rule, field};
 use crate::causes::conditions::Observation;
-use crate::causes::conditions::cluster::Trigger;
-use crate::causes::conditions::kind::Kind;
-use crate::causes::conditions::log::{ConditionLog, Fact};
+use crate::causes::conditions::cluster_state::Trigger;
+use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::condition_log::{ConditionLog, Fact};
 use crate::oracles::finding_facts::Request;
 use crate::sim::kernel::faults::disk_stall::{NO_ROOM, WAITS};
 use crate::sim::{Address, CallId, EventKind, MessageClass, MessageSummary, ProtocolEvent};

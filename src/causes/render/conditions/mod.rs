@@ -1,17 +1,17 @@
 //! Renders abnormal conditions, such as a lost quorum, as English: a display name for each kind,
 //! and a sentence for each step of an explanation.
 
-mod coordination;
-mod data;
-mod traffic;
+mod leaders_and_quorums;
+mod messages_and_requests;
+mod stored_data;
 
-use crate::causes::conditions::cluster::Impairment;
-use crate::causes::conditions::kind::Kind;
-use crate::causes::conditions::log::Fact;
-use crate::causes::conditions::select::Step;
+use crate::causes::conditions::cluster_state::Impairment;
+use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::condition_log::Fact;
+use crate::causes::conditions::select_relevant::Step;
 use crate::lab::Scenario;
 use crate::lab::scenario::{Characteristics, Layout, OnSilence, QuorumRule};
-use crate::lab::text::call_settings::Edge;
+use crate::lab::text::service_explanations::Edge;
 use crate::oracles::errors::false_suspicion;
 use crate::oracles::finding::exact;
 use crate::oracles::{Finding, Severity, Subject, display_names};
@@ -189,8 +189,10 @@ impl Narrator {
         let node_count = if self.whole_service(&nodes).is_some() { 1 } else { nodes.len() };
         let (node, peer, all) = (self.nodes(fact.node), self.nodes(fact.peer), self.nodes(nodes));
         let subjects = Subjects { step, fact, count: step.count(), node, peer, all, node_count };
-        let mut families =
-            coordination::SENTENCES.iter().chain(traffic::SENTENCES).chain(data::SENTENCES);
+        let mut families = leaders_and_quorums::SENTENCES
+            .iter()
+            .chain(messages_and_requests::SENTENCES)
+            .chain(stored_data::SENTENCES);
         families.find_map(|describe| describe(self, &subjects)).unwrap_or_default()
     }
 

@@ -6,11 +6,11 @@ mod text;
 
 use std::process::ExitCode;
 
-use crate::cli::output::progress::progress;
+use crate::cli::output::progress_line::progress;
 use crate::cli::output::text_layout::{count, list, thousands};
-use crate::cli::run_argument::RunSource;
+use crate::cli::resolve_run_argument::RunSource;
 use crate::cli::{
-    CliError, NOT_AS_EXPECTED, Result, launch_tui, print, print_json_line, run_argument,
+    CliError, NOT_AS_EXPECTED, Result, launch_tui, print, print_json_line, resolve_run_argument,
 };
 use crate::experiments::audit::{Audit, AuditError, DURATION_MAX, Fault, Row, Severity};
 use crate::lab::parse::name_lookup;
@@ -31,7 +31,7 @@ pub struct Args {
     #[arg(long, value_name = "SETTING=VALUE")]
     set: Vec<String>,
     /// The random seed
-    #[arg(long, default_value_t = run_argument::SEED)]
+    #[arg(long, default_value_t = resolve_run_argument::SEED)]
     seed: u64,
     /// How long each fault lasts [default: to suit the graph's timeouts, checks and rates]
     #[arg(long, value_name = "TIME", value_parser = duration)]
@@ -118,7 +118,9 @@ pub fn start(args: &Args, row: &str) -> Result<Start> {
 /// Reads the service graph, runs it once without faults as a baseline, and lists the faults to
 /// inject into the selected services.
 fn prepare(args: &Args) -> Result<(String, Audit, Vec<Fault>)> {
-    let RunSource::Scenario(name, file) = run_argument::given(&args.what)?.set(&args.set)? else {
+    let RunSource::Scenario(name, file) =
+        resolve_run_argument::given(&args.what)?.set(&args.set)?
+    else {
         return Err(CliError::from("expected a service graph, found a replay".to_owned()));
     };
     progress("Running without a fault");

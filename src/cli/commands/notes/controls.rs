@@ -3,13 +3,13 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use super::page::Notes;
+use super::speaker_notes::Notes;
 use crate::cli::Result;
 use crate::cli::commands::present;
 use crate::talks::{Phase, Votes, audience_votes};
 use crate::tui::input::action::{Action, TalkAction};
-use crate::tui::input::bursts::Arrival;
 use crate::tui::input::keymap::Keymap;
+use crate::tui::input::paste_detection::Arrival;
 use crate::tui::input::{Code, Event, Held, Key};
 use crate::tui::talk::presenter_commands;
 

@@ -4,7 +4,7 @@
 //! reopened at any time. Keys pressed here are passed to the talk through a second file.
 
 mod controls;
-mod page;
+mod speaker_notes;
 
 use std::io::{BufRead, IsTerminal};
 use std::mem::ManuallyDrop;
@@ -15,15 +15,15 @@ use std::{io, thread};
 
 use controls::Controls;
 use crossterm::event::Event;
-use page::Notes;
 use ratatui::backend::CrosstermBackend;
 use ratatui::style::Style;
 use ratatui::{Frame, Terminal};
+use speaker_notes::Notes;
 
 use crate::cli::{CliError, Result, launch_tui, print};
 use crate::tui::input::keymap::Keymap;
-use crate::tui::input::raw_mode::{HUNG_UP, leave};
-use crate::tui::input::{Input, bursts};
+use crate::tui::input::restore_terminal::{HUNG_UP, leave};
+use crate::tui::input::{Input, paste_detection};
 use crate::tui::terminal::signals::{Caught, Signals, can_be_continued};
 use crate::tui::terminal::{Guard, set_up_terminal};
 use crate::tui::widgets::paragraphs::wrapped;
@@ -85,7 +85,7 @@ async fn follow(mut controls: Controls) -> Result<u8> {
     loop {
         notes = Notes::read(notes)?;
         if let Some(input) = &mut input {
-            for arrival in bursts::gather(input, &mut events).await {
+            for arrival in paste_detection::gather(input, &mut events).await {
                 controls.input(notes.as_ref(), arrival);
             }
         }

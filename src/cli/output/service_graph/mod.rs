@@ -3,13 +3,13 @@
 pub(crate) mod levels_chart;
 pub(crate) mod levels_json;
 pub(crate) mod levels_table;
-mod operations;
+mod queues_and_scaling;
 mod traffic;
 
 use std::fmt::{self, Display};
 use std::ops::ControlFlow;
 
-use operations::Operations;
+use queues_and_scaling::Operations;
 use serde::Serialize;
 use traffic::Traffic;
 
@@ -31,7 +31,7 @@ impl Internals {
     pub(crate) fn of(session: &Session) -> Internals {
         let Some(layout) = session.scenario().service_graph() else { return Internals::default() };
         let mut calls = traffic::Counter::new(&layout);
-        let mut operations = operations::Counter::new(&layout);
+        let mut operations = queues_and_scaling::Counter::new(&layout);
         let mut trial = session.trial(session.journal().to_vec(), TraceLevel::Everything);
         trial.run(session.clock(), |record, _| {
             calls.observe(record);

@@ -12,14 +12,14 @@
 //!
 //! Non-goals: modelling time. A step is one delivery or one timer.
 
-mod adversary;
+mod schedulers;
 mod stepped_cluster;
 
-use adversary::{Adversary, RandomScheduler, Scheduler};
+use schedulers::{Adversary, RandomScheduler, Scheduler};
 use stepped_cluster::{SteppedCluster, SteppedProtocol};
 
-use crate::experiments::support::parameter::{Kind, Parameter, Settings};
-use crate::experiments::support::table::{Cell, Row};
+use crate::experiments::harness::parameter::{Kind, Parameter, Settings};
+use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::{Experiment, Measured, Trials};
 use crate::protocols::paxos::single::{Paxos, PaxosSpec};
 use crate::protocols::raft::{Raft, RaftSpec};

@@ -17,8 +17,8 @@ use membership_changes::Way;
 
 #[doc(hidden)]
 pub use crate::compat::modules::experiments_studies_raft_random_faults::*;
-use crate::experiments::support::parameter::{Kind, Parameter, Settings};
-use crate::experiments::support::table::{Cell, Row};
+use crate::experiments::harness::parameter::{Kind, Parameter, Settings};
+use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::{Experiment, Measured, Trials};
 use crate::faults::random_schedule::{FaultMix, storm};
 use crate::lab::replay::Replay;

@@ -7,7 +7,7 @@ use super::PageWriter;
 use crate::lab::Session;
 use crate::lab::text::message_label;
 use crate::lessons::conditions::predicate::Who;
-use crate::lessons::format::pictures_and_measures::Shown;
+use crate::lessons::format::diagrams_and_metrics::Shown;
 use crate::lessons::page::Block;
 use crate::sim::{
     CallId, ClientReport, EventId, EventKind, Instant, Op, Outcome, ProtocolEvent, Record,

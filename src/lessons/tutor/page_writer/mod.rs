@@ -3,7 +3,7 @@
 mod end_page;
 mod live_data;
 
-use super::probe::{letter, missing_event_label};
+use super::learner_experiment::{letter, missing_event_label};
 use super::{CONFIDENCE_MAX, StepState, Tutor};
 use crate::lab::{Names, Session};
 use crate::lessons::conditions::Match;

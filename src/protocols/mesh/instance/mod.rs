@@ -7,15 +7,15 @@ mod cache;
 mod call_order;
 mod connection_limit;
 pub(super) mod disk;
-pub(super) mod inspect;
+mod health_probes;
+mod incoming_requests;
 mod lifecycle;
 pub(super) mod message_queue;
 mod outbound_calls;
-mod probes;
 mod readiness;
 pub(super) mod recovery;
-mod requests;
 pub(super) mod state;
+pub(super) mod status_report;
 
 use disk::DiskContents;
 use state::{Request, State, WorkOrigin};

@@ -12,7 +12,7 @@ use super::recovery::Recovery;
 use crate::mechanisms::circuit_breaker::Breaker;
 use crate::mechanisms::load_balancer::LoadBalancer;
 use crate::mechanisms::retry::Retry;
-use crate::protocols::mesh::operators::People;
+use crate::protocols::mesh::human_operators::People;
 use crate::protocols::mesh::{Answer, Kind, Layout, NeedSpec, Part};
 use crate::sim::{Address, CallFailure, CallId, Instant, ProbeKind};
 

@@ -1,7 +1,7 @@
 //! Semantic validation of a service graph. Each error includes the path to the invalid value.
 
 mod cycles;
-mod optional_rules;
+mod optional_features;
 mod recovery_rules;
 
 use std::collections::BTreeSet;
@@ -122,7 +122,7 @@ impl MeshSpec {
             let under = |error: Misfit| error.under(&[Place::Entry(index)]);
             check_service_name(name).and_then(|()| self.check_service(part)).map_err(under)?;
             self.check_operational_settings(part).map_err(under)?;
-            optional_rules::check(part).map_err(under)?;
+            optional_features::check(part).map_err(under)?;
             recovery_rules::check(self, part).map_err(under)?;
         }
         for (index, (_, part)) in self.parts.iter().enumerate() {

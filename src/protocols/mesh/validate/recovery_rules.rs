@@ -1,7 +1,7 @@
 //! Validation of leases, replication, updates and the actions of operators.
 
 use super::Place::{Field, Item};
-use super::optional_rules::{reject_on_traffic_source, require_dependency};
+use super::optional_features::{reject_on_traffic_source, require_dependency};
 use super::{Checked, INTERVAL_MIN, Place, check_duration, check_range, require, unknown};
 use crate::protocols::mesh::value_types::ServiceTime;
 use crate::protocols::mesh::{Action, ActionSpec, MeshSpec, PartSpec};

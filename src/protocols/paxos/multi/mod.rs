@@ -8,7 +8,7 @@
 //! | `leader.rs` | the leader: phase 1 once for all slots, then phase 2 per slot |
 //! | `learner.rs` | the learner: learning, catching up and applying |
 //! | `byzantine.rs` | message forgery and bit flips |
-//! | `inspect.rs` | status summary and inspector report |
+//! | `status_report.rs` | status summary and inspector report |
 //!
 //! # One promise for all slots
 //!
@@ -37,11 +37,11 @@
 //! detects missing entries from the leader's heartbeat and requests them.
 
 mod byzantine;
-mod inspect;
 mod leader;
 mod learner;
 pub(crate) mod message;
 mod state;
+mod status_report;
 mod step;
 #[cfg(test)]
 mod tests;

@@ -11,9 +11,9 @@
 //! value.
 
 mod byzantine;
-mod inspect;
 pub(crate) mod message;
 mod state;
+mod status_report;
 mod step;
 #[cfg(test)]
 mod tests;

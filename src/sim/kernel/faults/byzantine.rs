@@ -6,7 +6,7 @@
 //! self-consistent histories through all phases of any protocol, indefinitely, without forging
 //! another node's signature.
 
-use super::active::ActiveByzantineFault;
+use super::active_on_node::ActiveByzantineFault;
 use crate::sim::address::Address;
 use crate::sim::client::{CallId, Outcome};
 use crate::sim::injection::fault_primitive::{FaultId, Lie};

@@ -4,7 +4,7 @@
 //! read. It does not detect a wrong computation or corrupted memory. A scrubber reads disks in the
 //! background and repairs checksum failures from a mirror.
 
-use super::active::{ActiveProcessFault, Flips};
+use super::active_on_node::{ActiveProcessFault, Flips};
 use super::disk_stall::WATCHDOG;
 use crate::sim::address::Address;
 use crate::sim::client::Outcome;

@@ -5,7 +5,7 @@
 //! disk is easier to handle because the write fails visibly: the process crashes instead of
 //! acknowledging data that it cannot store.
 
-use super::active::ActiveProcessFault;
+use super::active_on_node::ActiveProcessFault;
 use crate::sim::address::Address;
 use crate::sim::injection::fault_primitive::DiskFault;
 use crate::sim::kernel::Kernel;

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::active::ActiveContentFault;
+use super::active_on_node::ActiveContentFault;
 use crate::sim::address::Address;
 use crate::sim::client::{CallId, Op, Outcome};
 use crate::sim::injection::fault_primitive::Content;

@@ -1,23 +1,23 @@
 //! Handles external inputs: injects faults, applies their primitives, heals them and changes on/off
 //! settings.
 
-pub(crate) mod active;
+pub(crate) mod active_on_node;
 pub(crate) mod byzantine;
 pub mod corruption;
 pub mod disk_stall;
+pub(crate) mod fail_fast;
 pub mod gray_reads;
 pub(crate) mod load_surge;
-pub(crate) mod rejection;
-pub mod rollout;
+pub mod misconfiguration;
 
 use std::sync::Arc;
 
-use active::ActiveProcessFault;
+use active_on_node::ActiveProcessFault;
 use gray_reads::Cache;
 use load_surge::ActiveSurge;
 
 use super::schedule::pending_event::Pending;
-use super::service_dependencies::Degradations;
+use super::service_nodes::Degradations;
 use super::{AwaitingLeader, Injected, Kernel};
 use crate::sim::address::Address;
 use crate::sim::injection::fault_primitive::{

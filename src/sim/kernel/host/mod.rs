@@ -6,13 +6,13 @@
 //! per protocol.
 
 pub(crate) mod client_host;
-mod handles;
+mod payload_handles;
 pub(crate) mod protocol_host;
 
 use std::any::Any;
 use std::fmt::Debug;
 
-use super::faults::active::SwitchOverride;
+use super::faults::active_on_node::SwitchOverride;
 use crate::sim::address::Address;
 use crate::sim::client::{CallId, HealthMessage, Op, Outcome};
 use crate::sim::model::disk::AnyDisk;

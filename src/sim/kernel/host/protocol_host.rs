@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::{HostEffect, HostEvent, MessageHandle, Program, StepContext, StepResult, TimerKey};
 use crate::sim::address::Address;
 use crate::sim::client::HealthMessage;
-use crate::sim::kernel::faults::active::SwitchOverride;
+use crate::sim::kernel::faults::active_on_node::SwitchOverride;
 use crate::sim::kernel::schedule::timers::Timers;
 use crate::sim::model::disk::{AnyDisk, Disk};
 use crate::sim::model::node::{ArmedTimer, CrashDurability};

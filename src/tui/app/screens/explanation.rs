@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::causes::{CauseAnalysis, Chain, contained, episodes, pending};
+use crate::causes::{CauseAnalysis, Chain, contained, episodes, pending_request};
 use crate::lab::Seek;
 use crate::oracles::{Finding, Severity, Subject};
 use crate::tui::app::state::{Overlay, State};
@@ -10,7 +10,7 @@ use crate::tui::input::action::{Action, Arrow};
 use crate::tui::lab::Lab;
 use crate::tui::lab::remedy_search::RemedySearch;
 use crate::tui::overlays::explanation;
-use crate::tui::views::context::Pane;
+use crate::tui::views::view_inputs::Pane;
 
 /// Starts the cause analysis of the selected or current error or failure, and opens the panel that
 /// explains it.
@@ -18,7 +18,7 @@ pub(crate) fn open(state: &mut State) {
     let Some(lab) = state.shown_lab() else { return };
     // Discard cached explanations of pending requests, because those requests may have completed
     // since.
-    lab.chains.retain(|chain| !pending::is_of_one(chain));
+    lab.chains.retain(|chain| !pending_request::is_of_one(chain));
     lab.step = None;
     let finding = lab.finding_in_question();
     if let Some(chain) = explain_pending_request(lab, finding.as_ref()) {
@@ -80,7 +80,7 @@ pub(crate) fn refresh(state: &mut State) {
     let Some(lab) = state.shown_lab().filter(|lab| lab.inquiry.is_none()) else { return };
     let is_outdated = match lab.chains.first() {
         None => lab.finding_in_question().is_some(),
-        Some(chain) if pending::is_of_one(chain) => {
+        Some(chain) if pending_request::is_of_one(chain) => {
             let mut open = lab.session().panel().truth().history().open();
             !open.any(|it| Subject::Call(it.call.0, it.call.1) == chain.finding.subject)
         }
@@ -97,7 +97,7 @@ pub(crate) fn refresh(state: &mut State) {
 /// Explains why the oldest pending request is still waiting. Does so only if there is no failure to
 /// explain, and the request has either exceeded its SLO or is blocked by a fault.
 fn explain_pending_request(lab: &Lab, finding: Option<&Finding>) -> Option<Chain> {
-    let (waited, slo) = pending::longest_wait(lab.session())?;
+    let (waited, slo) = pending_request::longest_wait(lab.session())?;
     let is_asked = match finding {
         None => true,
         Some(finding) => {
@@ -105,7 +105,7 @@ fn explain_pending_request(lab: &Lab, finding: Option<&Finding>) -> Option<Chain
             finding.grade == Severity::Deviation && waited > slo && !is_selected
         }
     };
-    let chain = is_asked.then(|| pending::waiting(lab.session()))??;
+    let chain = is_asked.then(|| pending_request::waiting(lab.session()))??;
     (waited > slo || !chain.faults.is_empty()).then_some(chain)
 }
 

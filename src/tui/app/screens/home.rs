@@ -6,7 +6,7 @@ use crate::tui::home::Choice;
 use crate::tui::home::entries::{Section, Target, entries};
 use crate::tui::input::action::Arrow;
 use crate::tui::screen::startup_options::Listed;
-use crate::tui::screen::{Place, builtin_entries};
+use crate::tui::screen::{Place, builtin_content};
 use crate::tui::{app, home};
 
 /// Rebuilds the home screen's list: the user's own lessons, then everything that is built in.
@@ -36,8 +36,8 @@ pub(crate) fn choose(state: &mut State, index: usize) {
             open(state, &listed);
         }
         Target::Action(action) => return app::update(state, action),
-        Target::Incident(name) => state.open_or_report(builtin_entries::incident(name)),
-        Target::Talk(name) => state.open_or_report(builtin_entries::talk(name)),
+        Target::Incident(name) => state.open_or_report(builtin_content::incident(name)),
+        Target::Talk(name) => state.open_or_report(builtin_content::talk(name)),
         Target::EndTalk => {
             screens::talk::leave(state);
             state.lab = None;

@@ -13,7 +13,7 @@ use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::LessonController;
 use crate::tui::lesson::Lookup;
 use crate::tui::overlays::prompt::{Ask, Prompt};
-use crate::tui::screen::builtin_entries;
+use crate::tui::screen::builtin_content;
 use crate::tui::{home, lesson};
 
 /// Number of rows that Page Up and Page Down scroll.
@@ -55,7 +55,7 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
         && code == Code::Char('i')
         && lesson.leads()
     {
-        let start = builtin_entries::incident(name);
+        let start = builtin_content::incident(name);
         state.open_or_report(start);
         return true;
     }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::lessons;
-use crate::lessons::tutor::review::{CARDS_MAX, Card, due};
+use crate::lessons::tutor::spaced_review::{CARDS_MAX, Card, due};
 use crate::lessons::{LESSONS, LessonProgress, Tutor};
 use crate::tui::app::state::State;
 use crate::tui::lab::Lab;

@@ -5,19 +5,19 @@
 //! and failure classes.
 
 mod classes;
-mod overview;
+mod lesson_diagram;
 mod view;
 
-pub(in crate::tui) use overview::{draw_overview, overview_height};
+pub(in crate::tui) use lesson_diagram::{draw_overview, overview_height};
 
 use self::classes::{NESTED, PROFILES, Profile};
 use super::{NOT_YET, Request, Table};
-use crate::faults::label;
+use crate::faults::describe;
 use crate::lab::Origin;
 use crate::tui::input::Code;
 use crate::tui::input::action::Arrow;
 use crate::tui::lab::Lab;
-use crate::tui::screen::builtin_entries;
+use crate::tui::screen::builtin_content;
 
 /// The protocols listed first in the table of protocols and failure classes: one from each protocol
 /// family.
@@ -40,7 +40,7 @@ impl Taxonomy {
     pub(in crate::tui) fn new(table: Box<Table>, lab: Option<&Lab>) -> Taxonomy {
         let faults = lab.into_iter().flat_map(|lab| &lab.faults);
         let last = faults.rev().find(|(fault, _)| fault.origin == Origin::Hand);
-        let selected = last.and_then(|(fault, _)| position(label::class(&fault.spec).digit));
+        let selected = last.and_then(|(fault, _)| position(describe::class(&fault.spec).digit));
         Taxonomy { table, selected: selected.unwrap_or(NESTED - 1), row: None }
     }
 
@@ -122,11 +122,11 @@ impl Taxonomy {
             Code::Tab | Code::Esc if self.row.is_some() => self.row = None,
             Code::Tab => self.row = Some(0),
             Code::Char('l') => {
-                return Some(Request::Open(builtin_entries::see(&profile.term().see)));
+                return Some(Request::Open(builtin_content::see(&profile.term().see)));
             }
             Code::Char('i') => {
                 return Some(match profile.incident {
-                    Some(name) => Request::Open(builtin_entries::incident(name)),
+                    Some(name) => Request::Open(builtin_content::incident(name)),
                     None => Request::Notify("No built-in incident shows this class."),
                 });
             }

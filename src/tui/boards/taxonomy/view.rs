@@ -15,8 +15,8 @@ use crate::tui::boards::outcome_cell::LEGEND;
 use crate::tui::boards::scrolling_table::Grid;
 use crate::tui::boards::tolerance_table::{describe_assumptions, display_name};
 use crate::tui::input::action;
-use crate::tui::screen::{Context, builtin_entries};
-use crate::tui::views::context::Drawn;
+use crate::tui::screen::{Context, builtin_content};
+use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::put;
 use crate::tui::widgets::paragraphs::{Prose, split};
 use crate::tui::widgets::text::Row;
@@ -129,7 +129,7 @@ impl Taxonomy {
             format!(" {} against {} ", display_name(protocol), profile.class().title())
         } else {
             describe(context, profile, &mut prose, inner);
-            format!(" {} ", builtin_entries::capitalized(&profile.term().name))
+            format!(" {} ", builtin_content::capitalized(&profile.term().name))
         };
         let block = Block::bordered().border_type(BorderType::Rounded).title(title);
         block.border_style(theme.ink(StyleRole::Active)).render(area, buf);
@@ -269,7 +269,7 @@ fn describe<'a>(context: &Context<'a>, profile: &Profile, prose: &mut Prose<'a>,
         offer("l", &crate::lessons::label(name));
     }
     if let Some(name) = profile.incident {
-        offer("i", &format!("replay {}", builtin_entries::incident_title(name)));
+        offer("i", &format!("replay {}", builtin_content::incident_title(name)));
     }
     let key = context.keymap.key(action::Action::Class(profile.digit));
     let keyed = |variant: &Variant| format!("{key} {}  {}", variant.letter, variant.title());

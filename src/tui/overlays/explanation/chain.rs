@@ -3,18 +3,18 @@
 
 use std::collections::BTreeSet;
 
-use crate::causes::{Chain, Step, pending};
+use crate::causes::{Chain, Step, pending_request};
 use crate::faults;
 use crate::faults::FaultSpec;
-use crate::lab::text::descriptions;
+use crate::lab::text::fault_descriptions;
 use crate::lab::{Fault, FaultStatus};
 use crate::oracles::display_names::FailureClass;
 use crate::oracles::finding::{against_slo, exact, format_over_bound};
 use crate::oracles::{Finding, Severity, Signal, display_names};
 use crate::sim::{Instant, Span};
 use crate::tui::lab::Lab;
-use crate::tui::overview::chain_strip::ShownError;
-use crate::tui::views::context::RunView;
+use crate::tui::overview::fault_error_failure_strip::ShownError;
+use crate::tui::views::view_inputs::RunView;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Maximum number of recent faults listed when no causal chain identifies the responsible ones.
@@ -57,7 +57,7 @@ fn fault(lab: &Lab, chain: Option<&Chain>) -> Content {
     let event = |fault: &&Fault| {
         let known = lab.faults.iter().find(|(known, _)| known.id == fault.id);
         let stage = known.map_or(FaultStatus::Active, |(_, stage)| *stage);
-        let what = descriptions::with_status(lab.session(), fault, stage);
+        let what = fault_descriptions::with_status(lab.session(), fault, stage);
         let class = if shown.len() > 1 { format!(" ({})", class(fault)) } else { String::new() };
         (Some(began(lab, fault)), format!("{}: {what}{class}", fault.id))
     };
@@ -131,7 +131,7 @@ fn has_acted(lab: &Lab) -> bool {
 fn failure(lab: &Lab, chain: Option<&Chain>) -> Content {
     let failed = chain.filter(|chain| {
         matches!(chain.finding.grade, Severity::Failure | Severity::Stall)
-            && !pending::is_of_one(chain)
+            && !pending_request::is_of_one(chain)
     });
     if let Some(chain) = failed {
         return (failure_name(&chain.finding), vec![(Some(chain.finding.at), chain.opening())]);

@@ -9,7 +9,7 @@ use chain::{Section, sections};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::causes::{CauseAnalysis, Chain, Progress, pending};
+use crate::causes::{CauseAnalysis, Chain, Progress, pending_request};
 use crate::lab::text::message_label;
 use crate::oracles::finding_facts;
 use crate::sim::Instant;
@@ -101,7 +101,7 @@ fn conclusion(lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
     let mut lines = Vec::new();
     let evidence = lab.session().evidence(&chain.finding);
     let request = evidence.requests().pop_first();
-    if let Some((client, serial)) = request.filter(|_| !pending::is_of_one(chain)) {
+    if let Some((client, serial)) = request.filter(|_| !pending_request::is_of_one(chain)) {
         let mut text =
             format!("{client}#{serial} is request number {serial} from client {client}.");
         if evidence.bad_read().is_some() && !evidence.is_invented_value() {
@@ -134,7 +134,7 @@ fn fixes(context: &Context<'_>, lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
     if lab.inquiry.is_some() {
         return Vec::new();
     }
-    if pending::is_of_one(chain) {
+    if pending_request::is_of_one(chain) {
         let text = "Fixes can be tested once the pending request has finished.";
         return vec![Paragraph::new(4, StyleRole::Muted, text)];
     }

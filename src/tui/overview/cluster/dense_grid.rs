@@ -8,7 +8,7 @@ use ratatui::layout::Rect;
 use crate::oracles::Subject;
 use crate::sim::{Address, NodeSnapshot, ProcessState, Role};
 use crate::tui::overview::summary::RunSummary;
-use crate::tui::views::context::{Hit, Pane, Selection};
+use crate::tui::views::view_inputs::{Hit, Pane, Selection};
 use crate::tui::widgets::canvas::{BorderStyle, Canvas};
 use crate::tui::widgets::event_text::are_equals;
 use crate::tui::widgets::theme::StyleRole;

@@ -7,7 +7,7 @@ use ratatui::layout::{Position, Rect};
 use unicode_width::UnicodeWidthStr;
 
 use super::layout::ClusterLayout;
-use super::messages::{Message, PROGRESS_MAX};
+use super::select_messages::{Message, PROGRESS_MAX};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 

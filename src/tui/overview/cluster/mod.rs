@@ -1,15 +1,15 @@
 //! The live diagram of the cluster: its nodes and the messages between them.
 //!
-//! `layout` positions the nodes, `node` draws one, `messages` selects the messages to show and
+//! `layout` positions the nodes, `node_box` draws one, `select_messages` selects the messages to show and
 //! `message_lines` draws them. `dense_grid` draws clusters that are too large for boxes, and
 //! `partition` draws a partitioned cluster.
 
 pub mod dense_grid;
 mod layout;
 mod message_lines;
-mod messages;
-pub mod node;
+pub mod node_box;
 pub(crate) mod partition;
+mod select_messages;
 
 use layout::{BOX_WIDTH, BOXES_MAX, ClusterLayout};
 use ratatui::buffer::Buffer;
@@ -19,7 +19,7 @@ use super::summary::RunSummary;
 #[doc(hidden)]
 pub use crate::compat::modules::tui_overview_cluster::*;
 use crate::sim::Address;
-use crate::tui::views::context::{Hit, Pane, RunView, Selection, ViewOptions};
+use crate::tui::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use crate::tui::widgets::canvas::{BorderStyle, Canvas};
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;
@@ -68,7 +68,7 @@ pub(super) fn draw_list(
     buf: &mut Buffer,
     hits: &mut Vec<Hit>,
 ) {
-    let (scene, painter) = (summary.moment.scene, node::Painter::new(summary, options, target));
+    let (scene, painter) = (summary.moment.scene, node_box::Painter::new(summary, options, target));
     let zone = |index: usize| scene.places.get(index).map_or_else(String::new, layout::zone);
     let mut canvas = Canvas { buf, theme: options.theme, area };
     for (at, (index, node)) in area.rows().zip(scene.nodes.iter().enumerate()) {
@@ -101,13 +101,13 @@ pub(super) fn draw(
         let label = Rect::new(zone.at.x + 2, zone.at.y, zone.at.width - 4, 1);
         canvas.line(label, &[(StyleRole::Title, format!(" {} ", zone.name))]);
     }
-    let painter = node::Painter::new(summary, options, target);
+    let painter = node_box::Painter::new(summary, options, target);
     for (node, at) in scene.nodes.iter().zip(&plan.boxes) {
         let place = scene.places.get(node.address.index()).filter(|_| plan.zones.is_empty());
         painter.draw(node, &place.map_or_else(String::new, layout::zone), *at, &mut canvas);
         hits.push(Hit { area: *at, pane: Pane::Grid, target: Selection::Member(node.address) });
     }
     let leader = summary.rightful().map(|leader| leader.address);
-    let messages = messages::gather(summary.moment.session, scene, options.glow, leader);
+    let messages = select_messages::gather(summary.moment.session, scene, options.glow, leader);
     message_lines::draw(&plan, &messages, &mut canvas);
 }

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 
-use super::node::Painter;
-use crate::lab::text::descriptions::names;
+use super::node_box::Painter;
+use crate::lab::text::fault_descriptions::names;
 use crate::sim::Address;
 use crate::tui::overview::summary::RunSummary;
-use crate::tui::views::context::{Hit, Pane, RunView, Selection, ViewOptions};
+use crate::tui::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use crate::tui::widgets::canvas::{BorderStyle, Canvas};
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::theme::StyleRole;

@@ -1,4 +1,4 @@
 //! The rows at the bottom of the overview.
 
-pub(crate) mod class_bar;
-pub mod suggestion;
+pub(crate) mod failure_class_keys;
+pub mod next_step_hint;

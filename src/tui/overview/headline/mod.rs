@@ -5,12 +5,12 @@
 //! failure chain on the overview. In particular, it never reports a healthy cluster while that
 //! chain shows a failure.
 
-pub(crate) mod by_property;
 pub(crate) mod former_names;
-mod services;
+pub(crate) mod oracle_headlines;
+mod service_graph;
 
-pub use by_property::{BELIEFS, BROKEN, Kind, MILD, TOLD_OTHERWISE};
-use by_property::{LOG_DIVERGENCE, PERMANENT};
+pub use oracle_headlines::{BELIEFS, BROKEN, Kind, MILD, TOLD_OTHERWISE};
+use oracle_headlines::{LOG_DIVERGENCE, PERMANENT};
 
 use super::cluster::dense_grid::Squares;
 use super::summary::error_and_failure::{BACKLOG, Diagnosis, Error, Failure, Symptom, backlog};
@@ -20,9 +20,9 @@ pub use crate::compat::types::tui_overview_headline::*;
 use crate::faults;
 use crate::faults::FaultSpec;
 use crate::faults::classes::gray::GRAY;
-use crate::lab::session::outage_classification;
+use crate::lab::session::outage_or_gray_failure;
 use crate::lab::session::request_log::Status;
-use crate::lab::text::descriptions;
+use crate::lab::text::fault_descriptions;
 use crate::lab::{FaultStatus, MilestoneEvent};
 use crate::oracles::finding::counted;
 use crate::oracles::{Finding, Severity};
@@ -127,7 +127,7 @@ fn violated(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headl
         if finding.grade == Severity::Failure { StyleRole::Failure } else { StyleRole::Error };
     let versions = summary.stories.as_ref().filter(|_| LOG_DIVERGENCE.contains(&kind.property));
     if let Some(versions) = versions {
-        let byzantine_nodes = descriptions::names(&versions.byzantine, 2);
+        let byzantine_nodes = fault_descriptions::names(&versions.byzantine, 2);
         let first =
             format!("{byzantine_nodes} sent conflicting values for entry {}.", versions.number);
         return Some(Headline::new(kind.word, style, first, kind.means.to_owned()));
@@ -138,7 +138,7 @@ fn violated(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headl
     Some(Headline::new(
         word,
         style,
-        sentence(&descriptions::headline(&evidence)),
+        sentence(&fault_descriptions::headline(&evidence)),
         kind.means.to_owned(),
     ))
 }
@@ -152,7 +152,7 @@ fn ongoing_violation(summary: &RunSummary<'_>, kinds: &[Kind]) -> Option<Headlin
     let is_gray = active(summary).is_none_or(|f| faults::class(&f.fault.spec).digit == GRAY.digit);
     let is_shown = |finding: &&&Finding| {
         (is_gray || finding.property != "gray failure")
-            && !outage_classification::explains(session, finding)
+            && !outage_or_gray_failure::explains(session, finding)
     };
     let still_active = || summary.moment.standing.iter().filter(is_shown);
     let of = |kind: &Kind| still_active().rfind(|finding| finding.property == kind.property);
@@ -160,10 +160,10 @@ fn ongoing_violation(summary: &RunSummary<'_>, kinds: &[Kind]) -> Option<Headlin
     let style =
         if finding.grade == Severity::Failure { StyleRole::Failure } else { StyleRole::Error };
     let evidence = session.evidence(finding);
-    let found = || sentence(&descriptions::headline(&evidence));
+    let found = || sentence(&fault_descriptions::headline(&evidence));
     let (first, second) = match kind.property {
         "served" => {
-            let Some(now) = services::unserved(summary) else {
+            let Some(now) = service_graph::unserved(summary) else {
                 let which = if summary.unserved().is_some() { "Most requests" } else { "Requests" };
                 let first = format!("{which} succeed again.");
                 return Some(Headline::new(
@@ -177,7 +177,7 @@ fn ongoing_violation(summary: &RunSummary<'_>, kinds: &[Kind]) -> Option<Headlin
         }
         "whole" | "responsive" => {
             let degraded = summary.levels.as_ref().filter(|levels| levels.is_degraded());
-            (degraded.map_or_else(found, services::harm), kind.means.to_owned())
+            (degraded.map_or_else(found, service_graph::harm), kind.means.to_owned())
         }
         "progress" | "metastable" | "gray failure" => {
             (cause(summary).unwrap_or_else(found), kind.means.to_owned())
@@ -208,7 +208,7 @@ fn cause(summary: &RunSummary<'_>) -> Option<String> {
         (FaultStatus::Active, _) if matches!(shown_fault.fault.spec, FaultSpec::Kill { .. }) => {
             shown_fault.did.clone()
         }
-        (FaultStatus::Active, _) if descriptions::is_sudden(&shown_fault.fault.spec) => {
+        (FaultStatus::Active, _) if fault_descriptions::is_sudden(&shown_fault.fault.spec) => {
             // Report when the fault took effect. That is later than its injection time if it had to
             // wait for a target, such as a leader.
             let session = summary.moment.session;
@@ -310,7 +310,7 @@ fn quorum_lost(summary: &RunSummary<'_>) -> Option<Headline> {
 /// Returns a headline if requests are timing out or missing the SLO.
 fn failing(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headline> {
     if let Some(levels) = &summary.levels {
-        return services::failing(summary, diagnosis, levels);
+        return service_graph::failing(summary, diagnosis, levels);
     }
     let (session, counts) = (summary.moment.session, diagnosis.counts);
     diagnosis.failure?;
@@ -405,7 +405,7 @@ fn injected(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headl
         (None, _) if summary.flow.is_some() => client_impact(summary, diagnosis),
         (None, _) => "No node has noticed.".to_owned(),
     };
-    Some(Headline::new(descriptions::loud(spec), StyleRole::Active, cause(summary)?, second))
+    Some(Headline::new(fault_descriptions::loud(spec), StyleRole::Active, cause(summary)?, second))
 }
 
 /// For a gossip protocol, returns a headline that says how many nodes have the newest update.

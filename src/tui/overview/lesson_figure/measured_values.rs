@@ -5,7 +5,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use crate::lessons::tutor::pictures_and_measures::{Reading, Value};
+use crate::lessons::tutor::diagrams_and_metrics::{Reading, Value};
 use crate::tui::widgets::big_text;
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::canvas::Canvas;

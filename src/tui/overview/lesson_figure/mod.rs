@@ -2,8 +2,8 @@
 //!
 //! The overview shows everything about a run. A figure shows only what the step's text is about.
 
-mod alarms;
 mod measured_values;
+mod monitor_vs_clients;
 mod queues;
 
 use ratatui::buffer::Buffer;
@@ -13,12 +13,14 @@ use unicode_width::UnicodeWidthStr;
 use super::headline::{HEALTHY, Headline};
 use super::summary::RunSummary;
 use super::summary::error_and_failure::{BACKLOG, Diagnosis};
-use super::{Rows, chain_strip, cluster, draw_topology, headline, latency_chart, local_view};
+use super::{
+    Rows, cluster, draw_topology, fault_error_failure_strip, headline, latency_chart, observer_view,
+};
 use crate::lab::session::request_log::Status;
-use crate::lessons::format::pictures_and_measures::Picture;
-use crate::lessons::tutor::pictures_and_measures::Reading;
+use crate::lessons::format::diagrams_and_metrics::Picture;
+use crate::lessons::tutor::diagrams_and_metrics::Reading;
 use crate::sim::{Address, Instant};
-use crate::tui::views::context::{Hit, RunView, ViewOptions};
+use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
 use crate::tui::views::{cluster_title, sequence_diagram};
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::canvas::Canvas;
@@ -117,8 +119,8 @@ impl Figure<'_> {
         match self.picture {
             _ if self.observers.is_some() => nodes + 1,
             Picture::Latency => CHART_MIN,
-            Picture::Alarms => alarms::HEIGHT,
-            Picture::Symptoms => alarms::HEIGHT + CHART_MIN,
+            Picture::Alarms => monitor_vs_clients::HEIGHT,
+            Picture::Symptoms => monitor_vs_clients::HEIGHT + CHART_MIN,
             Picture::Messages => DIAGRAM_MIN,
             _ if super::is_service_graph(run) => GRAPH_MIN,
             Picture::Network => super::cluster::partition::min_height(run).unwrap_or(nodes),
@@ -132,7 +134,7 @@ impl Figure<'_> {
         let readings =
             self.panels.iter().map(|it| measured_values::height(&it.readings, width, false));
         let pictures = self.panels.iter().map(|panel| self.picture_min(&panel.run));
-        let chain = if self.has_chain() { chain_strip::HEIGHT } else { 0 };
+        let chain = if self.has_chain() { fault_error_failure_strip::HEIGHT } else { 0 };
         let fixed = 1 + u16::from(self.has_title(options)) + chain;
         fixed + readings.max().unwrap_or(0) + pictures.max().unwrap_or(0)
     }
@@ -258,12 +260,15 @@ impl Figure<'_> {
     ) {
         let (run, diagnosis) = (&panel.run, Diagnosis::from_summary(summary));
         if let Some(observers) = &self.observers {
-            return local_view::draw(run, observers, options, rows.remaining, buf, hits);
+            return observer_view::draw(run, observers, options, rows.remaining, buf, hits);
         }
         let nodes = cluster::min_height(run.scene.nodes.len());
         let has_chain = self.has_chain();
-        let mut height =
-            rows.remaining.height.saturating_sub(if has_chain { chain_strip::HEIGHT } else { 0 });
+        let mut height = rows.remaining.height.saturating_sub(if has_chain {
+            fault_error_failure_strip::HEIGHT
+        } else {
+            0
+        });
         let plot = |summary: &RunSummary<'_>, area: Rect, buf: &mut Buffer| {
             let area = Rect { height: area.height.min(CHART_MAX), ..area };
             latency_chart::draw_period(summary, &diagnosis, Some(self.axes()), options, area, buf);
@@ -276,11 +281,25 @@ impl Figure<'_> {
             }
             Picture::Symptoms => {
                 let blind = RunView { faults: &[], ..*run };
-                alarms::draw(run, self.period, gutter, options, rows.top(alarms::HEIGHT), buf);
+                monitor_vs_clients::draw(
+                    run,
+                    self.period,
+                    gutter,
+                    options,
+                    rows.top(monitor_vs_clients::HEIGHT),
+                    buf,
+                );
                 return plot(&RunSummary::read(&blind), rows.remaining, buf);
             }
             Picture::Alarms => {
-                alarms::draw(run, self.period, gutter, options, rows.top(alarms::HEIGHT), buf);
+                monitor_vs_clients::draw(
+                    run,
+                    self.period,
+                    gutter,
+                    options,
+                    rows.top(monitor_vs_clients::HEIGHT),
+                    buf,
+                );
                 rows.top(1);
                 height = rows.remaining.height;
             }
@@ -303,8 +322,9 @@ impl Figure<'_> {
             self.nodes(summary, options, at, buf, hits);
         }
         if has_chain {
-            let (at, verdict) = (rows.top(chain_strip::HEIGHT), Headline::read(summary));
-            chain_strip::draw(summary, &diagnosis, &verdict, options, at, buf, hits);
+            let (at, verdict) =
+                (rows.top(fault_error_failure_strip::HEIGHT), Headline::read(summary));
+            fault_error_failure_strip::draw(summary, &diagnosis, &verdict, options, at, buf, hits);
         }
         let is_plotted = self.picture == Picture::Latency || run.scene.clients == 0;
         if rows.remaining.height > CHART_MIN + 2 && !is_plotted {

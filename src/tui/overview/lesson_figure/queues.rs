@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 use crate::sim::{Address, ProcessState};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::overview::summary::error_and_failure::BACKLOG;
-use crate::tui::views::context::{Hit, Pane, Selection, ViewOptions};
+use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 

@@ -3,7 +3,7 @@
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::condition::{Edge, GraphState};
+use super::graph_state::{Edge, GraphState};
 use super::layout::Route;
 use super::service_box::{percent, rate};
 use crate::lab::text::service_events::failure;

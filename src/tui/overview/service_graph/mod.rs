@@ -8,25 +8,25 @@
 //! needs to see when they disagree.
 
 mod call_edge;
-mod condition;
+mod edge_glyphs;
+mod graph_state;
 mod layers;
 mod layout;
-mod lines;
 mod service_box;
-mod view;
+mod subgraph;
 
-use condition::GraphState;
-use lines::Emphasis;
+use edge_glyphs::Emphasis;
+use graph_state::GraphState;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use view::{Subgraph, View};
+use subgraph::{Subgraph, View};
 
 use super::Rows;
 use super::summary::RunSummary;
 use crate::lab::query::service_traffic::Flow;
 use crate::lab::{Fault, FaultStatus, Session};
 use crate::sim::Address;
-use crate::tui::views::context::{Hit, Pane, Selection, ViewOptions};
+use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -143,7 +143,7 @@ fn paint(
         };
         (route, emphasis)
     });
-    let glyphs = lines::glyphs(routes.clone());
+    let glyphs = edge_glyphs::glyphs(routes.clone());
     let style = |emphasis: Emphasis| match emphasis {
         Emphasis::Normal => StyleRole::Muted,
         Emphasis::Selected => StyleRole::Accent,

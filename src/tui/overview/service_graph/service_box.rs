@@ -3,7 +3,7 @@
 use ratatui::layout::{Margin, Rect, Size};
 use unicode_width::UnicodeWidthStr;
 
-use super::condition::{Instance, InstanceStatus, Service};
+use super::graph_state::{Instance, InstanceStatus, Service};
 use crate::oracles::finding::counted;
 use crate::tui::widgets::canvas::{BorderStyle, Canvas};
 use crate::tui::widgets::text::first_fit;

@@ -15,7 +15,7 @@ use crate::lab::service_levels::{Stats, Status};
 use crate::lab::text::service_levels as text;
 use crate::oracles::finding::in_millis;
 use crate::sim::Span;
-use crate::tui::views::context::ViewOptions;
+use crate::tui::views::view_inputs::ViewOptions;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 

@@ -6,12 +6,12 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use crate::lab::text::descriptions::names;
+use crate::lab::text::fault_descriptions::names;
 use crate::lab::{Incident, MilestoneEvent};
 use crate::oracles::Operation;
 use crate::sim::{Address, Op, Outcome, ProcessState, Span};
 use crate::tui::overview::summary::{RunSummary, SHORT};
-use crate::tui::views::context::{Hit, Pane, Selection, ViewOptions};
+use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::event_text::{format_over_bound, span};
 use crate::tui::widgets::theme::StyleRole;

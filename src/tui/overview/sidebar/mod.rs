@@ -14,7 +14,7 @@ use crate::lab::MilestoneEvent;
 use crate::oracles::display_names::FailureClass;
 use crate::oracles::finding::counted;
 use crate::oracles::{Signal, Subject, display_names};
-use crate::tui::views::context::{Hit, Pane, Selection, ViewOptions};
+use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::event_text::{are_equals, exact, span};
 use crate::tui::widgets::theme::StyleRole;

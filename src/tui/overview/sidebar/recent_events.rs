@@ -1,11 +1,11 @@
 //! The sidebar's list of recent notable events, such as elections, faults and violations.
 
-use crate::lab::text::descriptions;
+use crate::lab::text::fault_descriptions;
 use crate::lab::text::trace_record::{Tense, switched};
 use crate::lab::{Milestone, MilestoneEvent};
 use crate::oracles::{Severity, Subject};
 use crate::sim::{FaultId, Instant, ProcessState};
-use crate::tui::overview::chain_strip::violation;
+use crate::tui::overview::fault_error_failure_strip::violation;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::widgets::theme::StyleRole;
 
@@ -68,7 +68,7 @@ fn describe(summary: &RunSummary<'_>, milestone: &Milestone) -> Option<(StyleRol
             (
                 StyleRole::Active,
                 vec![
-                    format!("{id} {}", descriptions::with_status(session, fault, *stage)),
+                    format!("{id} {}", fault_descriptions::with_status(session, fault, *stage)),
                     format!("{id} {class}"),
                 ],
             )

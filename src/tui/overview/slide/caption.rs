@@ -7,7 +7,7 @@ use unicode_width::UnicodeWidthStr;
 use super::Page;
 use crate::talks::audience_votes::label;
 use crate::tui::overview::Rows;
-use crate::tui::views::context::ViewOptions;
+use crate::tui::views::view_inputs::ViewOptions;
 use crate::tui::widgets::paragraphs::wrapped;
 use crate::tui::widgets::text::Row;
 use crate::tui::widgets::theme::StyleRole;

@@ -11,11 +11,11 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::footer::suggestion;
+use super::footer::next_step_hint;
 use super::summary::RunSummary;
 use super::{Controls, Rows, draw_prompt, draw_topology, header, keys};
 use crate::talks::Votes;
-use crate::tui::views::context::{Hit, RunView, ViewOptions};
+use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
 use crate::tui::widgets::big_text;
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::canvas::Canvas;
@@ -65,7 +65,7 @@ pub fn draw(
     if controls.said.is_some() {
         draw_prompt(
             controls.said.as_deref(),
-            &suggestion::Next::default(),
+            &next_step_hint::Next::default(),
             options,
             rows.bottom(2),
             buf,

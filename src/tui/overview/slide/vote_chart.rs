@@ -9,7 +9,7 @@ use crate::oracles::finding::counted;
 use crate::talks::Votes;
 use crate::talks::audience_votes::{label, share, total};
 use crate::tui::overview::Rows;
-use crate::tui::views::context::ViewOptions;
+use crate::tui::views::view_inputs::ViewOptions;
 use crate::tui::widgets::big_text;
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::canvas::Canvas;

@@ -13,19 +13,19 @@ use equivocation::Equivocation;
 use error_and_failure::corrupts_state;
 use service_levels::Levels;
 
-use super::headline::by_property;
+use super::headline::oracle_headlines;
 #[doc(hidden)]
 pub use crate::compat::types::tui_overview_summary::*;
 use crate::lab::query::service_traffic::Flow;
-use crate::lab::session::call_meter::Phase;
-use crate::lab::session::outage_classification;
-use crate::lab::text::descriptions;
+use crate::lab::session::outage_or_gray_failure;
+use crate::lab::session::recent_calls::Phase;
+use crate::lab::text::fault_descriptions;
 use crate::lab::{Fault, FaultStatus, Incident, MilestoneEvent};
 use crate::oracles::finding::counted;
 use crate::oracles::{Finding, Operation, Severity, Signal, Subject};
 use crate::sim::{Address, Instant, NodeSnapshot, ProcessState, Role, Span};
-use crate::tui::views::context::RunView;
 use crate::tui::views::phase;
+use crate::tui::views::view_inputs::RunView;
 use crate::tui::widgets::event_text::{exact, gave_up, instant};
 
 /// Maximum number of milestones (notable events, such as elections and faults) scanned per frame.
@@ -163,7 +163,7 @@ impl<'a> RunSummary<'a> {
             match signal {
                 Signal::Raised(finding) if finding.grade == Severity::Failure => {
                     let is_recent = finding.at >= violations_since
-                        || by_property::PERMANENT.contains(&finding.property)
+                        || oracle_headlines::PERMANENT.contains(&finding.property)
                         || self.is_rate_violated(finding);
                     let is_more_serious =
                         self.broken.is_none_or(|current| rank(finding) <= rank(current));
@@ -194,7 +194,7 @@ impl<'a> RunSummary<'a> {
         let from = self.broken.map_or(violations_since, |_| Instant::ZERO);
         let errors = errors.into_values().filter(|(finding, _)| match finding.grade {
             Severity::Breach => finding.at >= from,
-            _ => !outage_classification::explains_at(
+            _ => !outage_or_gray_failure::explains_at(
                 session,
                 finding.property,
                 finding.subject,
@@ -213,7 +213,7 @@ impl<'a> RunSummary<'a> {
     /// `None` if the overview already shows that fault. It is a likelier cause than a crash or a
     /// partition, even a newer one.
     pub(super) fn corrupting_fault(&self, violation: Option<&Finding>) -> Option<ShownFault<'a>> {
-        let violation = violation.filter(|it| !by_property::RATES.contains(&it.property))?;
+        let violation = violation.filter(|it| !oracle_headlines::RATES.contains(&it.property))?;
         let (session, faults) = (self.moment.session, self.moment.faults.iter());
         let has_acted =
             |fault: &Fault| session.activation_of(fault.id).is_some_and(|at| at <= violation.event);
@@ -221,14 +221,14 @@ impl<'a> RunSummary<'a> {
             faults.filter(|(fault, _)| corrupts_state(&fault.spec) && has_acted(fault));
         let (fault, stage) = corrupting.max_by_key(|(fault, _)| (fault.at, fault.id))?;
         let is_other = self.fault.as_ref().is_some_and(|newest| newest.fault.id != fault.id);
-        let did = descriptions::with_status(session, fault, *stage);
+        let did = fault_descriptions::with_status(session, fault, *stage);
         is_other.then_some(ShownFault { fault, stage: *stage, at: fault.at, healed: None, did })
     }
 
     /// Returns whether a finding violates a rate-based property, such as the success rate, and is
     /// still active.
     fn is_rate_violated(&self, finding: &Finding) -> bool {
-        by_property::RATES.contains(&finding.property)
+        oracle_headlines::RATES.contains(&finding.property)
             && self.moment.standing.iter().any(|active| active.same(finding))
     }
 
@@ -311,7 +311,7 @@ impl<'a> RunSummary<'a> {
         self.moment
             .standing
             .iter()
-            .any(|finding| by_property::LOG_DIVERGENCE.contains(&finding.property))
+            .any(|finding| oracle_headlines::LOG_DIVERGENCE.contains(&finding.property))
     }
 
     /// Returns the number of nodes that have not crashed, and are not on standby or starting.
@@ -358,7 +358,7 @@ impl<'a> RunSummary<'a> {
 
 /// Returns a violation's position in the headline priority order. Lower is more serious.
 fn rank(finding: &Finding) -> usize {
-    let mut kinds = by_property::BROKEN.iter();
+    let mut kinds = oracle_headlines::BROKEN.iter();
     kinds.position(|kind| kind.property == finding.property).unwrap_or(usize::MAX)
 }
 
@@ -390,7 +390,7 @@ fn newest<'a>(run: &'a RunView<'_>) -> Option<ShownFault<'a>> {
     let by_time = |(fault, _): &&(Fault, FaultStatus)| (fault.at, fault.id);
     let newest = run.faults.iter().filter(unhealed).max_by_key(by_time);
     let (fault, stage) = newest.or_else(|| run.faults.iter().max_by_key(by_time))?;
-    let did = descriptions::with_status(run.session, fault, *stage);
+    let did = fault_descriptions::with_status(run.session, fault, *stage);
     Some(ShownFault { fault, stage: *stage, at: fault.at, healed: None, did })
 }
 

@@ -3,7 +3,7 @@
 use super::RunSummary;
 use crate::sim::{Address, EventKind, NodeSnapshot, ProcessState, ProtocolEvent, Role, Span};
 use crate::tui::views::RECORDS_READ_MAX;
-use crate::tui::views::context::RunView;
+use crate::tui::views::view_inputs::RunView;
 
 /// Maximum cluster size for which the overview looks up the next election timeout.
 const TIMER_NODES_MAX: usize = 16;

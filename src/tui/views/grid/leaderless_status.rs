@@ -3,11 +3,11 @@
 //!
 //! This uses global state, since a node cannot know that it is missing an update.
 
-use super::card::EPOCH_NAME_MIN_WIDTH;
+use super::node_card::EPOCH_NAME_MIN_WIDTH;
 use super::node_facts::NodeFacts;
 use crate::oracles::Subject;
 use crate::sim::{NodeStatus, ProcessState, Role, WorldSnapshot};
-use crate::tui::views::context::RunView;
+use crate::tui::views::view_inputs::RunView;
 use crate::tui::widgets::event_text;
 use crate::tui::widgets::text::count;
 use crate::tui::widgets::theme::StyleRole;

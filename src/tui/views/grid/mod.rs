@@ -1,14 +1,14 @@
 //! The cluster pane: nodes by zone and rack, and the messages in flight between them.
 //!
-//! `layout` positions the nodes, `card` draws one, `node_facts` gathers what other nodes and links
+//! `layout` positions the nodes, `node_card` draws one, `node_facts` gathers what other nodes and links
 //! indicate about each, and `leaderless_status` classifies nodes in leaderless protocols. The
 //! inspector shows one node in full.
 //!
-//! To show more about a node, add a row in `card::Node::rows`, which is ordered by importance.
+//! To show more about a node, add a row in `node_card::Node::rows`, which is ordered by importance.
 
-mod card;
 mod layout;
 mod leaderless_status;
+mod node_card;
 mod node_facts;
 
 use std::collections::BTreeSet;
@@ -20,7 +20,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::context::{Hit, Pane, RunView, Selection, View, ViewOptions};
+use super::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
 use super::{draw_pane_border, messages_in_flight, note_width};
 use crate::sim::{Address, NodeSnapshot, ProcessState, Role};
 use crate::tui::widgets::text::{Row, count};
@@ -242,7 +242,7 @@ fn draw_nodes(
     let mut used = area.top();
     for (node, place) in &flow.cells {
         let snapshot = &run.scene.nodes[*node];
-        let node = card::Node { snapshot, cluster, run: run };
+        let node = node_card::Node { snapshot, cluster, run: run };
         let target = Selection::Member(snapshot.address);
         match flow.density {
             Density::Card => node.card(options, *place, buf),
@@ -276,7 +276,7 @@ fn legend(
     if left > 0 {
         row.add(StyleRole::Accent, format!("{left} not shown. "));
     }
-    for &(glyph, style, word) in leaderless_kind.legend().unwrap_or(&card::LEGEND) {
+    for &(glyph, style, word) in leaderless_kind.legend().unwrap_or(&node_card::LEGEND) {
         row.add(style, glyph.to_string());
         row.add(StyleRole::Muted, format!(" {word}  "));
     }

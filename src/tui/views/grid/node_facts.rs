@@ -9,7 +9,7 @@ use crate::sim::{
     Address, EventKind, FaultId, NodeSnapshot, ProcessState, ProtocolEvent, WorldSnapshot,
 };
 use crate::tui::views::RECORDS_READ_MAX;
-use crate::tui::views::context::RunView;
+use crate::tui::views::view_inputs::RunView;
 use crate::tui::widgets::event_text;
 
 /// Facts about one node that come from its peers and links, rather than from its own status report.

@@ -3,7 +3,7 @@
 
 use super::quorum_counts::QuorumReached;
 use super::rows::Message;
-use crate::lab::text::{captions, message_label};
+use crate::lab::text::{diagram_captions, message_label};
 use crate::sim::client::CALL;
 use crate::sim::{ClientReport, EventKind, ProcessState, ProtocolEvent, Record, Role, Terminology};
 use crate::tui::widgets::theme::StyleRole;
@@ -25,7 +25,7 @@ pub(super) fn message(message: &Message<'_>, terms: &Terminology) -> (StyleRole,
     match enough {
         _ if message.is_lost() => return (StyleRole::Text, with_outcome("is dropped")),
         _ if message.is_in_flight() => return (StyleRole::Text, with_outcome("in flight")),
-        Some(QuorumReached::Now) => captions.push(captions::quorum(detail).to_owned()),
+        Some(QuorumReached::Now) => captions.push(diagram_captions::quorum(detail).to_owned()),
         _ if *detail.kind == CALL && is_retry(message) => {
             captions.push(format!("{from} retries at {}", message.to[0].to));
         }
@@ -72,5 +72,5 @@ pub(super) fn local_event(record: &Record, terms: &Terminology) -> (StyleRole, S
         },
         _ => StyleRole::Text,
     };
-    (style, captions::local_event(record, terms))
+    (style, diagram_captions::local_event(record, terms))
 }

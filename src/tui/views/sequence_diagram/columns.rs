@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::lifelines::{NodeState, StateHistory};
+use super::node_states::{NodeState, StateHistory};
 use super::rows::RowContent;
 use super::select_rows::Line;
 use super::trace_window::TraceWindow;

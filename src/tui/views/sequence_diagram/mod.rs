@@ -11,7 +11,7 @@
 
 mod captions;
 mod columns;
-mod lifelines;
+mod node_states;
 mod paint;
 mod quorum_counts;
 mod row_priority;
@@ -22,14 +22,14 @@ mod tests;
 mod trace_window;
 
 use columns::Columns;
-use lifelines::StateHistory;
+use node_states::StateHistory;
 use paint::Paint;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use select_rows::{Page, View};
 use trace_window::TraceWindow;
 
-use super::context::{Hit, Pane, RunView, Selection, ViewOptions};
+use super::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use crate::sim::EventId;
 
 /// Height of the column headers.

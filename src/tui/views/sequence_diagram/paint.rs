@@ -6,7 +6,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::captions;
 use super::columns::{Column, Columns};
-use super::lifelines::StateHistory;
+use super::node_states::StateHistory;
 use super::quorum_counts::Count;
 use super::rows::{DiagramRow, Message, RowContent};
 use super::select_rows::{Line, is_crash};
@@ -17,7 +17,7 @@ use crate::lab::text::service_events::is_service_graph;
 use crate::sim::{
     Address, ClientReport, EventId, EventKind, Instant, ProcessState, ProtocolEvent, Record, Role,
 };
-use crate::tui::views::context::{Hit, Pane, Selection, ViewOptions};
+use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 
 use crate::tui::widgets::text;
 use crate::tui::widgets::theme::StyleRole;
@@ -169,7 +169,7 @@ impl Paint<'_> {
                 (self.history.after(*node, after), StyleRole::Error)
             }
             Column::Node(node) => (self.history.after(*node, after), StyleRole::Leader),
-            _ => (super::lifelines::NodeState::default(), StyleRole::Border),
+            _ => (super::node_states::NodeState::default(), StyleRole::Border),
         };
         match (node_state.process_state, node_state.leader_since) {
             (ProcessState::Down, _) => (' ', StyleRole::Border),

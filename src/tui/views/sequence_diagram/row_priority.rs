@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::lifelines::StateHistory;
+use super::node_states::StateHistory;
 use super::rows::Message;
 use super::trace_window::TraceWindow;
 use crate::sim::client::CALL;

@@ -4,7 +4,7 @@
 //! gets one row when it is sent. Each row also records its root: the initiating event (a request, a
 //! timeout or a fault) that it traces back to.
 
-use super::lifelines::StateHistory;
+use super::node_states::StateHistory;
 use super::quorum_counts::Count;
 use super::row_priority::{Priority, Reported};
 use super::trace_window::{Annotation, TraceWindow};

@@ -14,7 +14,7 @@ use crate::sim::{
     MessageClass, MessageKind, MessageSummary, NodeSnapshot, Op, Outcome, ProcessState,
     ProtocolEvent, Record, Role, Slot, Terminology, WorldSnapshot,
 };
-use crate::tui::views::context::Selection;
+use crate::tui::views::view_inputs::Selection;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 const CLIENT: Address = Address::Client(1);

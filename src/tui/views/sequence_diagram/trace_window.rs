@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use crate::faults;
-use crate::lab::session::outage_classification;
-use crate::lab::text::descriptions;
+use crate::lab::session::outage_or_gray_failure;
+use crate::lab::text::fault_descriptions;
 use crate::lab::{FaultStatus, MilestoneEvent, Session};
 use crate::oracles::{Finding, Severity, Signal, display_names};
 use crate::sim::{Address, EventId, EventKind, Instant, Record, Span, Terminology, WorldSnapshot};
-use crate::tui::views::context::{RunView, ViewOptions};
+use crate::tui::views::view_inputs::{RunView, ViewOptions};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Number of trace records read for the diagram, before the start of that range is rounded down to
@@ -196,7 +196,7 @@ fn annotations(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Annotat
             (vec![format!("healed: {variant}"), format!("{id} is healed")], StyleRole::Healed)
         } else {
             (
-                vec![descriptions::with_status(session, fault, *now), variant.to_owned()],
+                vec![fault_descriptions::with_status(session, fault, *now), variant.to_owned()],
                 StyleRole::Active,
             )
         };
@@ -207,7 +207,7 @@ fn annotations(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Annotat
     let mut found: Vec<&Finding> =
         found.filter(|found| !UNANNOTATED.contains(&found.property)).collect();
     found.retain(|found| {
-        !outage_classification::explains_at(session, found.property, found.subject, found.at)
+        !outage_or_gray_failure::explains_at(session, found.property, found.subject, found.at)
     });
     found.reverse();
     let mut reported: BTreeMap<(usize, &str), Instant> = BTreeMap::new();
@@ -225,7 +225,8 @@ fn annotations(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Annotat
                 StyleRole::Failure
             };
             let violation = display_names::for_property(finding.property).violation.to_owned();
-            let captions = vec![descriptions::headline(&session.evidence(finding)), violation];
+            let captions =
+                vec![fault_descriptions::headline(&session.evidence(finding)), violation];
             let on = finding.event;
             remarks.push(Annotation { on, captions, marks: Vec::new(), style: style });
         }

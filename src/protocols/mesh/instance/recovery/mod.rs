@@ -1,10 +1,10 @@
 //! Features that can make an outage outlast its trigger (leases, replication and update rollouts),
 //! and the operator actions that end it.
 
-mod actions;
 mod lease;
+mod operator_actions;
 mod replication;
-mod updates;
+mod staged_updates;
 
 use super::Step;
 use crate::protocols::mesh::Answer;
@@ -116,9 +116,9 @@ pub(crate) struct Recovery {
     pub workers: Option<u32>,
     /// Number of consecutive failed lease renewals.
     failed_renewals: u32,
-    response: actions::IncidentResponse,
+    response: operator_actions::IncidentResponse,
     replication: replication::Replication,
-    rollout: updates::Rollout,
+    rollout: staged_updates::Rollout,
 }
 
 impl Recovery {

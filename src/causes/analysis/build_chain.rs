@@ -1,0 +1,173 @@
+//! Assembles the fault → error → failure chain from the results that a root-cause analysis has so
+//! far.
+
+use std::collections::BTreeSet;
+
+use super::collect_evidence::OriginalRun;
+use super::{CauseAnalysis, Rerun, Verdict};
+use crate::causes::chain::{Chain, Confirmed, Named};
+use crate::causes::conditions::condition_kind::Explains;
+use crate::causes::conditions::condition_log::Condition;
+use crate::causes::conditions::select_relevant::{self, Failure};
+use crate::causes::counterfactual::rerun::GRACE;
+use crate::causes::episodes::{self, Episode};
+use crate::causes::render::conditions::Narrator;
+use crate::causes::trace::backward_slice::Strength;
+use crate::causes::trace::shorten_causal_path;
+use crate::oracles::client_harm::Harm;
+use crate::oracles::{Finding, Severity};
+use crate::sim::{FaultId, Instant, Span};
+
+/// How far before a violation to look for abnormal conditions, if no causing fault provides a start
+/// time.
+const LOOK_BACK: Span = Span::secs(2);
+
+impl CauseAnalysis {
+    /// Returns the fault → error → failure chain, based on the reruns completed so far.
+    pub fn chain(&self) -> Chain {
+        let (finding, failures) = (self.finding.clone(), self.failures.clone());
+        let Some(original) = &self.original else {
+            let (faults, errors, containment) = Default::default();
+            return Chain {
+                path: vec![finding.event],
+                finding,
+                faults,
+                errors,
+                failures,
+                containment,
+            };
+        };
+        let faults = self.blamed_faults(original);
+        Chain {
+            errors: self.errors(original).into_iter().map(|(error, _)| error).collect(),
+            containment: self.containment(original),
+            path: shorten_causal_path::best_path(&finding, &faults, &original.slice.proposals),
+            finding,
+            failures,
+            faults,
+        }
+    }
+
+    /// Returns the time at which each error in the causal chain cleared, or `None` for an error
+    /// that lasted to the end of the run.
+    pub fn ends(&self) -> Vec<Option<Instant>> {
+        self.original
+            .iter()
+            .flat_map(|original| self.errors(original))
+            .map(|(_, until)| until)
+            .collect()
+    }
+
+    /// Returns the failures that also occur without the faults that this analysis found, and so
+    /// need a separate analysis. Call this once the analysis is complete.
+    pub fn rest(&self) -> Option<Episode> {
+        let (here, there) =
+            (&self.original.as_ref()?.measurements, &self.results.get(&Rerun::Baseline)?.1);
+        let remains = |failure: &&Finding| {
+            let Some(harm) = Harm::of(failure).filter(|harm| harm.is_counted()) else {
+                return false;
+            };
+            let around = (Instant(failure.at.0.saturating_sub(GRACE.0)), failure.at + GRACE);
+            // The rerun without the causes stops after the most serious failures, so it cannot show
+            // whether later failures of another kind would also have occurred.
+            let is_later = failure.at > self.target.until && Some(harm) != Harm::of(&self.finding);
+            let is_own = failure.same(&self.finding) || is_later && self.is_aftermath(failure);
+            !is_own
+                && (is_later
+                    || there.harm.size(harm, around) * 2 >= here.harm.size(harm, around).max(1))
+        };
+        episodes::from_findings(self.failures.iter().filter(remains).collect())
+    }
+
+    /// Returns whether `failure` is presumably an after-effect of the failures already explained,
+    /// because no new fault began in between.
+    fn is_aftermath(&self, failure: &Finding) -> bool {
+        let mut onsets = self.original.iter().flat_map(|original| original.onsets.values());
+        !onsets.any(|(at, _)| *at > self.target.cutoff && *at <= failure.at)
+    }
+
+    /// Returns the faults to report as causes: those confirmed by reruns, or else the strongest
+    /// candidates from the trace.
+    pub(super) fn blamed_faults(&self, original: &OriginalRun) -> Vec<Named> {
+        let strongest = original.slice.proposals.iter().map(|proposal| proposal.strength).max();
+        let named = original.onsets.iter().filter_map(|(fault, (_, effect))| {
+            let proposal = original.slice.proposals.iter().find(|it| it.fault == *fault);
+            let strength = proposal.map(|proposal| proposal.strength);
+            let confirmed = match &self.verdict {
+                Verdict::Open => (strength? == strongest?).then_some(Confirmed::Proposed),
+                Verdict::Untestable => {
+                    (strength? == Strength::Strong).then_some(Confirmed::Unconfirmed)
+                }
+                Verdict::Causes(causes) => causes.get(fault).copied(),
+            }?;
+            Some(Named { fault: *fault, via: proposal.map_or(*effect, |it| it.via), confirmed })
+        });
+        let mut named: Vec<Named> = named.collect();
+        if named.iter().any(|named| self.preferred_faults.contains(&named.fault)) {
+            named.retain(|named| self.preferred_faults.contains(&named.fault));
+        }
+        named
+    }
+
+    /// Returns the intermediate errors between the faults and the finding, each with the time at
+    /// which it cleared, if it did.
+    fn errors(&self, original: &OriginalRun) -> Vec<(Finding, Option<Instant>)> {
+        let Some(watcher) = &original.measurements.detector else { return Vec::new() };
+        let (finding, harm) = (&self.finding, self.target.harm);
+        let faults: BTreeSet<FaultId> =
+            self.blamed_faults(original).iter().map(|named| named.fault).collect();
+        let targets = faults.iter().filter_map(|fault| original.targets.get(fault));
+        let targets = targets.flatten().copied().collect();
+        let onsets = faults.iter().filter_map(|fault| original.onsets.get(fault));
+        let onset = onsets.map(|(at, _)| *at).min();
+        let outage = harm.filter(|harm| harm.is_counted());
+        let outage =
+            outage.and_then(|harm| original.measurements.harm.span(harm, self.target.window));
+        let recent = (Instant(finding.at.0.saturating_sub(LOOK_BACK.0)), finding.at);
+        let (begin, end) = outage.unwrap_or(recent);
+        let is_inherent = original.onsets.is_empty() && self.scenario.services().is_some();
+        let lead_up = (onset.unwrap_or(if is_inherent { Instant::ZERO } else { begin }), end);
+        let is_itself = |condition: &Condition| {
+            condition.finding.as_ref().is_some_and(|it| it.property == finding.property)
+        };
+        let failure = Failure {
+            class: match harm {
+                Some(Harm::Unsafe(_)) => Explains::Safety,
+                Some(_) => Explains::Liveness,
+                None => Explains::Both,
+            },
+            lead_up,
+            period: outage.unwrap_or(lead_up),
+            is_single: harm.is_none_or(|harm| !harm.is_outage()),
+            causes: (onset.is_some() || matches!(self.verdict, Verdict::Causes(_)))
+                .then_some((&faults, &targets)),
+            focus: &self.focus,
+            is_ancestor: &|event| original.slice.holds(event),
+            is_itself: &is_itself,
+        };
+        let baseline = self.results.get(&Rerun::Baseline).and_then(|(_, it)| it.detector.as_ref());
+        let narrator = Narrator::new(&self.scenario, self.custom.is_some());
+        let group = |node| narrator.service(node);
+        let steps =
+            select_relevant::steps(&watcher.log, baseline.map(|it| &it.log), &failure, &group);
+        let dated = |step: &select_relevant::Step<'_>| {
+            // Date each error no earlier than its fault, so that the cause is listed first. A
+            // delayed message may have been sent before the fault that delayed it.
+            let onset = step.first().fact.fault.and_then(|fault| original.onsets.get(&fault));
+            let error = narrator.error(step);
+            (
+                Finding { at: error.at.max(onset.map_or(lead_up.0, |it| it.0)), ..error },
+                step.until(),
+            )
+        };
+        let mut errors: Vec<_> = steps.iter().map(dated).collect();
+        errors.sort_by_key(|(error, _)| error.at);
+        if matches!(finding.grade, Severity::Deviation | Severity::Breach) {
+            let own = watcher.log.conditions.iter().find(|it| {
+                it.finding.as_ref().is_some_and(|it| it.same(finding) && it.event == finding.event)
+            });
+            errors.extend(own.map(|condition| (finding.clone(), condition.until)));
+        }
+        errors
+    }
+}

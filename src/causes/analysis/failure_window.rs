@@ -1,0 +1,85 @@
+//! Defines the kind of harm and the time window by which reruns are checked for a failure.
+
+use super::blame_faults::NOISE;
+use crate::causes::counterfactual::rerun::GRACE;
+use crate::lab::Session;
+use crate::oracles::client_harm::{Harm, HarmLog, extent};
+use crate::oracles::{Finding, Signal, Subject};
+use crate::sim::Instant;
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct FailureWindow {
+    /// The kind of client-visible harm, such as failed requests, by which reruns are compared.
+    /// `None` if the finding is an internal error.
+    pub harm: Option<Harm>,
+    /// Harm within this time window of a rerun counts as a recurrence of the original failure.
+    pub window: (Instant, Instant),
+    /// Faults that began after this time cannot be causes of the failure.
+    pub cutoff: Instant,
+    /// The time at which a rerun can stop.
+    pub until: Instant,
+}
+
+impl FailureWindow {
+    /// Determines the kind of harm and the time window of the failure that consists of `finding`
+    /// and the related findings in `also`.
+    pub fn new(
+        session: &Session,
+        finding: &Finding,
+        also: &[Finding],
+        end: Instant,
+    ) -> FailureWindow {
+        let before = |at: Instant| Instant(at.0.saturating_sub(GRACE.0));
+        let (harm, cutoff) = (FailureWindow::measure(finding, also), finding.at);
+        match harm {
+            Some(counted) if counted.is_counted() => {
+                let same = also.iter().filter(|other| Harm::of(other) == harm);
+                let extents = same.chain([finding]).map(|it| extent(it, session.signals(), end));
+                let join = |all: (Instant, Instant), one: (Instant, Instant)| {
+                    (all.0.min(one.0), all.1.max(one.1))
+                };
+                FailureWindow::around(counted, extents.fold((cutoff, cutoff), join), end)
+            }
+            // A violation of the same property matches whatever its subject or time, so search the
+            // whole run except for earlier violations, which are explained separately.
+            Some(_) => {
+                let raised = session.signals().filter_map(Signal::raised);
+                let earlier = raised.filter(|it| Harm::of(it) == harm && it.at < before(cutoff));
+                let since = earlier.last().map_or(Instant::ZERO, |last| last.at + GRACE);
+                FailureWindow { harm, window: (since, end), cutoff, until: end }
+            }
+            None => FailureWindow {
+                harm,
+                window: (before(cutoff), cutoff),
+                cutoff,
+                until: cutoff + GRACE,
+            },
+        }
+    }
+
+    fn around(harm: Harm, (first, last): (Instant, Instant), end: Instant) -> FailureWindow {
+        let (since, until) = (Instant(first.0.saturating_sub(GRACE.0)), (last + GRACE).min(end));
+        FailureWindow { harm: Some(harm), window: (since, until), cutoff: last, until }
+    }
+
+    /// Chooses the kind of harm by which to compare reruns. If only one or two requests failed
+    /// among many slow ones, that is chance, so slow requests are counted too.
+    fn measure(finding: &Finding, also: &[Finding]) -> Option<Harm> {
+        let count = |harm| also.iter().filter(|other| Harm::of(other) == Some(harm)).count() as u64;
+        let is_few = finding.subject != Subject::World && count(Harm::Failed) < NOISE;
+        match Harm::of(finding) {
+            Some(Harm::Failed) if is_few && count(Harm::Slow) > 5 * NOISE => Some(Harm::Slow),
+            harm => harm,
+        }
+    }
+
+    /// Narrows the time window to the requests that were actually harmed in the `original` run. A
+    /// finding about a success rate over an interval gives only rough bounds.
+    pub fn narrow(&mut self, original: &HarmLog, end: Instant) {
+        let harm = self.harm.filter(|harm| harm.is_counted());
+        if let Some((harm, ends)) = harm.and_then(|it| Some((it, original.ends(it, self.window)?)))
+        {
+            *self = FailureWindow::around(harm, ends, end);
+        }
+    }
+}

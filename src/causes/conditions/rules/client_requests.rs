@@ -1,0 +1,192 @@
+//! Detects problems in clients' requests to individual nodes: timeouts, slow responses, retries and
+//! open circuit breakers.
+
+use std::collections::BTreeMap;
+
+use super::{Rule, is_off};
+use crate::causes::conditions::Observation;
+use crate::causes::conditions::cluster_state::Impairment;
+use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::condition_log::{ConditionLog, Fact};
+use crate::lab::Scenario;
+use crate::sim::client::breaker_state::Circuit;
+use crate::sim::client::{ANSWER, CALL};
+use crate::sim::{Address, ClientReport, ClientTimer, EventId, EventKind, Instant, Span};
+
+/// The length of the intervals in which request rates are measured.
+const INTERVAL: Span = Span::secs(1);
+/// A response is slow if it takes this many times the mean from before the first fault.
+const SLOW_FACTOR: u64 = 4;
+const ATTEMPT_TIMER: &str = ClientTimer::Patience { serial: 0 }.name();
+
+/// Compares the rate and latency of requests, between two services or cluster-wide, with their
+/// values before the first fault.
+#[derive(Debug, Default)]
+pub(super) struct Meter {
+    /// The index of the current one-second interval, and the number of requests in it so far.
+    interval: (u64, u64),
+    /// The baseline request rate, as (number of intervals, number of requests) before the first
+    /// fault.
+    baseline: (u64, u64),
+    /// The number of responses before the first fault, and their total latency.
+    latency: (u64, u64),
+    /// The end of the last completed interval if its request rate was far above the baseline, or
+    /// else `None`.
+    high_until: Option<Instant>,
+}
+
+impl Meter {
+    /// Counts a request. If the interval that just ended had at least about twice the baseline
+    /// rate, logs a load rise for the (caller, callee) pair in `path`, or else for the whole
+    /// cluster.
+    pub fn send(
+        &mut self,
+        seen: &Observation<'_>,
+        path: Option<(Address, Address)>,
+        log: &mut ConditionLog,
+    ) {
+        let now = seen.record.at.0 / INTERVAL.0;
+        let (interval, count) = self.interval;
+        self.interval = (now, if interval == now { count + 1 } else { 1 });
+        if interval == now || count == 0 {
+            return;
+        }
+        self.high_until = None;
+        if seen.cluster.last_fault.is_none() {
+            self.baseline = (self.baseline.0 + 1, self.baseline.1 + count);
+        } else if let Some(normal) = self.baseline.1.checked_div(self.baseline.0)
+            // The `+ 15` keeps random variation at low rates from counting as a rise.
+            && count >= normal * 9 / 5 + 15
+        {
+            self.high_until = Some(seen.record.at);
+            let (peer, node) = path.unzip();
+            let fact = Fact { node, peer, ..Fact::of_cluster(Kind::LoadRise { normal }) };
+            let since =
+                Instant(interval * INTERVAL.0).max(seen.cluster.last_fault.unwrap_or_default());
+            log.measure(fact, seen.record, since, count);
+        }
+    }
+
+    pub fn is_high(&self, now: Instant) -> bool {
+        self.high_until.is_some_and(|end| now.since(end).0 <= INTERVAL.0 * 2)
+    }
+
+    /// Records a response's latency. If it is far above the mean from before the first fault,
+    /// returns that mean.
+    pub fn respond(&mut self, seen: &Observation<'_>, latency: Span) -> Option<Span> {
+        if seen.cluster.last_fault.is_none() {
+            self.latency = (self.latency.0 + 1, self.latency.1 + latency.0);
+            return None;
+        }
+        let normal = self.latency.1.checked_div(self.latency.0)?;
+        (latency.0 > normal * SLOW_FACTOR).then_some(Span(normal))
+    }
+}
+
+/// One attempt by a client to have a node serve a request.
+#[derive(Clone, Copy, Debug)]
+struct Attempt {
+    node: Address,
+    sent: Instant,
+    /// The target node's impairment, if any, when the attempt was sent.
+    impairment: Option<Impairment>,
+}
+
+#[derive(Debug)]
+pub(super) struct Requests {
+    /// Whether the scenario models service time, so that a higher request rate can overload nodes.
+    has_capacity: bool,
+    retries: bool,
+    meter: Meter,
+    /// The attempts that await a response, keyed by the event that made the client send the attempt
+    /// and start its timeout.
+    attempts: BTreeMap<EventId, Attempt>,
+    /// For each pending request, the key in `attempts` of its latest attempt.
+    latest: BTreeMap<(Address, u32), EventId>,
+    last_cause: Option<EventId>,
+}
+
+impl Requests {
+    pub fn new(scenario: &Scenario) -> Requests {
+        let (meter, attempts, latest) = Default::default();
+        Requests {
+            has_capacity: scenario.service.is_some(),
+            retries: !is_off(scenario, "retry"),
+            meter,
+            attempts,
+            latest,
+            last_cause: None,
+        }
+    }
+}
+
+impl Rule for Requests {
+    fn observe(&mut self, seen: &Observation<'_>, log: &mut ConditionLog) {
+        let Observation { record, cluster, .. } = *seen;
+        let Some(client @ Address::Client(_)) = record.who else { return };
+        let Some(cause) = record.because.first().map(|cause| cause.id()) else { return };
+        match &record.what {
+            EventKind::Sent { to, detail } if detail.kind == &CALL => {
+                let attempt =
+                    Attempt { node: *to, sent: record.at, impairment: cluster.impairment(*to) };
+                // Do not track a broadcast attempt, since its timeout cannot be blamed on one node.
+                let is_broadcast = self.last_cause.replace(cause) == Some(cause);
+                if is_broadcast {
+                    self.attempts.remove(&cause);
+                } else {
+                    self.attempts.insert(cause, attempt);
+                }
+                self.latest.insert((client, detail.values[0] as u32), cause);
+                if self.has_capacity {
+                    self.meter.send(seen, None, log);
+                }
+            }
+            EventKind::Fired { timer: ATTEMPT_TIMER } => {
+                let Some(Attempt { node, sent, impairment }) = self.attempts.remove(&cause) else {
+                    return;
+                };
+                let impairment = impairment.or(cluster.impairment(node));
+                let is_cut = !cluster.are_linked(client, node);
+                // Skip timeouts at a healthy node; another rule logs what is blocking it.
+                if impairment.is_some() || is_cut || cluster.overloaded.contains(&node) {
+                    let kind = Kind::Timeouts {
+                        impairment,
+                        is_cut,
+                        timeout: record.at.since(sent),
+                        by_client: true,
+                        is_final: !self.retries,
+                    };
+                    log.note(Fact::between(node, client, kind).by(cluster.fault_at(node)), record);
+                }
+            }
+            EventKind::Delivered { from, detail } if detail.kind == &ANSWER => {
+                let latest = self.latest.get(&(client, detail.values[0] as u32));
+                let latest =
+                    latest.filter(|id| self.attempts.get(id).is_some_and(|it| it.node == *from));
+                let Some(attempt) = latest.and_then(|id| self.attempts.remove(id)) else { return };
+                let (latency, impairment) = (record.at.since(attempt.sent), attempt.impairment);
+                if let Some(normal) = self.meter.respond(seen, latency)
+                    && impairment
+                        .is_some_and(|it| [Impairment::Slow, Impairment::Gray].contains(&it))
+                {
+                    let fact =
+                        Fact::between(*from, client, Kind::SlowResponses { impairment, normal });
+                    log.measure(fact.by(cluster.fault_at(*from)), record, attempt.sent, latency.0);
+                }
+            }
+            EventKind::Client(ClientReport::Retried { .. }) if self.meter.is_high(record.at) => {
+                log.note(Fact::at(client, Kind::Retries), record);
+            }
+            EventKind::Client(ClientReport::Circuit { state: Circuit::Open, .. }) => {
+                log.note(Fact::at(client, Kind::BreakerOpens), record);
+            }
+            EventKind::Client(
+                ClientReport::Returned { call, .. } | ClientReport::GaveUp { call, .. },
+            ) => {
+                let latest = self.latest.remove(&(client, call.serial));
+                latest.and_then(|id| self.attempts.remove(&id));
+            }
+            _ => {}
+        }
+    }
+}

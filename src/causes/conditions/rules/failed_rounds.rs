@@ -1,0 +1,107 @@
+//! Detects elections, views and rounds that end without a result.
+
+use std::collections::BTreeSet;
+
+use super::{Rule, field};
+use crate::causes::conditions::Observation;
+use crate::causes::conditions::cluster_state::Impairment;
+use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::condition_log::{ConditionLog, Fact};
+use crate::lab::scenario::Rotation;
+use crate::sim::{Address, EventKind, ProtocolEvent, Role};
+
+#[derive(Debug, Default)]
+pub(super) struct Rounds {
+    /// The epoch of the election in progress, and its candidates that can reach a quorum.
+    election: Option<(u64, BTreeSet<Address>)>,
+    /// The latest view, or height and round, that has failed.
+    last_failed: Option<(u64, u64)>,
+}
+
+impl Rounds {
+    /// Handles `node` starting an election or proposal in epoch `new`. An undecided one from an
+    /// earlier epoch is logged as a split vote or a preemption.
+    fn campaign(
+        &mut self,
+        seen: &Observation<'_>,
+        node: Address,
+        new: u64,
+        log: &mut ConditionLog,
+    ) {
+        match self.election.take() {
+            Some((epoch, mut candidates)) if epoch >= new => {
+                candidates.extend((epoch == new).then_some(node));
+                self.election = Some((epoch, candidates));
+                return;
+            }
+            Some((epoch, candidates)) if candidates.len() > 1 => {
+                let candidates = Vec::from_iter(candidates);
+                log.note(Fact::of_cluster(Kind::SplitVote { epoch, candidates }), seen.record);
+            }
+            Some((_, candidates)) => {
+                for earlier in candidates.into_iter().filter(|earlier| *earlier != node) {
+                    log.note(Fact::between(earlier, node, Kind::Preempted), seen.record);
+                }
+            }
+            None => {}
+        }
+        self.election = Some((new, BTreeSet::from([node])));
+    }
+
+    fn fail(&mut self, seen: &Observation<'_>, round: (u64, u64), log: &mut ConditionLog) {
+        let Some(Rotation { leader, role, is_view, timeout }) = seen.cluster.protocol.rotation
+        else {
+            return;
+        };
+        // Count only timeouts at responsive nodes that can reach a quorum. A partitioned node times
+        // out whatever the leader does.
+        let is_witness = |node| {
+            let is_responsive =
+                seen.cluster.impairment(node).is_none_or(|it| it > Impairment::Slow);
+            is_responsive && seen.cluster.has_quorum(node)
+        };
+        if seen.record.who.is_some_and(is_witness) && self.last_failed < Some(round) {
+            self.last_failed = Some(round);
+            let leader = Address::Node(leader(round, seen.cluster.nodes.len() as u16));
+            let impairment = seen.cluster.impairment(leader);
+            let kind = Kind::RoundFailed { is_view, role, impairment, timeout };
+            log.note(Fact::at(leader, kind), seen.record);
+        }
+    }
+}
+
+impl Rule for Rounds {
+    fn observe(&mut self, seen: &Observation<'_>, log: &mut ConditionLog) {
+        let Some(node) = seen.record.who else { return };
+        let is_leaderless = seen.cluster.protocol.is_leaderless;
+        match &seen.record.what {
+            EventKind::Noted(ProtocolEvent::Role { role, epoch }) => {
+                if *role == Role::Leader {
+                    self.election = None;
+                }
+                let campaigns =
+                    *role == Role::Candidate || *role == Role::Proposer && is_leaderless;
+                if campaigns && seen.cluster.has_quorum(node) {
+                    self.campaign(seen, node, *epoch, log);
+                }
+            }
+            EventKind::Noted(ProtocolEvent::Decided { .. }) if is_leaderless => {
+                self.election = None;
+            }
+            EventKind::Fired { timer: "view timeout" } => {
+                if let Some((_, view)) = seen.cluster.role(node) {
+                    self.fail(seen, (view, 0), log);
+                }
+            }
+            // A prevote in round r > 0 shows that round r - 1 ended without a decision.
+            EventKind::Sent { detail, .. } if detail.kind.name == "Prevote" => {
+                if let Some((height, round @ 1..)) =
+                    field(detail, "height").zip(field(detail, "round"))
+                {
+                    self.fail(seen, (height, round - 1), log);
+                }
+            }
+            _ => {}
+        }
+    }
+}

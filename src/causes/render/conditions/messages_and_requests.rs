@@ -1,0 +1,232 @@
+//! Sentences that describe problems with messages, requests and load balancing in a failure's
+//! explanation.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{NAMED_MAX, Narrator, Sentence, Subjects, agree, number, state};
+use crate::causes::conditions::condition_kind::Kind;
+use crate::causes::conditions::select_relevant::Step;
+use crate::lab::text::{message_label, service_explanations};
+use crate::oracles::finding::{exact, in_millis};
+use crate::sim::client::ANSWER;
+use crate::sim::display_names::{list, thousands};
+use crate::sim::{Address, CorruptionSite, DropReason, LieKind, Span};
+
+pub(super) const SENTENCES: &[Sentence] = &[network, calls, routing];
+
+const fn describe_drop(why: DropReason) -> &'static str {
+    match why {
+        DropReason::Network => "lost by the network",
+        DropReason::Congested => "dropped by the congested network",
+        DropReason::Fault(_) | DropReason::LinkDown => "dropped",
+        DropReason::Down => "lost because the receiver is down",
+        DropReason::Overflow => "dropped at a full queue",
+        DropReason::Shed => "rejected by load shedding",
+        DropReason::Expired => "dropped after expiring in a queue",
+        DropReason::Unsent => "never sent because the sender crashes first",
+        DropReason::Checksum => "discarded for a bad checksum",
+    }
+}
+
+/// Summarises the messages involved in one step of an explanation, as in `12 messages from n1 to n2
+/// (Accept, Learn)`.
+fn messages(narrator: &Narrator, step: &Step<'_>) -> String {
+    let mut kinds: BTreeMap<&str, u64> = BTreeMap::new();
+    for condition in &step.conditions {
+        let name = message_label::of_kind(condition.fact.label);
+        *kinds.entry(name).or_default() += condition.count;
+    }
+    let mut kinds = Vec::from_iter(kinds);
+    kinds.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    let mut names: Vec<&str> = kinds.iter().take(2).map(|(name, _)| *name).collect();
+    names.extend((kinds.len() > 2).then_some("others"));
+    format!(
+        "{} {} ({})",
+        number(step.count(), "message"),
+        route(narrator, step),
+        list(&names, "and")
+    )
+}
+
+fn route(narrator: &Narrator, step: &Step<'_>) -> String {
+    let (senders, receivers) = (step.nodes(), step.peers());
+    let is_few = |nodes: &BTreeSet<Address>| nodes.len() <= 3 || narrator.layout.is_some();
+    let is_one_way = senders.is_disjoint(&receivers);
+    if step.main().fact.kind == Kind::Dropped(DropReason::Down)
+        || is_one_way && !is_few(&senders) && is_few(&receivers)
+    {
+        return format!("to {}", narrator.nodes(receivers));
+    }
+    if is_one_way && is_few(&senders) && !is_few(&receivers) {
+        return format!("from {}", narrator.nodes(senders));
+    }
+    if is_one_way {
+        return format!("from {} to {}", narrator.nodes(senders), narrator.nodes(receivers));
+    }
+    let links = step.conditions.iter().filter_map(|it| it.fact.node.zip(it.fact.peer));
+    let mut links = Vec::from_iter(links.collect::<BTreeSet<_>>());
+    // Greedily pick a few nodes such that every affected link touches one of them (a vertex cover).
+    let mut hubs = BTreeSet::new();
+    let degree = |links: &[(Address, Address)], node: Address| {
+        links.iter().filter(|link| link.0 == node || link.1 == node).count()
+    };
+    while let Some(hub) = senders.union(&receivers).max_by_key(|it| degree(&links, **it))
+        && !links.is_empty()
+        && hubs.len() <= NAMED_MAX
+    {
+        links.retain(|link| link.0 != *hub && link.1 != *hub);
+        hubs.insert(*hub);
+    }
+    match hubs.len() {
+        ..=NAMED_MAX if senders.is_subset(&hubs) => format!("from {}", narrator.nodes(hubs)),
+        ..=NAMED_MAX if receivers.is_subset(&hubs) => format!("to {}", narrator.nodes(hubs)),
+        ..=NAMED_MAX => format!("to or from {}", narrator.nodes(hubs)),
+        _ => format!("among {} nodes", senders.union(&receivers).count()),
+    }
+}
+
+fn network(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
+    let (messages, are) = (messages(narrator, it.step), it.verb("is", "are"));
+    Some(match &it.fact.kind {
+        Kind::Dropped(why) => format!("{messages} {are} {}", describe_drop(*why)),
+        Kind::Delayed { normal, .. } => {
+            let (peak, normal) = (in_millis(Span(it.step.peak())), in_millis(*normal));
+            let take = it.verb("takes", "take");
+            format!("{messages} {take} up to {peak} to arrive and be handled (normally {normal})")
+        }
+        Kind::RequestMessageLost { request: (client, serial), why } => {
+            let first = &it.step.first().fact;
+            let (from, to) = (narrator.nodes(first.node), narrator.nodes(first.peer));
+            let name = if first.label == ANSWER.name { "response" } else { first.label };
+            format!(
+                "the {name} for {client}#{serial} from {from} to {to} is {}",
+                describe_drop(*why)
+            )
+        }
+        Kind::ProbeTimeouts { timeout } => {
+            let (pings, route) = (number(it.count, "ping"), route(narrator, it.step));
+            let (get, timeout) = (it.verb("gets", "get"), exact(*timeout));
+            format!("{pings} {route} {get} no ack within the ping timeout of {timeout}")
+        }
+        Kind::Falsified(lie) => {
+            let how = match lie {
+                Some(LieKind::Contrary) => "the opposite of what a correct node would send",
+                Some(LieKind::Value) => "falsified to carry a wrong value",
+                Some(LieKind::Denial) => "falsified to misreport the sender's history",
+                None => "given stale or wrong content, although the stored data is correct",
+            };
+            format!("{messages} {are} {how}")
+        }
+        Kind::Equivocation { role, position, to: [one, other] } => {
+            let role =
+                role.map(|it| format!("the {} ", narrator.terms.role(it))).unwrap_or_default();
+            let place = position.iter().map(|(field, value)| format!("{field} {value}"));
+            let (place, name, node) =
+                (place.collect::<Vec<_>>().join(", "), it.fact.label, &it.node);
+            let more = it.verb("", ", and goes on doing so");
+            format!("{role}{node} sends conflicting {name}s to {one} and {other} for {place}{more}")
+        }
+        Kind::BitFlip(site) if it.fact.peer.is_none() => {
+            format!("a bit flips {} {}", site.words(), it.all)
+        }
+        Kind::BitFlip(CorruptionSite::Core) => {
+            format!("{messages} {are} corrupted by a faulty CPU, before the checksum is computed")
+        }
+        Kind::BitFlip(_) => format!("{messages} {are} corrupted in transit"),
+        _ => return None,
+    })
+}
+
+fn calls(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
+    let (node, peer) = (narrator.service_name(it.fact.node), narrator.service_name(it.fact.peer));
+    let (is_graph, peak) = (narrator.layout.is_some(), in_millis(Span(it.step.peak())));
+    let calls = |impairment| match (it.all_with(impairment), is_graph) {
+        (callee, true) => format!("{} from {peer} to {callee}", number(it.count, "call")),
+        (callee, false) => format!("{} at {callee}", number(it.count, "client attempt")),
+    };
+    Some(match &it.fact.kind {
+        Kind::Timeouts { impairment, is_cut, timeout, is_final, .. } => {
+            let (calls, time) = (calls(impairment.filter(|_| !is_cut)), it.verb("times", "time"));
+            let cut = if *is_cut { ", because a fault drops the messages" } else { "" };
+            let retry = if *is_final { "; there is no retry" } else { "" };
+            format!("{calls} {time} out after {}{cut}{retry}", in_millis(*timeout))
+        }
+        Kind::SlowResponses { impairment, normal } => {
+            let (calls, normal) = (calls(*impairment), in_millis(*normal));
+            format!("{calls} take up to {peak}, instead of about {normal}")
+        }
+        Kind::WorkersBlocked { workers } => format!(
+            "all workers of {node} ({workers} per instance) are busy, most of them waiting for \
+             {peer}, so new requests queue"
+        ),
+        Kind::StillWaiting { outer, inner } => {
+            let (outer, inner) = (exact(*outer), exact(*inner));
+            format!(
+                "when calls to {node} time out after {outer}, it is still waiting for {peer}, with \
+                 a timeout of {inner}"
+            )
+        }
+        Kind::WastedWork => {
+            let (answer, requests) =
+                (agree(it.node_count, "answers", "answer"), number(it.count, "request"));
+            format!(
+                "{} {answer} at least {requests} whose callers have given up, after up to {peak}",
+                it.all
+            )
+        }
+        Kind::CallsFail { why, .. } => {
+            let edge = narrator.edge(it.fact.peer, it.fact.node)?;
+            // If the call was never sent, no instance was chosen, so name the service instead.
+            let callee = if why.is_sent() { &it.all } else { &node };
+            let (calls, fail) = (number(it.count, "call"), it.verb("fails", "fail"));
+            format!("{calls} from {peer} to {callee} {fail}, because {}", edge.why_calls_fail(*why))
+        }
+        Kind::DependencySkipped => {
+            narrator.edge(it.fact.node, it.fact.peer)?.describe_fallback(it.count)
+        }
+        Kind::Queueing => format!("all workers of {} are busy, so requests queue", it.all),
+        Kind::LoadRise { normal } => {
+            let what = if is_graph {
+                format!("calls from {peer} to {node}")
+            } else {
+                "client attempts".to_owned()
+            };
+            let (normal, peak) = (thousands(*normal), thousands(it.step.peak()));
+            format!("{what} rise from {normal} to as many as {peak} a second")
+        }
+        Kind::Retries => {
+            let by = if is_graph { &node } else { "clients" };
+            format!("{} retries by {by} add to the load of the first attempts", thousands(it.count))
+        }
+        _ => return None,
+    })
+}
+
+fn routing(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
+    let Subjects { node, all, count, .. } = it;
+    Some(match &it.fact.kind {
+        Kind::AttractsTraffic => format!(
+            "{node} fails at once and so looks idle: the least-request balancer sends it up to {}% \
+             of the calls",
+            it.step.peak()
+        ),
+        Kind::Instance(event) => {
+            let (layout, size) = (narrator.layout.as_ref()?, (*count, it.step.peak()));
+            service_explanations::instances(layout, layout.of(it.fact.node?)?, *event, size)
+        }
+        Kind::BreakerOpens => {
+            format!("the circuit breakers of {all} open {}", number(*count, "time"))
+        }
+        Kind::InRotation(impairment) => {
+            format!(
+                "{node} {}, but no health check has taken it out of rotation yet",
+                state(*impairment, 1)
+            )
+        }
+        Kind::OutOfRotation(why) => {
+            let why = service_explanations::why_probe_fails(narrator.layout.as_ref()?, *why);
+            format!("{node} runs, but is out of rotation: its health check {why}")
+        }
+        _ => return None,
+    })
+}

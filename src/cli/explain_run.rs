@@ -1,0 +1,220 @@
+//! Runs cause analysis to completion for a whole run, producing its cause chains (fault, error,
+//! failure) and remedies.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::causes::{
+    CauseAnalysis, Chain, Episode, FailureProbability, Progress, Remedies, contained, episodes,
+    pinned, spared,
+};
+use crate::cli::output::progress_line::progress;
+use crate::faults::FaultSpec;
+use crate::lab::Session;
+use crate::mechanisms;
+use crate::oracles::client_harm::Harm;
+use crate::oracles::{Severity, Subject, display_names};
+use crate::sim::{FaultId, Instant};
+
+/// Maximum number of cause chains per run. Each needs its own reruns, so the worst failures are
+/// explained first.
+const CHAINS_MAX: usize = 16;
+
+/// Maximum number of episodes (groups of related findings) to explain for each kind of harm. The
+/// largest are chosen.
+const EPISODES_PER_HARM_MAX: usize = 4;
+
+/// Event count above which a run is considered long, which halves `EPISODES_PER_HARM_MAX`.
+const LONG_RUN_EVENTS: u64 = 100_000;
+
+/// Minimum number of failed requests for which a cause chain is reported if no fault caused them.
+const BACKGROUND_MIN: usize = 10;
+
+/// Maximum number of follow-up analyses of the failures in an outage that its first cause chain
+/// does not explain.
+const FOLLOW_UPS_MAX: usize = 2;
+
+/// Maximum number of failures, oldest first, for which the turning point is computed: the time at
+/// which the failure became likely.
+const TURNING_POINTS_MAX: usize = 4;
+
+/// Number of events simulated between two updates of the progress line.
+const EVENTS_PER_UPDATE: u64 = 200_000;
+
+/// A cause chain, with the end times of its errors and the failure's probability over time.
+#[derive(Debug)]
+pub struct Explained {
+    pub chain: Chain,
+    /// The time at which each error of the chain cleared, or `None` if it lasted to the end of the
+    /// run.
+    pub ends: Vec<Option<Instant>>,
+    /// The failure's probability over time, if it was computed.
+    pub probability: Option<FailureProbability>,
+}
+
+/// Returns a cause chain for each episode (group of related findings) of a run, covering both
+/// failures and contained errors.
+pub fn chains(session: &Session) -> Vec<Explained> {
+    let mut chains: Vec<Explained> = Vec::new();
+    let (worst, is_complete) = worst_episodes(session);
+    for episode in worst {
+        let analysis = CauseAnalysis::of_episode(session, &episode.finding, &episode.also);
+        let (mut explained, mut rest) = explain(analysis);
+        // Failures that still occur in a rerun without the blamed faults get their own cause chain.
+        for _ in 0..FOLLOW_UPS_MAX {
+            let Some(other) = rest.take() else { break };
+            let (next, more) = explain(CauseAnalysis::of_rest(session, &other));
+            // Ignore a handful of failed requests that no fault caused, since any run has some.
+            let is_few =
+                other.also.len() < BACKGROUND_MIN && other.finding.subject != Subject::World;
+            if next.chain.faults.is_empty() && is_few {
+                break;
+            }
+            explained.chain.failures.retain(|failure| !other.holds(failure));
+            chains.push(std::mem::replace(&mut explained, next));
+            rest = more;
+        }
+        chains.push(explained);
+    }
+    chains.sort_by_key(|explained| explained.chain.finding.event);
+    merge_similar_chains(&mut chains);
+    // Drop the cause chain of a tolerated error if one of its faults also caused a failure.
+    let is_error = |explained: &Explained| explained.chain.finding.grade == Severity::Deviation;
+    let failed = chains.iter().filter(|explained| !is_error(explained));
+    let failed: BTreeSet<FaultId> =
+        failed.flat_map(|explained| &explained.chain.faults).map(|named| named.fault).collect();
+    chains.retain(|explained| {
+        let mut faults = explained.chain.faults.iter();
+        !is_error(explained) || !faults.any(|named| failed.contains(&named.fault))
+    });
+    let named = faults(&chains).collect();
+    // Add cause chains for the remaining faults whose effects were contained, meaning that removing
+    // the fault saves no requests. Skip this if some failures were not analysed, since any fault
+    // may have caused them.
+    let candidates = if is_complete { contained(session, &named) } else { Vec::new() };
+    let pinned = if candidates.is_empty() { Vec::new() } else { pinned(session) };
+    let is_contained = |episode: &Episode| {
+        episode.faults.iter().all(|fault| spared(session, &pinned, *fault) == 0)
+    };
+    let candidates = candidates.into_iter().filter(is_contained);
+    let candidates = candidates.take(CHAINS_MAX.saturating_sub(chains.len()));
+    let mut reported: Vec<BTreeSet<FaultId>> = Vec::new();
+    for episode in candidates {
+        let stopped = episode.faults.clone();
+        let mut analysis = CauseAnalysis::of_contained(session, &episode);
+        let chain =
+            Explained { chain: analysis.finish(), ends: analysis.ends(), probability: None };
+        let faults = faults(std::slice::from_ref(&chain)).collect::<BTreeSet<_>>();
+        // Skip this cause chain if reruns blame a different fault, if its faults already have a
+        // chain, or if the containing mechanism fires routinely even without faults.
+        let is_redundant = faults.is_disjoint(&stopped) || reported.contains(&faults);
+        if !is_redundant && !analysis.is_of_every_day() {
+            reported.push(faults);
+            chains.push(chain);
+        }
+    }
+    chains.sort_by_key(|explained| explained.chain.finding.event);
+    chains
+}
+
+/// Selects a bounded number of the worst episodes (groups of related findings) to explain. Also
+/// returns whether the selection includes every failure.
+fn worst_episodes(session: &Session) -> (Vec<Episode>, bool) {
+    let mut all = episodes(session);
+    all.sort_by_key(|episode| {
+        let harm = Harm::of(&episode.finding);
+        (harm.is_none(), harm, Reverse(episode.also.len()))
+    });
+    let failures =
+        |all: &[Episode]| all.iter().filter(|it| Harm::of(&it.finding).is_some()).count();
+    let (found, is_long) = (failures(&all), session.position().moves > LONG_RUN_EVENTS);
+    let most = if is_long { EPISODES_PER_HARM_MAX / 2 } else { EPISODES_PER_HARM_MAX };
+    let mut counts: BTreeMap<Option<Harm>, usize> = BTreeMap::new();
+    all.retain(|episode| {
+        let count = counts.entry(Harm::of(&episode.finding)).or_default();
+        *count += 1;
+        *count <= most
+    });
+    all.truncate(CHAINS_MAX);
+    let is_complete = failures(&all) == found;
+    (all, is_complete)
+}
+
+/// Merges cause chains that have the same kind of finding and the same faults. Reruns can show that
+/// failures far apart share a cause even if the trace does not.
+fn merge_similar_chains(chains: &mut Vec<Explained>) {
+    let faults = |chain: &Chain| chain.faults.iter().map(|n| n.fault).collect::<BTreeSet<_>>();
+    let mut reported: Vec<Explained> = Vec::new();
+    for explained in chains.drain(..) {
+        let next = &explained.chain;
+        let same = reported.iter_mut().map(|reported| &mut reported.chain).find(|existing| {
+            episodes::are_alike(&existing.finding, &next.finding)
+                && faults(existing) == faults(next)
+                && Harm::of(&existing.finding) <= Harm::of(&next.finding)
+        });
+        match same {
+            Some(existing) => existing.failures.extend(explained.chain.failures),
+            None => reported.push(explained),
+        }
+    }
+    *chains = reported;
+}
+
+/// Returns the faults named in the cause chains, plus any configuration fault that switched on a
+/// mechanism that contained an error.
+pub fn involved(session: &Session, chains: &[Explained]) -> BTreeSet<FaultId> {
+    let held = chains.iter().flat_map(|explained| &explained.chain.containment);
+    let held: BTreeSet<&str> = held.map(|containment| containment.by).collect();
+    let helps = |spec: &FaultSpec| match spec {
+        FaultSpec::OwnSetting { switch: Some(switch), on: Some(true), .. } => {
+            mechanisms::of_switch(switch).is_some_and(|turned| held.contains(turned.name))
+        }
+        _ => false,
+    };
+    let all = session.faults().into_iter().map(|(fault, _)| fault);
+    faults(chains).chain(all.filter(|fault| helps(&fault.spec)).map(|fault| fault.id)).collect()
+}
+
+/// Runs a cause analysis to completion. Also returns the failures that it leaves unexplained.
+fn explain(mut analysis: CauseAnalysis) -> (Explained, Option<Episode>) {
+    let name = display_names::for_property(analysis.chain().finding.property).violation;
+    run_with_progress(&format!("Finding the cause ({name})"), |events| analysis.work(events));
+    let chain = analysis.chain();
+    (Explained { chain, ends: analysis.ends(), probability: None }, analysis.rest())
+}
+
+/// Calls `step` until its work is complete, and shows the progress on a terminal.
+fn run_with_progress(task: &str, mut step: impl FnMut(u64) -> Progress) {
+    while let Progress { done, of } = step(EVENTS_PER_UPDATE)
+        && done < of
+    {
+        progress(&format!("{task}: rerun {} of {of}", done + 1));
+    }
+    progress("");
+}
+
+/// Estimates, for the first few failures, how the probability of the failure changed over time.
+pub fn decide(session: &Session, chains: &mut [Explained]) {
+    let failed = |explained: &&mut Explained| {
+        explained.chain.finding.grade != Severity::Deviation && !explained.chain.faults.is_empty()
+    };
+    for explained in chains.iter_mut().filter(failed).take(TURNING_POINTS_MAX) {
+        let mut decided = FailureProbability::new(session, &explained.chain);
+        run_with_progress("Varying the timing", |events| decided.work(events));
+        explained.probability = Some(decided);
+    }
+}
+
+/// Iterates over the faults named in the chains.
+fn faults(chains: &[Explained]) -> impl Iterator<Item = FaultId> {
+    chains.iter().flat_map(|explained| &explained.chain.faults).map(|named| named.fault)
+}
+
+/// Reruns the session with each candidate remedy. Returns `None` if nothing failed.
+pub fn remedies(session: &Session, chains: &[Explained]) -> Option<Remedies> {
+    chains.iter().any(|explained| explained.chain.finding.grade != Severity::Deviation).then(|| {
+        let mut remedies = Remedies::new(session);
+        run_with_progress("Testing fixes", |events| remedies.work(events));
+        remedies
+    })
+}

@@ -1,0 +1,273 @@
+//! Finds the students in a table of submissions. The columns that hold names are taken from the
+//! header, or inferred from the cells if there is none.
+
+use super::keywords::{self, Column};
+use super::replay_tokens::TOKEN_MARK;
+use super::split_rows::Row;
+use super::{SubmissionList, email_syntax, name_detection};
+
+/// Minimum number of digits in a student ID, which distinguishes it from a grade or a row number.
+const ID_DIGITS_MIN: usize = 4;
+
+/// The columns that identify a student.
+#[derive(Debug, Default)]
+struct Layout {
+    /// Candidate sources of the student's name, best first. Each is one or two column indices and
+    /// the separator that joins their cells.
+    names: Vec<(Vec<usize>, &'static str)>,
+    /// The columns with an email address or an ID, best first.
+    ids: Vec<usize>,
+}
+
+impl Layout {
+    /// Takes the name and ID columns from the header, and infers any missing ones from `rows`.
+    fn new(rows: &[&Row], header: Option<&Row>) -> Layout {
+        let mut layout = header.map(Layout::from_header).unwrap_or_default();
+        let inferred = Layout::from_contents(rows, header);
+        if layout.names.is_empty() {
+            layout.names = inferred.names;
+        }
+        layout.ids.extend(inferred.ids);
+        layout
+    }
+
+    fn from_header(header: &Row) -> Layout {
+        let all = |wanted: Column| {
+            let is_wanted = move |at: &usize| keywords::column(header.cell(*at)) == Some(wanted);
+            (0..header.cells.len()).filter(is_wanted)
+        };
+        let [first, last, name] =
+            [Column::FirstName, Column::LastName, Column::Name].map(|column| all(column).next());
+        // If there is also a first name column, a plain `Name` column is the last name, and vice
+        // versa.
+        let parts = match (first, last) {
+            (Some(first), last) => Some(first).zip(last.or(name)),
+            (None, last) => name.zip(last),
+        };
+        let parts = parts.map(|(first, last)| {
+            if first < last { (vec![first, last], " ") } else { (vec![last, first], ", ") }
+        });
+        let whole = all(Column::Name).chain(first).chain(last).map(|column| (vec![column], ""));
+        let ids = all(Column::Email).chain(all(Column::Id)).collect();
+        Layout { names: parts.into_iter().chain(whole).collect(), ids }
+    }
+
+    /// Infers the name and ID columns from the cells of `rows`, ignoring columns with a known
+    /// heading.
+    fn from_contents(rows: &[&Row], header: Option<&Row>) -> Layout {
+        let width = rows.iter().map(|row| row.cells.len()).max().unwrap_or(0);
+        let mostly = |column: usize, test: &dyn Fn(&str) -> bool| {
+            rows.iter().filter(|row| test(row.cell(column))).count() * 2 >= rows.len()
+        };
+        let is_constant = |column: usize| {
+            rows.len() > 1 && rows.iter().all(|row| row.cell(column) == rows[0].cell(column))
+        };
+        let is_unexplained = |column: &usize| {
+            header.is_none_or(|header| keywords::column(header.cell(*column)).is_none())
+        };
+        let columns = || (0..width).filter(is_unexplained);
+        let is_id = |cell: &str| {
+            let digits = cell.matches(|c: char| c.is_ascii_digit()).count();
+            digits >= ID_DIGITS_MIN
+                && !cell.contains([' ', TOKEN_MARK])
+                && !name_detection::is_time(cell)
+        };
+        let emails =
+            columns().filter(|at| mostly(*at, &|cell| name_detection::email(cell).is_some()));
+        let numbers = columns().filter(|at| mostly(*at, &is_id) && !is_constant(*at));
+        let ids: Vec<usize> = emails.chain(numbers).collect();
+        let mut names: Vec<usize> =
+            columns().filter(|at| mostly(*at, &name_detection::could_be_name)).collect();
+        // Under an unknown heading, lower-case text is more likely a comment than a name.
+        names.retain(|at| header.is_none() || mostly(*at, &name_detection::is_name));
+        // Rank constant columns last: the same text in every row is more likely a course title than
+        // a name.
+        names.sort_by_key(|at| (is_constant(*at), !mostly(*at, &name_detection::is_name)));
+        let is_one_word = |at: usize| mostly(at, &|cell| !cell.contains(' '));
+        let is_pair = |at: &usize| {
+            let is_name = |at: usize| mostly(at, &name_detection::is_name);
+            let is_group = mostly(at + 1, &|cell| cell.len() == 1 || keywords::is_title(cell));
+            names.contains(&(at + 1))
+                && is_one_word(*at)
+                && is_name(*at) == is_name(at + 1)
+                && !is_group
+                && (is_constant(*at) || !is_constant(at + 1))
+        };
+        let pair = names.first().copied().filter(is_pair).map(|at| (vec![at, at + 1], ", "));
+        let single = names.iter().take(1).map(|at| (vec![*at], ""));
+        Layout { names: pair.into_iter().chain(single).collect(), ids }
+    }
+
+    fn name(&self, row: &Row) -> Option<String> {
+        self.names.iter().find_map(|(columns, separator)| {
+            let cells = columns.iter().map(|column| row.cell(*column));
+            let parts: Vec<&str> = cells.filter(|cell| is_value(cell)).collect();
+            (!parts.is_empty()).then(|| parts.join(separator))
+        })
+    }
+
+    fn id<'a>(&self, row: &'a Row) -> Option<&'a str> {
+        self.ids.iter().map(|column| row.cell(*column)).find(|cell| is_value(cell))
+    }
+}
+
+/// Returns whether a cell can identify a student. Microsoft Forms writes `anonymous` in the email
+/// column.
+fn is_value(cell: &str) -> bool {
+    name_detection::has_content(cell) && !cell.contains(TOKEN_MARK) && cell != "anonymous"
+}
+
+/// Returns the rows that have a replay token and the most common number of cells.
+fn typical_rows(rows: &[Row]) -> Vec<&Row> {
+    let mut submitted: Vec<&Row> = rows.iter().filter(|row| !row.tokens.is_empty()).collect();
+    submitted.sort_by_key(|row| row.cells.len());
+    let groups = submitted.chunk_by(|a, b| a.cells.len() == b.cells.len());
+    groups.rev().max_by_key(|group| group.len()).unwrap_or_default().to_vec()
+}
+
+/// Returns whether `row` looks like a header in an unknown language: it has words above the replay
+/// tokens, and above a column that otherwise holds only numbers or email addresses.
+fn is_foreign_header(row: &Row, typical: &[&Row]) -> bool {
+    let is_data = |cell: &str| name_detection::has_digit(cell) || cell.contains('@');
+    let is_heading = |column: usize| name_detection::could_be_name(row.cell(column));
+    let over_data = |at: usize| is_heading(at) && typical.iter().all(|it| is_data(it.cell(at)));
+    typical.first().is_some_and(|first| is_heading(first.tokens[0].cell))
+        && (0..row.cells.len()).any(over_data)
+}
+
+/// A table of submissions, with its detected header and column layout.
+struct Table<'a> {
+    rows: &'a [Row],
+    /// Index of the first row with a replay token.
+    first: usize,
+    /// Index of the header that applies to the current row.
+    header: Option<usize>,
+    typical: Vec<&'a Row>,
+    layout: Layout,
+    names_have_digits: bool,
+}
+
+impl<'a> Table<'a> {
+    fn new(rows: &'a [Row]) -> Table<'a> {
+        let typical = typical_rows(rows);
+        let first = rows.iter().position(|row| !row.tokens.is_empty()).unwrap_or(0);
+        let above = &rows[..first];
+        let header = (above.iter().position(|row| row.is_header() && row.filled().count() > 1))
+            .or_else(|| above.iter().position(Row::is_header))
+            .or_else(|| above.iter().position(|row| is_foreign_header(row, &typical)));
+        let layout = Layout::new(&typical, header.map(|at| &rows[at]));
+        let mut table = Table { rows, first, header, typical, layout, names_have_digits: false };
+        table.names_have_digits =
+            table.typical.iter().any(|row| name_detection::has_digit(&table.identify(row).0));
+        table
+    }
+
+    /// Returns the student's name and ID from a row. Either may be empty.
+    fn identify(&self, row: &'a Row) -> (String, &'a str) {
+        let usual = self.typical.first().copied();
+        let width = self.header.map(|at| &self.rows[at]).or(usual).map(|row| row.cells.len());
+        let has_own_shape = !row.tokens.is_empty()
+            && width != Some(row.cells.len())
+            && usual.is_none_or(|usual| usual.tokens[0].cell != row.tokens[0].cell);
+        let own = has_own_shape.then(|| Layout::from_contents(&[row], None));
+        let layout = own.as_ref().unwrap_or(&self.layout);
+        let id = layout.id(row).unwrap_or_default();
+        (layout.name(row).or_else(|| id.is_empty().then(|| any_name(row))).unwrap_or_default(), id)
+    }
+
+    /// Returns whether a row without a token is a student who submitted nothing.
+    fn is_student(&self, index: usize, name: &str, id: &str) -> bool {
+        if self.header.is_some_and(|header| index < header) {
+            return false;
+        }
+        let is_alone = self.rows[index].filled().count() == 1;
+        let is_above = self.header.is_none() && index < self.first && is_alone;
+        // Treat a row as a title if an empty row follows it, unless empty rows also separate the
+        // students.
+        let is_spacer = |row: &Row| row.is_blank() && row.cells.len() > 1;
+        let next = self.rows.get(index + 1).unwrap_or(&self.rows[index]);
+        let is_set_apart = is_above
+            && (is_spacer(next) || next.line > self.rows[index].line + 1)
+            && name.contains(' ')
+            && self.rows.get(self.first + 1).is_none_or(|second| {
+                !is_spacer(second) && second.line == self.rows[self.first].line + 1
+            });
+        // Single-cell rows may be prose around the table, such as an email greeting.
+        let is_loose = self.rows[index].cells.len() == 1 || is_above;
+        let is_other_text = name.is_empty()
+            || is_set_apart
+            || name_detection::is_title(name, is_above, self.names_have_digits)
+            || (is_alone && keywords::is_prose(name) && !name.contains(' '))
+            || (is_loose && (keywords::is_prose(name) || email_syntax::is_header(name)));
+        !is_other_text || !id.is_empty()
+    }
+}
+
+/// Adds the students in a table to the list. Fails if the table has one student per column.
+pub(super) fn read(rows: &[Row], list: &mut SubmissionList) -> Result<(), String> {
+    let mut table = Table::new(rows);
+    let has_hash_ids = table.typical.iter().any(|row| row.cell(0).starts_with('#'));
+    for (index, row) in rows.iter().enumerate() {
+        if row.is_blank() || row.is_comment(has_hash_ids) || Some(index) == table.header {
+            continue;
+        }
+        let is_repeated = table.header.is_some_and(|at| rows[at].cells == row.cells);
+        let is_new_header = row.has_only_headings() && row.filled().count() > 1;
+        if is_repeated || is_new_header {
+            // Switch to the new header, which appears when several exports are concatenated.
+            (table.header, table.layout) = (Some(index), Layout::new(&table.typical, Some(row)));
+            continue;
+        }
+        let (name, id) = table.identify(row);
+        let is_bare = name.is_empty() && id.is_empty();
+        let above = list.entries.last_mut().filter(|it| it.line + 1 == row.line);
+        match (&row.tokens[..], above) {
+            ([], _) if !table.is_student(index, &name, id) => list.skip(row),
+            // A token alone on a line belongs to the student above, whose long link was wrapped.
+            ([token], Some(above)) if is_bare && row.cells.len() == 1 && above.token.is_none() => {
+                (above.line, above.token) = (row.line, Some(token.text.clone()));
+            }
+            ([_, _, ..], _) if index > 0 && is_transposed(row, &rows[index - 1]) => {
+                return Err(format!(
+                    "line {} has {} tokens but no name, so each column seems to be a student; \
+                     expected one student per row (transpose the table)",
+                    row.line,
+                    row.tokens.len()
+                ));
+            }
+            ([_, _, ..], _) if table.header.is_none() => add_side_by_side(row, &name, id, list),
+            _ => list.add(row, &name, id),
+        }
+    }
+    Ok(())
+}
+
+/// Returns whether the table has one student per column: `row` has no names, and each of its tokens
+/// has a name in the cell above.
+fn is_transposed(row: &Row, above: &Row) -> bool {
+    row.filled().all(|cell| cell.contains(TOKEN_MARK) || keywords::column(cell).is_some())
+        && row.tokens.iter().all(|token| name_detection::is_name(above.cell(token.cell)))
+}
+
+/// Returns the first name-like text in any cell, as a fallback for rows that do not fit the table's
+/// columns.
+fn any_name(row: &Row) -> String {
+    let cells = row.filled().filter(|cell| !keywords::is_remark(cell));
+    let mut names = cells
+        .map(|cell| name_detection::name_in(cell.split(TOKEN_MARK).next().unwrap_or_default()));
+    names.find(|name| !name.is_empty()).unwrap_or_default()
+}
+
+/// Adds a submission for each of the replay tokens in a row. A name between two tokens starts
+/// another student.
+fn add_side_by_side(row: &Row, name: &str, id: &str, list: &mut SubmissionList) {
+    let is_name_first = row.tokens[0].cell > 0;
+    let (mut name, mut id) = (name, id);
+    for (index, token) in row.tokens.iter().enumerate() {
+        let before = row.cell(token.cell.saturating_sub(1));
+        if index > 0 && is_name_first && name_detection::is_name(before) && !name.contains(before) {
+            (name, id) = (before, "");
+        }
+        list.add_entry(row.line, name, id, Some(&token.text));
+    }
+}

@@ -1,0 +1,102 @@
+//! A line on standard error that shows that a long command is still working, and how far it has
+//! come.
+//!
+//! A background thread draws the line, so every command has one without reporting anything itself.
+//! A command that knows more describes its current task with [`progress`].
+
+use std::io::{self, IsTerminal, Write};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use super::control_characters::single_line;
+use super::text_layout::{count, thousands};
+use crate::experiments::harness::trials::workload;
+
+/// How long a command must run before the progress line appears.
+const DELAY: Duration = Duration::from_secs(1);
+const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
+/// Moves the cursor to the start of the line and erases the line.
+const ERASE: &str = "\r\x1b[K";
+/// Escape sequences that turn line wrapping off and on, so that a long progress line stays on one
+/// row and can be erased.
+const NO_WRAP: &str = "\x1b[?7l";
+const WRAP: &str = "\x1b[?7h";
+
+struct Line {
+    task: String,
+    is_shown: bool,
+    is_stopped: bool,
+}
+
+static LINE: Mutex<Line> =
+    Mutex::new(Line { task: String::new(), is_shown: false, is_stopped: false });
+
+fn line() -> MutexGuard<'static, Line> {
+    LINE.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Line {
+    fn draw(&mut self, elapsed: Duration) {
+        let (done, queued) = workload();
+        let runs = format!("{} done, {} queued", count(done, "run"), thousands(queued));
+        let status = match (self.task.as_str(), done + queued) {
+            ("", 0) => "Working".to_owned(),
+            ("", _) => runs,
+            (task, 0) => task.to_owned(),
+            (task, _) => format!("{task}; {runs}"),
+        };
+        let status = single_line(&status);
+        write(&format!("{ERASE}{NO_WRAP}[{} s] {status}{WRAP}", elapsed.as_secs()));
+        self.is_shown = true;
+    }
+
+    fn erase(&mut self) {
+        if std::mem::take(&mut self.is_shown) {
+            write(ERASE);
+        }
+    }
+}
+
+fn write(text: &str) {
+    // A failure to show progress is not worth reporting.
+    let _ = io::stderr().write_all(text.as_bytes());
+}
+
+/// Starts a thread that draws the progress line, if standard error is a terminal that can erase it.
+pub(crate) fn start() {
+    if !io::stderr().is_terminal() || std::env::var_os("TERM").is_some_and(|it| it == "dumb") {
+        return;
+    }
+    let began = Instant::now();
+    thread::spawn(move || {
+        thread::sleep(DELAY);
+        while let mut line = line()
+            && !line.is_stopped
+        {
+            line.draw(began.elapsed());
+            drop(line);
+            thread::sleep(REDRAW_INTERVAL);
+        }
+    });
+}
+
+/// Erases the progress line and stops redrawing it. Call this before exiting or starting the
+/// terminal UI.
+pub(crate) fn stop() {
+    let mut line = line();
+    line.is_stopped = true;
+    line.erase();
+}
+
+/// Sets the task description shown in the progress line. An empty string clears it.
+pub(crate) fn progress(task: &str) {
+    line().task = task.replace(char::is_control, " ");
+}
+
+/// Hides the progress line while `print` writes other output.
+pub(crate) fn hidden<T>(print: impl FnOnce() -> T) -> T {
+    let mut line = line();
+    line.erase();
+    print()
+}

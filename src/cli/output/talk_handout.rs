@@ -1,0 +1,257 @@
+//! The question sheet and the answer sheet of a talk, as Markdown.
+//!
+//! Every text that comes from a file goes through `escape`.
+
+use super::markdown::{escape, table};
+use super::text_layout::{capitalised, count};
+use crate::lab::incidents::Incident;
+use crate::lab::incidents::scenario_reference::World;
+use crate::lessons::glossary;
+use crate::talks::{Beat, Phase, Question, Talk};
+use crate::tui::app::talk_rehearsal::Shown;
+use crate::tui::overview::slide::Page;
+
+/// Total number of blank answer lines, divided among the questions. They fill about half a page.
+const ANSWER_LINES_TOTAL: usize = 14;
+/// Number of blank answer lines to omit to make room for an incident's timeline table.
+const TIMELINE_TABLE_LINES: usize = 5;
+/// Maximum number of blank answer lines per question.
+const LINES_MAX: usize = 4;
+/// Length of a blank answer line in Markdown, in characters.
+const LINE_WIDTH: usize = 76;
+/// Maximum number of terms taken from the glossary for a talk that defines none.
+const GLOSSARY_TERMS_MAX: usize = 8;
+
+/// The contents of a handout.
+pub(crate) struct Handout<'a> {
+    pub(crate) talk: &'a Talk,
+    /// The screens at which the talk pauses, without the title slide.
+    pub(crate) screens: &'a [Shown],
+    /// The diagram of the system, as Markdown.
+    pub(crate) diagram: String,
+    /// Whether the Markdown will be converted to HTML with the handout style sheet.
+    pub(crate) is_html: bool,
+    /// Whether the answer sheet links to SVG screenshots of the talk.
+    pub(crate) links_screens: bool,
+}
+
+/// Returns the file name of the talk's screenshot with the given 0-based index.
+pub(crate) fn screen_file(index: usize) -> String {
+    format!("screen-{}.svg", index + 1)
+}
+
+impl Handout<'_> {
+    /// Returns the question sheet, which can be handed out before the talk.
+    pub(crate) fn questions(&self) -> String {
+        let talk = self.talk;
+        let mut blocks =
+            vec![format!("# {}", escape(&talk.title)), escape(&talk.goal), self.diagram.clone()];
+        blocks.extend(self.terms());
+        let asked = self.question_steps();
+        let room = ANSWER_LINES_TOTAL - self.incidents().len().min(1) * TIMELINE_TABLE_LINES;
+        let lines = (room / (asked.len() + talk.discussion.len()).max(1)).clamp(1, LINES_MAX);
+        blocks.extend((!asked.is_empty()).then(|| "## Questions".to_owned()));
+        for (number, (_, step, question)) in (1..).zip(&asked) {
+            let answers = ('A'..).zip(&question.answers);
+            let answers =
+                answers.map(|(letter, answer)| format!("[ ] {letter}. {}", escape(answer.text())));
+            let run = talk.run(&step.run).filter(|run| !run.title.is_empty());
+            let run = run.map(|run| format!(" ({})", escape(&run.title))).unwrap_or_default();
+            let stem = format!("**{number}. {}**{run}", escape(&question.question));
+            blocks.push(self.together(&[stem, bullets(answers), self.lines("Why?", lines)]));
+        }
+        for incident in self.incidents() {
+            let task = "Give each step its failure class and its role: fault, error or failure.";
+            let heading = "## The cascade".to_owned();
+            blocks.push(self.together(&[heading, task.to_owned(), cascade(incident, false)]));
+        }
+        blocks.extend((!talk.discussion.is_empty()).then(|| "## Discussion".to_owned()));
+        for (number, question) in (asked.len() + 1..).zip(&talk.discussion) {
+            let stem = format!("**{number}. {}**", escape(question));
+            blocks.push(self.together(&[stem, self.lines("Notes:", lines.max(2))]));
+        }
+        if asked.is_empty() && talk.discussion.is_empty() {
+            blocks.push(self.lines("Notes:", room));
+        }
+        blocks.extend(self.sources());
+        blocks.join("\n\n") + "\n"
+    }
+
+    /// Returns the answer sheet, which is handed out after the talk.
+    pub(crate) fn answers(&self) -> String {
+        let mut blocks = vec![format!("## Answers: {}", escape(&self.talk.title))];
+        for (number, (step_index, _, question)) in (1..).zip(self.question_steps()) {
+            let mut answers: Vec<_> = ('A'..).zip(&question.answers).collect();
+            answers.sort_by_key(|(_, answer)| answer.misconception().is_some());
+            let answers = answers.into_iter().map(|(letter, answer)| {
+                let (text, why) = (escape(answer.text()), sentence(answer.why()));
+                match answer.misconception() {
+                    None => format!("**Correct: {letter}** ({text}). {why}"),
+                    Some(_) => format!("Not {letter} ({text}). {why}"),
+                }
+            });
+            let stem = format!("**{number}. {}**", escape(&question.question));
+            blocks.push(self.together(&[stem, bullets(answers), self.result(step_index)]));
+        }
+        for incident in self.incidents() {
+            blocks.extend(["### The cascade".to_owned(), cascade(incident, true)]);
+        }
+        blocks.extend(self.summary());
+        if let Some(homework) = &self.talk.homework {
+            blocks.push("### Homework".to_owned());
+            blocks.push(format!(
+                "{} Start with `faultlab lab {}` and inject at most {}. Then press `s` and submit \
+                 the replay token.",
+                escape(&homework.task),
+                homework.scenario,
+                count(homework.faults.into(), "fault")
+            ));
+        }
+        blocks.extend(self.terms());
+        blocks.extend(self.sources());
+        blocks.join("\n\n") + "\n"
+    }
+
+    /// Returns whether the talk was generated from an incident file. If so, its questions and
+    /// captions are omitted, because they repeat the incident's timeline table.
+    fn is_generated(&self) -> bool {
+        self.talk.runs.iter().any(|run| matches!(run.scenario, World::Incident(_)))
+    }
+
+    /// Lists the steps of the talk that ask the audience a question, each with its index.
+    fn question_steps(&self) -> Vec<(usize, &Beat, &Question)> {
+        let steps = self.talk.beats.iter().enumerate().filter(|_| !self.is_generated());
+        steps
+            .filter_map(|(step_index, step)| Some((step_index, step, step.asks.as_ref()?)))
+            .collect()
+    }
+
+    /// Lists the incidents that the talk shows, each once.
+    fn incidents(&self) -> Vec<&'static Incident> {
+        let mut incidents = Vec::new();
+        for incident in self.talk.runs.iter().filter_map(|run| run.scenario.incident()) {
+            if !incidents.contains(&incident) {
+                incidents.push(incident);
+            }
+        }
+        incidents
+    }
+
+    /// Describes the outcome of one step of the talk: its headline and caption, or its comparison
+    /// table and caption.
+    fn result(&self, step_index: usize) -> String {
+        let step = &self.talk.beats[step_index];
+        let ends =
+            |shown: &Shown| shown.stop.beat == step_index && shown.stop.phase == Phase::Stands;
+        let Some(index) = self.screens.iter().position(ends) else { return String::new() };
+        let shown = &self.screens[index];
+        let link = self.links_screens.then(|| format!(" [Screen]({})", screen_file(index)));
+        let caption = escape(&step.says) + &link.unwrap_or_default();
+        if let Some(Page::Table(rows, _)) = shown.card.as_ref().and_then(|card| card.page.as_ref())
+        {
+            let texts = rows.iter().map(|row| row.iter().map(|(_, text)| text.clone()).collect());
+            return format!("{}\n\n{caption}", table(&texts.collect::<Vec<_>>()));
+        }
+        // Omit the verdict if the talk compares several runs here, since it describes only one.
+        if step.beside.is_empty() {
+            format!("*{}*: {caption}", escape(&shown.verdict))
+        } else {
+            caption
+        }
+    }
+
+    /// Returns the "Other results" section: the outcomes of the talk's steps that ask no question.
+    fn summary(&self) -> Vec<String> {
+        let steps = self.talk.beats.iter().enumerate().filter(|_| !self.is_generated());
+        let without_question = steps.filter(|(_, step)| step.asks.is_none());
+        let results: Vec<String> =
+            without_question.map(|(step_index, _)| self.result(step_index)).collect();
+        let heading = (!results.is_empty()).then(|| "### Other results".to_owned());
+        heading.into_iter().chain(results).collect()
+    }
+
+    /// Returns the "Terms" section: the talk's own definitions, or else the glossary entries for
+    /// terms that it uses.
+    fn terms(&self) -> Vec<String> {
+        let mut terms = self.talk.words.clone();
+        if terms.is_empty() {
+            let questions =
+                self.question_steps().into_iter().map(|(.., asked)| asked.question.as_str());
+            let text = questions.chain([self.talk.goal.as_str()]).collect::<Vec<_>>().join(". ");
+            let used = glossary::used_in(&text).into_iter().take(GLOSSARY_TERMS_MAX);
+            terms.extend(used.map(|term| (term.name.clone(), term.definition.clone())));
+        }
+        let define =
+            |(term, means): &(String, String)| format!("**{}**: {}", escape(term), escape(means));
+        section("### Terms", terms.iter().map(define))
+    }
+
+    fn sources(&self) -> Vec<String> {
+        let of_incidents = self.incidents().into_iter().flat_map(|incident| {
+            incident.sources.iter().map(move |source| incident.cite(&source.by))
+        });
+        let sources = self.talk.sources.iter().cloned().chain(of_incidents);
+        section("### Sources", sources.map(|source| escape(&source)))
+    }
+
+    /// Returns ruled lines to write on. The first has a label.
+    fn lines(&self, label: &str, lines: usize) -> String {
+        let line = |k: usize| match (self.is_html, if k == 0 { label } else { "" }) {
+            (true, label) => format!("<div class=\"line\">{label}</div>"),
+            // Start with `&nbsp;`, because Markdown renders a line of only underscores as a
+            // horizontal rule.
+            (false, "") => format!("&nbsp;{}", "_".repeat(LINE_WIDTH)),
+            (false, label) => format!("{label} {}", "_".repeat(LINE_WIDTH - label.len())),
+        };
+        (0..lines).map(line).collect::<Vec<_>>().join("\n\n")
+    }
+
+    /// Joins Markdown blocks that should stay on one printed page.
+    fn together(&self, blocks: &[String]) -> String {
+        let blocks = blocks.join("\n\n");
+        if self.is_html { format!("<section>\n\n{blocks}\n\n</section>") } else { blocks }
+    }
+}
+
+/// Formats an incident's timeline as a table. The failure class and role columns are left blank for
+/// students unless `is_solved` is set.
+fn cascade(incident: &'static Incident, is_solved: bool) -> String {
+    let day = incident.actual_run();
+    let headers = ["UTC", "Step", "Class", "Role", "Source"];
+    let steps = day.timeline().into_iter().filter(|(index, _)| *index < incident.cascade.len());
+    let rows = steps.map(|(index, _)| {
+        let step = incident.step(index);
+        let is_exact = day.occurred_at(index) == Some(0) || day.is_on_time(index);
+        let time = format!("{}{}", if is_exact { "" } else { "about " }, day.plain_time(index));
+        let labels = [step.class_title(), step.role_title()];
+        let [class, role] = if is_solved { labels } else { [""; 2] }.map(str::to_owned);
+        vec![time, step.says.clone(), class, role, day.source_label(index)]
+    });
+    let mut rows: Vec<Vec<String>> =
+        std::iter::once(headers.map(str::to_owned).to_vec()).chain(rows).collect();
+    if !is_solved {
+        // Drop the `Source` column to leave more room for the columns that students fill in.
+        rows.iter_mut().for_each(|row| _ = row.pop());
+    }
+    table(&rows)
+}
+
+/// Returns a heading and a list, or nothing if the list is empty.
+fn section(heading: &str, items: impl Iterator<Item = String>) -> Vec<String> {
+    let list = bullets(items);
+    if list.is_empty() { Vec::new() } else { vec![heading.to_owned(), list] }
+}
+
+fn bullets(items: impl Iterator<Item = String>) -> String {
+    items.map(|item| format!("- {}", item.trim_end())).collect::<Vec<_>>().join("\n")
+}
+
+/// Formats a clause as a sentence. A first word such as `n1` or `api.db` keeps its case.
+fn sentence(clause: &str) -> String {
+    let clause = clause.trim();
+    let first = clause.split(' ').next().unwrap_or_default().trim_end_matches([',', ':']);
+    let is_word = first.chars().all(char::is_lowercase);
+    let text = if is_word { capitalised(clause) } else { clause.to_owned() };
+    let stop = if text.is_empty() || text.ends_with(['.', '?', '!', '。']) { "" } else { "." };
+    escape(&text) + stop
+}

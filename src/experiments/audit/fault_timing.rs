@@ -1,0 +1,103 @@
+//! When the faults of an audit begin and end, and how long each run lasts.
+
+use super::objectives::DEFAULT_RECOVERY;
+use super::request_rates::time_for;
+use crate::lab::Scenario;
+use crate::lab::scenario::build;
+use crate::lab::scenario::validate::RUN_MAX;
+use crate::lab::service_levels::Group;
+use crate::protocols::mesh::{Layout, PartSpec};
+use crate::sim::Span;
+
+/// Target number of requests for the rarest request type or traffic source during a fault.
+const REQUESTS_WANTED: u64 = 50;
+const WARM_UP_MIN: Span = Span::secs(10);
+const DURATION_MIN: Span = Span::secs(30);
+pub(crate) const DURATION_MAX: Span = Span::secs(1_800);
+/// Upper bound on both the warm-up before the fault and the recovery period after it.
+const MARGIN_MAX: Span = Span((RUN_MAX.0 - DURATION_MAX.0) / 2);
+/// Event budget per run. A schedule that would exceed it is shortened to fit.
+const RUN_EVENTS: u64 = 2_000_000;
+/// Minimum length of each phase (before, during and after the fault) in a shortened run.
+const PHASE_MIN: Span = Span::secs(5);
+
+/// The timeline that all runs of an audit share.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Schedule {
+    /// When the fault begins, which is also the length of the warm-up.
+    pub start: Span,
+    pub duration: Span,
+    /// How long the run continues after the fault ends.
+    pub after: Span,
+    /// The original duration of the fault, if it was shortened to fit the event budget.
+    pub shortened_from: Option<Span>,
+}
+
+impl Schedule {
+    /// Chooses the schedule for a service graph that generates `events_per_second` events per
+    /// simulated second. `chosen` is the user's `--duration`, if any.
+    pub(super) fn new(
+        scenario: &Scenario,
+        layout: &Layout,
+        chosen: Option<Span>,
+        events_per_second: u64,
+    ) -> Schedule {
+        let timeout = build::bounds(scenario).deadline;
+        let longest = |time: fn(&PartSpec) -> Span| {
+            let services = layout.parts.iter().filter(|part| !part.is_outside());
+            services.map(|part| time(&part.spec)).max().unwrap_or_default()
+        };
+        let groups = Group::list(layout).into_iter();
+        let sampling = groups.filter_map(|(group, _)| time_for(layout, group, REQUESTS_WANTED));
+        let needed = sampling.fold(longest(reaction_time) + timeout, Span::max);
+        let duration = chosen.unwrap_or(ceil(needed.clamp(DURATION_MIN, DURATION_MAX), 10));
+        // Scale the time before and after the fault with its duration, so that rare request types
+        // have enough samples to detect recovery.
+        let margin = Span(duration.0 / 4);
+        let start = margin.max(WARM_UP_MIN + longest(scaling_time));
+        let recovery = scenario.slo.iter().filter_map(|(_, objectives)| objectives.recovery);
+        let after = recovery.fold(DEFAULT_RECOVERY, Span::max) + timeout.max(margin);
+        let [start, after] = [start, after].map(|time| ceil(time.min(MARGIN_MAX), 5));
+        let full = Schedule { start, duration, after, shortened_from: None };
+        let events = full.events(events_per_second);
+        if chosen.is_some() || events <= RUN_EVENTS {
+            return full;
+        }
+        let shorten = |time: Span| ceil(Span(time.0 * RUN_EVENTS / events), 1).max(PHASE_MIN);
+        let shortened_from = Some(duration).filter(|it| shorten(*it) < *it);
+        let [start, duration, after] = [start, duration, after].map(shorten);
+        Schedule { start, duration, after, shortened_from }
+    }
+
+    /// Returns the time at which the fault ends.
+    pub fn end(&self) -> Span {
+        self.start + self.duration
+    }
+
+    /// Returns the length of a run.
+    pub fn until(&self) -> Span {
+        self.end() + self.after
+    }
+
+    /// Estimates the number of events in a run.
+    pub(super) fn events(&self, per_second: u64) -> u64 {
+        per_second.saturating_mul(self.until().0 / Span::secs(1).0)
+    }
+}
+
+/// Returns how long a service takes to eject, restart or add an instance.
+fn reaction_time(spec: &PartSpec) -> Span {
+    let restart = spec.liveness.as_ref().map_or(Span::ZERO, |probe| {
+        Span(probe.interval.0 * u64::from(probe.failure_threshold)) + probe.timeout + spec.startup
+    });
+    spec.check.within().max(restart).max(scaling_time(spec))
+}
+
+fn scaling_time(spec: &PartSpec) -> Span {
+    spec.autoscale.as_ref().map_or(Span::ZERO, |scale| scale.interval + scale.delay + spec.startup)
+}
+
+/// Rounds up to a multiple of `seconds`.
+fn ceil(time: Span, seconds: u64) -> Span {
+    Span(time.0.next_multiple_of(Span::secs(seconds).0))
+}

@@ -1,0 +1,126 @@
+//! The search for the smallest change that meets the SLO despite a fault.
+
+use super::candidate_fixes::{Candidates, Change};
+use super::faults::Fault;
+use super::fix_settings::changed;
+use super::harm::is_regression;
+use super::objectives::{has_spent_budget, missed};
+use super::service_level_run::Simulation;
+use super::{Audit, Setting};
+use crate::lab::Scenario;
+use crate::lab::replay::MOVES_MAX;
+use crate::lab::service_levels::{ServiceLevels, Stats};
+use crate::sim::{Span, TraceLevel};
+
+/// The number of seeds with which a change must meet the SLO, so that it does not pass by chance.
+pub(crate) const SEEDS: u64 = 3;
+/// Number of times during the fault that a run's error budget is checked, so that a failing
+/// candidate is abandoned early.
+const CHECKPOINTS: u64 = 16;
+
+/// A change that meets the SLO during a fault, and does not hurt the healthy system.
+#[derive(Clone, Debug)]
+pub(crate) struct Fix {
+    pub fault: Fault,
+    pub settings: Vec<Setting>,
+    /// The outcomes of all requests during the fault, with the change.
+    pub during: Stats,
+}
+
+impl Fix {
+    /// Returns whether the fix makes a required dependency optional, which changes what users get.
+    pub fn is_product_decision(&self) -> bool {
+        self.settings.iter().any(|setting| setting.makes_optional())
+    }
+}
+
+/// The result of a search.
+#[derive(Clone, Debug)]
+pub(crate) enum Search {
+    Found(Fix),
+    /// Every candidate fix was tried, and none meets the SLO.
+    Exhausted,
+    /// The search reached its limit on events before it had tried every candidate.
+    Unfinished,
+}
+
+impl Search {
+    pub const fn fix(&self) -> Option<&Fix> {
+        match self {
+            Search::Found(fix) => Some(fix),
+            Search::Exhausted | Search::Unfinished => None,
+        }
+    }
+}
+
+/// Tries the candidate fixes in order until one works or `events_max` events have been simulated.
+/// Also returns the number of events used.
+pub(super) fn search(audit: &Audit, fault: Fault, events_max: u64) -> (Search, u64) {
+    let mut searcher = Searcher { audit, fault, events: 0, events_max };
+    (searcher.first_fix(), searcher.events)
+}
+
+struct Searcher<'a> {
+    audit: &'a Audit,
+    fault: Fault,
+    events: u64,
+    events_max: u64,
+}
+
+impl Searcher<'_> {
+    fn first_fix(&mut self) -> Search {
+        let Audit { layout, latencies, .. } = self.audit;
+        for change in (Candidates { layout, latencies, fault: self.fault }).list() {
+            if self.events >= self.events_max {
+                return Search::Unfinished;
+            }
+            if let Some(fix) = self.confirm(change) {
+                return Search::Found(self.minimise(fix));
+            }
+        }
+        Search::Exhausted
+    }
+
+    /// Removes each setting that the fix does not need to meet the SLO.
+    fn minimise(&mut self, mut fix: Fix) -> Fix {
+        for setting in fix.settings.clone() {
+            let rest: Change = fix.settings.iter().copied().filter(|it| *it != setting).collect();
+            if !rest.is_empty() && self.events < self.events_max * 2 {
+                fix = self.confirm(rest).unwrap_or(fix);
+            }
+        }
+        fix
+    }
+
+    /// Tests a candidate fix. Returns it if it meets the SLO with the fault on every seed, and
+    /// causes no regression without the fault.
+    fn confirm(&mut self, settings: Change) -> Option<Fix> {
+        let Audit { scenario, seed, healthy, .. } = self.audit;
+        let changed = changed(scenario, &settings)?;
+        let faulty = self.audit.with_fault(&changed, self.fault);
+        let during = self.passing_run(&faulty, *seed)?.overall().during;
+        for offset in 1..SEEDS {
+            self.passing_run(&faulty, seed.wrapping_add(offset))?;
+        }
+        let without_fault = self.passing_run(&changed, *seed)?;
+        (!is_regression(&without_fault, healthy)).then_some(Fix {
+            fault: self.fault,
+            settings,
+            during,
+        })
+    }
+
+    /// Runs a scenario and returns its service levels if it meets the SLO. Stops early once an
+    /// error budget is exhausted.
+    fn passing_run(&mut self, scenario: &Scenario, seed: u64) -> Option<ServiceLevels> {
+        let Audit { schedule, healthy, .. } = self.audit;
+        let mut run = Simulation::new(scenario, seed, TraceLevel::Milestones);
+        let is_finished = (1..=CHECKPOINTS).all(|step| {
+            let time = schedule.start + Span(schedule.duration.0 * step / CHECKPOINTS);
+            run.advance(time, MOVES_MAX, |_| ())
+                && !has_spent_budget(&run.levels(), healthy, &scenario.slo)
+        }) && run.advance(scenario.until, MOVES_MAX, |_| ());
+        self.events += run.events();
+        is_finished.then(|| run.levels()).filter(|it| missed(it, &scenario.slo).is_empty())
+    }
+}

@@ -1,0 +1,46 @@
+//! Finds the dependencies that are marked `optional` and should therefore contain a fault.
+
+use super::fix_settings::Edge;
+use super::request_rates::streams;
+use crate::lab::service_levels::Group;
+use crate::protocols::mesh::{Kind, Layout, Part};
+
+/// Lists the optional dependencies through which the requests of a group reach `service`. The list
+/// is empty if some of them also reach it through required dependencies alone.
+pub(super) fn optional_edges_to(layout: &Layout, group: Group, service: usize) -> Vec<Edge> {
+    let mut barriers = Vec::new();
+    for stream in streams(layout).filter(|it| group.contains(it.source, it.kind)) {
+        let reached = |from, follow_optional| reached(layout, from, stream.kind, follow_optional);
+        if reached(stream.source, false)[service] {
+            return Vec::new();
+        }
+        let is_reached = reached(stream.source, true);
+        for (caller, part) in layout.parts.iter().enumerate().filter(|it| is_reached[it.0]) {
+            let optional = calls(part, stream.kind)
+                .filter(|dependency_index| part.need(*dependency_index).optional);
+            let on_path = optional
+                .filter(|dependency_index| reached(part.needs[*dependency_index], true)[service]);
+            barriers.extend(on_path.map(|dependency_index| Edge { caller, dependency_index }));
+        }
+    }
+    barriers
+}
+
+/// Iterates over the indices in `part.needs` of the dependencies that a request of type `kind`
+/// calls.
+fn calls(part: &Part, kind: Kind) -> impl Iterator<Item = usize> {
+    (0..part.needs.len()).filter(move |place| !part.times(*place, kind).is_never())
+}
+
+/// Returns, for each service, whether a request of `kind` to `from` reaches it.
+fn reached(layout: &Layout, from: usize, kind: Kind, follow_optional: bool) -> Vec<bool> {
+    let (mut reached, mut next) = (vec![false; layout.parts.len()], vec![from]);
+    while let Some(service) = next.pop() {
+        if !std::mem::replace(&mut reached[service], true) {
+            let part = &layout.parts[service];
+            let is_followed = |place: &usize| follow_optional || !part.need(*place).optional;
+            next.extend(calls(part, kind).filter(is_followed).map(|place| part.needs[place]));
+        }
+    }
+    reached
+}

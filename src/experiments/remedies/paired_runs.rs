@@ -1,0 +1,224 @@
+//! Paired comparison of runs with and without a mechanism.
+//!
+//! Any change perturbs the timing of a run, so one pair of runs can differ by chance. A difference
+//! counts as a finding only if several pairs agree.
+
+use serde::Serialize;
+
+use super::{Effect, Run};
+
+/// The number of failed or slow requests by which two runs may differ by chance. Differences up to
+/// this size are ignored.
+const REQUEST_NOISE: u64 = 3;
+/// Minimum number of pairs of runs (with and without a mechanism) that must show the same effect
+/// before it is reported.
+const AGREEING_PAIRS_MIN: usize = 3;
+/// For each pair of runs that shows the opposite effect, this many more pairs must agree before an
+/// effect is reported.
+const PER_OPPOSITE: usize = 4;
+
+/// A quantity measured in each run, from most to least serious.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Metric {
+    /// Whether a safety property was violated.
+    UnsafeRuns,
+    /// Whether a liveness property such as progress or convergence was violated.
+    StalledRuns,
+    /// Requests that were rejected or timed out.
+    FailedRequests,
+    /// Requests that missed the latency SLO.
+    SlowRequests,
+}
+
+impl Metric {
+    pub(crate) const ALL: [Metric; 4] =
+        [Metric::UnsafeRuns, Metric::StalledRuns, Metric::FailedRequests, Metric::SlowRequests];
+
+    pub(crate) const fn title(self) -> &'static str {
+        match self {
+            Metric::UnsafeRuns => "unsafe runs",
+            Metric::StalledRuns => "stalled runs",
+            Metric::FailedRequests => "failed requests",
+            Metric::SlowRequests => "slow requests",
+        }
+    }
+
+    fn of(self, run: Run) -> u64 {
+        match self {
+            Metric::UnsafeRuns => u64::from(run.is_unsafe),
+            Metric::StalledRuns => u64::from(run.stalled),
+            Metric::FailedRequests => run.losses.failed,
+            Metric::SlowRequests => run.losses.slow,
+        }
+    }
+
+    /// Returns whether `low` is below `high` by more than timing noise and by more than `percent`.
+    fn is_below(self, low: u64, high: u64, percent: u64) -> bool {
+        let noise = match self {
+            Metric::UnsafeRuns | Metric::StalledRuns => 0,
+            Metric::FailedRequests | Metric::SlowRequests => REQUEST_NOISE,
+        };
+        high.saturating_sub(low) > noise.max(high * percent / 100)
+    }
+}
+
+/// The direction in which a mechanism changes one metric.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Trend {
+    /// Consistently lower with the mechanism.
+    Better,
+    /// Consistently higher with the mechanism.
+    Worse,
+    /// The metric differs in some pairs of runs, but too few agree on the direction.
+    Inconclusive,
+    /// In every pair of runs, the metric differs by no more than timing noise.
+    Same,
+}
+
+/// The same fault and seed, run with and without a mechanism.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Pair {
+    /// Index of the injected kind of fault in its failure class's `variants`.
+    pub variant: usize,
+    pub with: Run,
+    pub without: Run,
+}
+
+/// The totals of one metric with and without a mechanism, over all pairs of runs.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(crate) struct Difference {
+    pub(crate) metric: Metric,
+    pub(crate) without: u64,
+    pub(crate) with: u64,
+    /// The number of pairs of runs in which the mechanism lowered the metric.
+    pub(crate) better: usize,
+    /// The number of pairs of runs in which the mechanism raised the metric.
+    pub(crate) worse: usize,
+    pub(crate) trend: Trend,
+}
+
+impl Difference {
+    fn of(metric: Metric, pairs: &[Pair]) -> Difference {
+        let values = |pair: &Pair| (metric.of(pair.with), metric.of(pair.without));
+        let lowers =
+            |pair: &Pair, percent| metric.is_below(values(pair).0, values(pair).1, percent);
+        let raises =
+            |pair: &Pair, percent| metric.is_below(values(pair).1, values(pair).0, percent);
+        let better = pairs.iter().filter(|pair| lowers(pair, 25)).count();
+        let worse = pairs.iter().filter(|pair| raises(pair, 25)).count();
+        let with = pairs.iter().map(|pair| values(pair).0).sum();
+        let without = pairs.iter().map(|pair| values(pair).1).sum();
+        // A mechanism may affect only one variant of a failure class, leaving too few pairs that
+        // agree. Accept such an effect if that variant has at least two pairs of runs and all
+        // differ by over 75%.
+        let in_one_variant = |differs: &dyn Fn(&Pair, u64) -> bool| {
+            pairs.iter().any(|first| {
+                let mut same = pairs.iter().filter(|pair| pair.variant == first.variant);
+                same.clone().count() >= 2 && same.all(|pair| differs(pair, 75))
+            })
+        };
+        let agree = |these: usize, opposite: usize, differs: &dyn Fn(&Pair, u64) -> bool| {
+            these >= AGREEING_PAIRS_MIN + PER_OPPOSITE * opposite
+                || opposite == 0 && in_one_variant(differs)
+        };
+        let trend = if metric.is_below(with, without, 20) && agree(better, worse, &lowers) {
+            Trend::Better
+        } else if metric.is_below(without, with, 20) && agree(worse, better, &raises) {
+            Trend::Worse
+        } else if better + worse > 0 {
+            Trend::Inconclusive
+        } else {
+            Trend::Same
+        };
+        Difference { metric, without, with, better, worse, trend }
+    }
+
+    /// Returns whether enough pairs of runs agree on the mechanism's effect to report it.
+    pub(crate) const fn is_finding(&self) -> bool {
+        matches!(self.trend, Trend::Better | Trend::Worse)
+    }
+}
+
+/// The effect of one mechanism on one failure class.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Comparison {
+    /// The number of pairs of runs. Zero means not tested.
+    pub(crate) pairs: usize,
+    /// The difference in each metric, in the order of [`Metric::ALL`].
+    pub(crate) differences: [Difference; 4],
+}
+
+impl Comparison {
+    pub(super) fn of(pairs: &[Pair]) -> Comparison {
+        let differences = Metric::ALL.map(|metric| Difference::of(metric, pairs));
+        Comparison { pairs: pairs.len(), differences }
+    }
+
+    /// Returns the difference in the most serious metric that the mechanism consistently changes,
+    /// if any.
+    pub(crate) fn finding(&self) -> Option<&Difference> {
+        self.differences.iter().find(|difference| difference.is_finding())
+    }
+
+    /// Returns whether nothing went wrong in any run, with or without the mechanism.
+    pub(crate) fn is_harmless(&self) -> bool {
+        self.differences.iter().all(|difference| difference.with + difference.without == 0)
+    }
+
+    /// Classifies the overall effect of the mechanism on the failure class.
+    pub(super) fn effect(&self) -> Effect {
+        let Some(finding) = self.finding() else {
+            return if self.is_harmless() { Effect::Harmless } else { Effect::None };
+        };
+        // Count failed and slow requests together. A mechanism that only turns failed requests into
+        // slow ones helps, but does not contain the fault.
+        let [.., failed, slow] = &self.differences;
+        let (with, without) = match finding.metric {
+            Metric::UnsafeRuns => (finding.with, finding.without),
+            _ => (finding.with + failed.with + slow.with, failed.without + slow.without),
+        };
+        match finding.trend {
+            Trend::Worse => Effect::Worsens,
+            _ if with * 4 <= without.max(finding.without) => Effect::Contains,
+            _ => Effect::Helps,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::experiments::harness::request_counts::Losses;
+
+    /// Returns the trend for pairs of runs, each given as (fault variant, slow requests without the
+    /// mechanism, slow requests with it).
+    fn trend(pairs: &[(usize, u64, u64)]) -> Trend {
+        let run = |slow| Run { losses: Losses { failed: 0, slow }, ..Run::default() };
+        let pair =
+            |&(variant, without, with)| Pair { variant, with: run(with), without: run(without) };
+        Difference::of(Metric::SlowRequests, &pairs.iter().map(pair).collect::<Vec<_>>()).trend
+    }
+
+    #[test]
+    fn a_difference_is_a_finding_only_if_pairs_agree() {
+        assert_eq!(trend(&[(0, 40, 38), (1, 2, 0), (2, 0, 0)]), Trend::Same);
+        assert_eq!(trend(&[(0, 200, 0)]), Trend::Inconclusive);
+        assert_eq!(trend(&[(0, 40, 10), (1, 40, 10), (2, 40, 10)]), Trend::Better);
+        assert_eq!(trend(&[(0, 10, 40), (1, 10, 40), (2, 10, 40)]), Trend::Worse);
+        let mixed = [(0, 40, 10), (1, 40, 10), (2, 40, 10), (3, 10, 40)];
+        assert_eq!(trend(&mixed), Trend::Inconclusive);
+        assert_eq!(trend(&[(0, 90, 2), (1, 9, 9), (0, 80, 5), (1, 9, 9)]), Trend::Better);
+        assert_eq!(trend(&[(0, 90, 2), (1, 90, 2), (0, 9, 9), (1, 9, 9)]), Trend::Inconclusive);
+    }
+
+    #[test]
+    fn slow_requests_do_not_outweigh_a_safety_violation() {
+        let without = Run { is_unsafe: true, ..Run::default() };
+        let with = Run { losses: Losses { failed: 0, slow: 500 }, ..Run::default() };
+        let comparison = Comparison::of(&[Pair { variant: 0, with, without }; 3]);
+        assert_eq!(comparison.effect(), Effect::Contains);
+        assert_eq!(comparison.differences[3].trend, Trend::Worse);
+    }
+}

@@ -1,0 +1,259 @@
+//! Formats an incident's values, times and source attributions, for both the screen and the command
+//! line.
+
+use super::Day;
+use super::format::{
+    Class, Condition, Fact, Incident, Measure, Role, Statistic, Step, Test, WhatIf,
+};
+use crate::lab::session::service_samples::PERIOD;
+use crate::sim::Instant;
+use crate::sim::display_names::thousands;
+
+/// A segment of a text template: literal text or a placeholder.
+pub(super) enum Piece<'a> {
+    Text(&'a str),
+    /// A placeholder such as `{gauge.total}`: the gauge's name, and the field after the dot (empty
+    /// if there is none).
+    Value(&'a str, &'a str),
+}
+
+/// Splits a template at its placeholders. A doubled brace is a literal one, as in lessons.
+pub(super) fn pieces(text: &str) -> Vec<Piece<'_>> {
+    let (mut pieces, mut rest) = (Vec::new(), text);
+    while let Some(at) = rest.find(['{', '}']) {
+        let (before, from) = rest.split_at(at);
+        let (brace, after) = from.split_at(1);
+        let (piece, after) = match (after.strip_prefix(brace), after.split_once('}')) {
+            (None, Some((inside, after))) if brace == "{" => {
+                let (gauge, field) = inside.split_once('.').unwrap_or((inside, ""));
+                (Piece::Value(gauge, field), after)
+            }
+            (after_pair, _) => (Piece::Text(brace), after_pair.unwrap_or(after)),
+        };
+        pieces.extend([Piece::Text(before), piece]);
+        rest = after;
+    }
+    pieces.push(Piece::Text(rest));
+    pieces
+}
+
+impl Class {
+    pub const fn title(self) -> &'static str {
+        match self {
+            Class::CrashStop => "crash-stop",
+            Class::CrashRecovery => "crash-recovery",
+            Class::Omission => "omission",
+            Class::Timing => "timing",
+            Class::Gray => "gray",
+            Class::Byzantine => "Byzantine",
+            Class::Correlated => "correlated",
+            Class::Partition => "partition",
+            Class::Overload => "overload",
+            Class::SilentCorruption => "silent corruption",
+            Class::Configuration => "configuration",
+            Class::SoftwareBug => "software bug",
+        }
+    }
+}
+
+impl Role {
+    pub const fn title(self) -> &'static str {
+        match self {
+            Role::LatentFault => "latent fault",
+            Role::Fault => "fault",
+            Role::Error => "error",
+            Role::Failure => "failure",
+        }
+    }
+}
+
+impl WhatIf {
+    pub fn title(&self) -> &str {
+        self.title.as_deref().unwrap_or(&self.name)
+    }
+}
+
+impl Step {
+    pub fn class_title(&self) -> &'static str {
+        self.class.map_or("", Class::title)
+    }
+
+    pub fn role_title(&self) -> &'static str {
+        self.role.map_or("recovery", Role::title)
+    }
+
+    /// Returns the label of this event in the timeline, followed by `*` if the scenario scripts the
+    /// event.
+    pub fn listed(&self, is_short: bool) -> String {
+        let text = self.short.as_ref().filter(|_| is_short).unwrap_or(&self.says);
+        format!("{text}{}", if self.scripted { "*" } else { "" })
+    }
+
+    pub fn source_name(&self) -> &str {
+        self.source.as_deref().unwrap_or("inferred")
+    }
+}
+
+impl Incident {
+    /// Returns the full citation (author and title) of the source by the given author.
+    pub fn cite(&self, by: &str) -> String {
+        let source = self.sources.iter().find(|source| source.by == by);
+        source.map_or_else(|| by.to_owned(), |source| format!("{by}: {}", source.title))
+    }
+
+    /// Joins the titles of the what-ifs (hypothetical changes) at `indices` with ` + `.
+    pub fn what_if_titles(&self, indices: &[usize]) -> String {
+        indices.iter().map(|index| self.what_ifs[*index].title()).collect::<Vec<_>>().join(" + ")
+    }
+
+    /// Formats a value of a gauge. Load factors are noisy, so those above ten are rounded to a
+    /// multiple of five.
+    pub(super) fn format(&self, gauge: &str, value: f64) -> String {
+        match self.gauges.get(gauge).map(|gauge| &gauge.is) {
+            Some(measure) if measure.is_fraction() => format!("{:.0}%", value * 100.0),
+            Some(Measure::Load(..)) if value > 10.0 => {
+                format!("{}×", libm::round(value / 5.0) * 5.0)
+            }
+            Some(Measure::Load(..)) => format!("{value:.0}×"),
+            _ if value >= 1e6 => format!("{} million", libm::round(value / 1e5) / 10.0),
+            _ => thousands(libm::round(value) as u64),
+        }
+    }
+
+    pub fn format_figure(&self, statistic: &Statistic, value: f64) -> String {
+        match statistic {
+            Statistic::Lost(_) | Statistic::LostWhile(..) => format!("{value}%"),
+            Statistic::Peak(gauge) => self.format(gauge, value),
+            Statistic::Minutes(_) | Statistic::Between(..) => duration(value as u64 * 60),
+            Statistic::Median(gauge, _) => match self.gauges.get(gauge).map(|gauge| &gauge.is) {
+                Some(Measure::Load(..)) => format!("{value}×"),
+                _ => self.format(gauge, value),
+            },
+            Statistic::Occurs(_) => if value > 0.0 { "yes" } else { "no" }.to_owned(),
+        }
+    }
+
+    /// Formats how much time of the real incident corresponds to a number of simulated
+    /// microseconds, at the time `now`.
+    pub fn real_duration(&self, micros: u64, now: Instant) -> String {
+        let scale = self.clock.seconds((now.0 / PERIOD.0) as usize);
+        duration((u128::from(micros) * u128::from(scale)).div_ceil(1_000_000) as u64)
+    }
+
+    /// Formats the value that the sources document for the named statistic, with its source.
+    /// Returns `None` if none is documented.
+    pub fn documented(&self, figure: &str) -> Option<String> {
+        let statistic = &self.figures.get(figure)?.is;
+        self.facts.iter().find_map(|Fact { test, by, fitted, .. }| match test {
+            Test::Figure { name, is, .. } if name == figure => {
+                let fitted = if *fitted { "; fitted" } else { "" };
+                Some(format!("{} ({by}{fitted})", self.format_figure(statistic, *is)))
+            }
+            _ => None,
+        })
+    }
+}
+
+/// Formats a number of seconds: `30 s`, `5 h 30 min`.
+fn duration(seconds: u64) -> String {
+    match (seconds / 3_600, seconds / 60 % 60) {
+        (0, 0) if seconds > 0 => format!("{seconds} s"),
+        (0, minutes) => format!("{minutes} min"),
+        (hours @ 48.., _) => format!("{} days", (hours + 12) / 24),
+        (hours, 0) => format!("{hours} h"),
+        (hours, minutes) => format!("{hours} h {minutes} min"),
+    }
+}
+
+impl Day {
+    /// Fills the placeholders in a text with the current values of the gauges.
+    pub fn fill(&self, text: &str) -> String {
+        self.fill_with(text, |gauge| self.value(gauge, self.now()))
+    }
+
+    /// Fills the placeholders in a text with the widest likely values, so that the layout can
+    /// reserve enough space for it.
+    pub fn fill_widest(&self, text: &str) -> String {
+        self.fill_with(text, |gauge| match self.incident.gauges.get(gauge).map(|g| &g.is) {
+            Some(Measure::Load(..)) => 95.0,
+            Some(measure) if !measure.is_fraction() && self.total(gauge).is_none() => 9_900_000.0,
+            _ => self.total(gauge).map_or(1.0, f64::from),
+        })
+    }
+
+    fn fill_with(&self, text: &str, value: impl Fn(&str) -> f64) -> String {
+        let fill = |piece| match piece {
+            Piece::Text(text) => text.to_owned(),
+            Piece::Value(gauge, "total") => self.total(gauge).unwrap_or_default().to_string(),
+            Piece::Value(gauge, "squares") => {
+                let (full, all) = (value(gauge) as u16, self.total(gauge).unwrap_or_default());
+                (0..all).map(|square| if square < full { '■' } else { '□' }).collect()
+            }
+            Piece::Value(gauge, _) => self.incident.format(gauge, value(gauge)),
+        };
+        pieces(text).into_iter().map(fill).collect()
+    }
+
+    /// Formats a summary statistic. While the incident is still running, a median is replaced by
+    /// the gauge's current value, so that it agrees with the system diagram.
+    pub fn figure_text(&self, statistic: &Statistic) -> String {
+        match statistic {
+            Statistic::Median(gauge, _) if !self.is_over() => {
+                self.incident.format(gauge, self.value(gauge, self.now())) + " now"
+            }
+            _ => self.incident.format_figure(statistic, self.figure(statistic)),
+        }
+    }
+
+    /// Returns whether a timeline step occurred in the run at exactly the time that a source
+    /// documents.
+    pub fn is_on_time(&self, step: usize) -> bool {
+        let time = self.incident.step(step).time.as_ref();
+        let times = self.occurred_at(step).zip(time);
+        times.is_some_and(|(at, time)| self.incident.clock.minutes_off(at, time.at) == 0)
+    }
+
+    /// Returns the time of a timeline event, prefixed with `~` if it is simulated rather than
+    /// documented.
+    pub fn time_label(&self, step: usize) -> String {
+        let is_inferred = self.occurred_at(step) > Some(0) && !self.is_on_time(step);
+        format!("{}{}", if is_inferred { "~" } else { "" }, self.plain_time(step))
+    }
+
+    /// Returns the time of a timeline step without the `~` that marks simulated times. Used for
+    /// runs that no source documents.
+    pub fn plain_time(&self, step: usize) -> String {
+        match self.occurred_at(step) {
+            None => String::new(),
+            Some(0) => "before".to_owned(),
+            Some(at) => self.incident.clock.time(at).to_string(),
+        }
+    }
+
+    /// Names the source that documents a timeline event. If another source gives the event's time,
+    /// and the run matches that time, names that source too.
+    pub fn source_label(&self, index: usize) -> String {
+        let step = self.incident.step(index);
+        match &step.time {
+            Some(time) if self.is_on_time(index) && time.by != step.source_name() => {
+                format!("{}; time: {}", step.source_name(), time.by)
+            }
+            _ => step.source_name().to_owned(),
+        }
+    }
+
+    /// Describes the value, at the given sample, of each gauge that a condition refers to.
+    pub fn readings(&self, condition: &Condition, at: usize) -> Vec<String> {
+        let (Condition::Above(name, _) | Condition::Below(name, _)) = condition else {
+            return condition.parts().iter().flat_map(|part| self.readings(part, at)).collect();
+        };
+        vec![self.reading(name, at)]
+    }
+
+    /// Describes a gauge at a sample: `data centres reachable: 0 of 4`.
+    pub fn reading(&self, name: &str, at: usize) -> String {
+        let label = self.incident.gauges.get(name).map_or(name, |gauge| &gauge.label);
+        let total = self.total(name).map(|total| format!(" of {total}")).unwrap_or_default();
+        format!("{label}: {}{total}", self.incident.format(name, self.value(name, at)))
+    }
+}

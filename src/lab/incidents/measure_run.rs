@@ -1,0 +1,300 @@
+//! Evaluates an incident file against a run: the values of its gauges (measured quantities), the
+//! times at which the events of its timeline occur, and its summary statistics.
+
+use super::format::{Case, Condition, Gauge, Incident, Indicator, Measure, Statistic};
+use crate::lab::session::service_samples::{Sample, Samples, Service, State};
+use crate::lab::{Scenario, Session};
+use crate::protocols::ProtocolSpec;
+use crate::protocols::mesh::MeshSpec;
+use crate::sim::FaultId;
+
+/// The measurements of one run of an incident, sampled at regular intervals. The latest sample
+/// counts as the current time.
+#[derive(Clone, Debug)]
+pub struct Day {
+    pub incident: &'static Incident,
+    samples: Samples,
+    /// The ids of the scenario's faults, in order.
+    faults: Vec<String>,
+    /// For each scripted operator action: its id, the index of the service that performs it, and
+    /// its index among that service's actions.
+    actions: Vec<(String, usize, u32)>,
+    /// For each gauge, its value at each sample.
+    values: Vec<Vec<f64>>,
+    /// For each gauge that counts instances, the number that exist.
+    totals: Vec<Option<u16>>,
+    /// For each event in the incident's timeline, the index of the sample at which it occurred, or
+    /// `None` if it has not.
+    occurred_at: Vec<Option<usize>>,
+}
+
+impl Day {
+    /// Evaluates the samples of a run of `scenario`. The scenario must contain every service that
+    /// the incident's gauges measure.
+    pub fn new(incident: &'static Incident, scenario: &Scenario, mut samples: Samples) -> Day {
+        let ProtocolSpec::Mesh(graph) = &scenario.protocol else {
+            unreachable!("incidents are service graphs")
+        };
+        samples.truncate(samples.len().min(incident.last_sample() + 1));
+        let gauges = || incident.gauges.iter().map(|(_, gauge)| gauge);
+        let values = gauges().map(|gauge| series(gauge, graph, &samples)).collect();
+        let totals =
+            gauges().map(|gauge| total(&gauge.is, graph).filter(|_| gauge.each == 1)).collect();
+        let faults = scenario.faults.iter().map(|fault| fault.id.clone()).collect();
+        let actions =
+            actions(graph).map(|(id, team, index)| (id.to_owned(), team, index)).collect();
+        let mut day =
+            Day { incident, samples, faults, actions, values, totals, occurred_at: Vec::new() };
+        for step in incident.steps() {
+            let first = (0..day.samples.len()).find(|at| day.holds(&step.when, *at));
+            day.occurred_at.push(first);
+        }
+        day
+    }
+
+    /// Evaluates a session's run, up to the session's current position.
+    pub fn from_session(incident: &'static Incident, session: &Session) -> Day {
+        Day::new(incident, session.scenario(), session.samples())
+    }
+
+    /// Returns the same run as it was at an earlier sample.
+    #[must_use]
+    pub fn until(mut self, now: usize) -> Day {
+        self.samples.truncate(self.samples.len().min(now + 1));
+        for at in &mut self.occurred_at {
+            at.take_if(|at| *at > now);
+        }
+        self
+    }
+
+    pub fn now(&self) -> usize {
+        self.samples.len() - 1
+    }
+
+    pub fn is_over(&self) -> bool {
+        self.now() == self.incident.last_sample()
+    }
+
+    fn gauge(&self, name: &str) -> usize {
+        self.incident.gauges.place(name).expect("gauge names are validated")
+    }
+
+    pub fn value(&self, gauge: &str, at: usize) -> f64 {
+        self.values[self.gauge(gauge)][at]
+    }
+
+    pub(super) fn total(&self, gauge: &str) -> Option<u16> {
+        self.totals[self.gauge(gauge)]
+    }
+
+    pub fn occurred_at(&self, step: usize) -> Option<usize> {
+        *self.occurred_at.get(step)?
+    }
+
+    fn occurred_at_by_id(&self, id: &str) -> Option<usize> {
+        self.occurred_at(self.incident.step_index(id)?)
+    }
+
+    /// Lists the timeline steps that have occurred, as pairs of step index and sample index, in
+    /// chronological order.
+    pub fn timeline(&self) -> Vec<(usize, usize)> {
+        let steps = self.occurred_at.iter().enumerate();
+        let mut steps: Vec<_> = steps.filter_map(|(step, at)| Some((step, (*at)?))).collect();
+        // If two events occur at the same sample, list the scripted one first, since it is the
+        // cause.
+        steps.sort_by_key(|(step, at)| (*at, !self.incident.step(*step).scripted));
+        steps
+    }
+
+    pub(super) fn holds(&self, condition: &Condition, at: usize) -> bool {
+        match condition {
+            Condition::Always => true,
+            Condition::Above(gauge, bound) => self.value(gauge, at) > *bound,
+            Condition::Below(gauge, bound) => self.value(gauge, at) < *bound,
+            Condition::Fault(id) => {
+                let index = self.faults.iter().position(|known| known == id);
+                index.is_some_and(|k| self.samples[at].faults.contains(&FaultId(k as u32 + 1)))
+            }
+            Condition::Action(id) => self.actions.iter().any(|(known, team, index)| {
+                known == id && self.samples[at].services[*team].totals.actions > *index
+            }),
+            Condition::After(step) => self.occurred_at_by_id(step).is_some_and(|since| since <= at),
+            Condition::All(parts) => parts.iter().all(|part| self.holds(part, at)),
+            Condition::Any(parts) => parts.iter().any(|part| self.holds(part, at)),
+            Condition::Not(part) => !self.holds(part, at),
+        }
+    }
+
+    pub fn holds_now(&self, condition: &Condition) -> bool {
+        self.holds(condition, self.now())
+    }
+
+    pub fn case_at<'a>(&self, cases: &'a [Case], at: usize) -> Option<&'a Case> {
+        cases.iter().find(|case| self.holds(&case.when, at))
+    }
+
+    pub fn case<'a>(&self, cases: &'a [Case]) -> Option<&'a Case> {
+        self.case_at(cases, self.now())
+    }
+
+    /// Returns an indicator's current state and, if it ever changed, the sample of the last change.
+    pub fn state<'a>(&self, indicator: &'a Indicator) -> Option<(&'a Case, Option<usize>)> {
+        let state = self.case(&indicator.states)?;
+        let differs =
+            |at: &usize| self.case_at(&indicator.states, *at).is_none_or(|s| s.says != state.says);
+        Some((state, (0..self.now()).rev().find(differs).map(|before| before + 1)))
+    }
+
+    /// Computes a summary statistic of the run so far. The result is rounded here, so that every
+    /// view and report shows the same number.
+    pub fn figure(&self, statistic: &Statistic) -> f64 {
+        let (clock, samples) = (&self.incident.clock, 0..self.samples.len());
+        let value = match statistic {
+            Statistic::Lost(gauge) => self.percent_lost(gauge, &Condition::Always),
+            Statistic::LostWhile(gauge, when) => self.percent_lost(gauge, when),
+            Statistic::Peak(gauge) => samples.map(|at| self.value(gauge, at)).fold(0.0, f64::max),
+            Statistic::Minutes(when) => {
+                let holding = (0..self.now()).filter(|at| self.holds(when, *at));
+                holding.map(|at| clock.minutes(at, at + 1)).sum()
+            }
+            Statistic::Between(from, to) => self.occurred_at_by_id(from).map_or(0.0, |from| {
+                clock.minutes(from, self.occurred_at_by_id(to).unwrap_or(self.now()).max(from))
+            }),
+            Statistic::Median(gauge, when) => {
+                let ever = samples.clone().any(|at| self.holds(when, at));
+                let counted = samples.filter(|at| !ever || self.holds(when, *at));
+                let mut values: Vec<f64> = counted.map(|at| self.value(gauge, at)).collect();
+                values.sort_by(f64::total_cmp);
+                values[values.len() / 2]
+            }
+            Statistic::Occurs(step) => self.occurred_at_by_id(step).map_or(0.0, |_| 100.0),
+        };
+        // An empty sum is negative zero, which would be displayed with its sign.
+        libm::round(value) + 0.0
+    }
+
+    /// Returns how far a gauge that measures a fraction is below 100% on average while `when`
+    /// holds. Each sample is weighted by the real time that it covers.
+    fn percent_lost(&self, gauge: &str, when: &Condition) -> f64 {
+        let (mut lost, mut total) = (0.0, 0.0);
+        for at in (0..self.samples.len()).filter(|at| self.holds(when, *at)) {
+            let minutes = self.incident.clock.minutes(at, at + 1);
+            lost += minutes * (1.0 - self.value(gauge, at));
+            total += minutes;
+        }
+        if total > 0.0 { 100.0 * lost / total } else { 0.0 }
+    }
+}
+
+/// Lists the scripted operator actions. Each item is the action's id, the index of the service that
+/// performs it, and its index among that service's actions.
+pub(super) fn actions(graph: &MeshSpec) -> impl Iterator<Item = (&str, usize, u32)> {
+    graph.parts.iter().enumerate().flat_map(|(team, (_, part))| {
+        let actions = part.repairs.iter().flat_map(|repairs| &repairs.actions);
+        actions.zip(0..).map(move |(action, index)| (action.id.as_str(), team, index))
+    })
+}
+
+/// Returns the index of a service, and the index of `dependency` among its dependencies.
+pub(super) fn locate(graph: &MeshSpec, service: &str, dependency: &str) -> Option<(usize, usize)> {
+    Some((graph.parts.place(service)?, graph.parts.get(service)?.needs.place(dependency)?))
+}
+
+fn total(measure: &Measure, graph: &MeshSpec) -> Option<u16> {
+    match measure {
+        Measure::Instances(name, _)
+        | Measure::InRotation(_, name)
+        | Measure::Reachable(_, name) => graph.parts.get(name).map(|service| service.copies),
+        _ => None,
+    }
+}
+
+/// Computes the value of a gauge at every sample of the run.
+fn series(gauge: &Gauge, graph: &MeshSpec, samples: &Samples) -> Vec<f64> {
+    let service = |name| graph.parts.place(name).expect("service names are validated");
+    let edge = |from, to| locate(graph, from, to).expect("dependencies are validated");
+    let count = |of: &dyn Fn(&Sample) -> u32| {
+        samples.iter().map(|sample| f64::from(of(sample)) * gauge.each as f64).collect()
+    };
+    let count_at =
+        |index: usize, of: &dyn Fn(&Service) -> u32| count(&|it| of(&it.services[index]));
+    let ratio = |index: usize, of: &dyn Fn(&Service) -> (u32, u32)| {
+        let counts: Vec<_> = samples.iter().map(|sample| of(&sample.services[index])).collect();
+        moving_ratio(&counts, gauge.over)
+    };
+    match &gauge.is {
+        Measure::Served(client) => {
+            ratio(service(client), &|it| (it.succeeded, it.succeeded + it.failed))
+        }
+        Measure::Answered(client, callee) => {
+            let (client, callee) = edge(client, callee);
+            ratio(client, &|it| {
+                (it.dependencies[callee].answered, it.dependencies[callee].attempts)
+            })
+        }
+        Measure::Load(client, callee) => {
+            let (client, callee) = edge(client, callee);
+            ratio(client, &|it| (it.dependencies[callee].attempts, it.started))
+        }
+        Measure::Instances(name, state) => {
+            count_at(service(name), &|it| it.instances(*state).into())
+        }
+        Measure::InRotation(caller, callee) => {
+            let (caller, callee) = edge(caller, callee);
+            count_at(caller, &|it| it.dependencies[callee].in_rotation.into())
+        }
+        Measure::Reachable(from, to) => {
+            let needs = graph.parts.iter().map(|(_, part)| part.needs.iter());
+            let needs: Vec<Vec<usize>> =
+                needs.map(|needs| needs.map(|(name, _)| service(name)).collect()).collect();
+            let (from, to) = (service(from), service(to));
+            count(&|sample| reachable(sample, &needs, from)[to].into())
+        }
+        Measure::Timely(client) => ratio(service(client), &|it| {
+            (it.timely, it.dependencies.iter().map(|calls| calls.attempts).sum())
+        }),
+        Measure::Fresh(client) => {
+            ratio(service(client), &|it| (it.responses.0 - it.responses.1, it.responses.0))
+        }
+        Measure::Share(name, state) => {
+            let all = graph.parts.get(name).map_or(1, |it| it.copies);
+            ratio(service(name), &|it| (it.instances(*state).into(), all.into()))
+        }
+        Measure::Backlog(queue) => count_at(service(queue), &|it| it.totals.backlog),
+        Measure::Dropped(queue) => count_at(service(queue), &|it| it.totals.dropped),
+        Measure::Stranded(primary) => count_at(service(primary), &|it| it.totals.stranded),
+    }
+}
+
+/// Computes, for each sample, the ratio of two counts summed over a sliding window. If the
+/// denominator is zero (no traffic), the previous ratio is repeated.
+fn moving_ratio(counts: &[(u32, u32)], window: usize) -> Vec<f64> {
+    let (mut part, mut whole, mut last) = (0, 0, 1.0);
+    let ratio = |(at, (more_part, more_whole)): (usize, &(u32, u32))| {
+        let (old_part, old_whole) = at.checked_sub(window).map_or((0, 0), |old| counts[old]);
+        (part, whole) = (part + more_part - old_part, whole + more_whole - old_whole);
+        if whole > 0 {
+            last = f64::from(part) / f64::from(whole);
+        }
+        last
+    };
+    counts.iter().enumerate().map(ratio).collect()
+}
+
+/// Returns, for each service, how many of its instances the service `from` can reach, directly or
+/// through other services. Only instances that are connected and in rotation count.
+fn reachable(sample: &Sample, needs: &[Vec<usize>], from: usize) -> Vec<u16> {
+    let (mut reached, mut next) = (vec![0; needs.len()], vec![from]);
+    while let Some(caller) = next.pop() {
+        for (dependency, callee) in sample.services[caller].dependencies.iter().zip(&needs[caller])
+        {
+            let connected = sample.services[*callee].instances(State::Connected);
+            let count = dependency.in_rotation.min(connected);
+            if count > reached[*callee] {
+                reached[*callee] = count;
+                next.push(*callee);
+            }
+        }
+    }
+    reached
+}

@@ -1,0 +1,367 @@
+//! Samples the state and the traffic of a service graph once per simulated second.
+//!
+//! Samples are derived only from the trace, so an interactive session and a non-interactive rerun
+//! give the same ones.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use imbl::Vector;
+use serde::Deserialize;
+
+use super::recent_calls::CallMeter;
+use crate::lab::scenario::Scenario;
+use crate::protocols::ProtocolSpec;
+use crate::protocols::mesh::Layout;
+use crate::sim::display_names::{
+    COLD_CACHE, CRASH_LOOP, DEMOTED, DISCONNECTED, DIVERGED, LAGGING, NO_LEASE, PAUSED, RAMPING,
+    RESTORING, STOPPED,
+};
+use crate::sim::protocol::events::LOCKED_OUT;
+use crate::sim::{
+    Address, CallEvent, ClientReport, EventKind, FaultId, InstanceEvent, Instant, Outcome,
+    ProcessState, ProtocolEvent, Record, Span,
+};
+
+/// The time between two samples.
+pub const PERIOD: Span = Span::secs(1);
+
+/// The samples of a run. Sample `k` is taken at `k` seconds.
+pub type Samples = Vector<Arc<Sample>>;
+
+/// A state of a service instance. An instance can be in several states at once.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+pub enum State {
+    /// The instance has not crashed, and no pause or command has stopped it.
+    Running,
+    /// The instance is running and its network links are up.
+    Connected,
+    /// The instance's queue or one of its connection pools is full.
+    Overloaded,
+    /// The instance lost the contents of its cache, which is still less than half full.
+    ColdCache,
+    /// The instance is recovering from an outage and admits only some users.
+    Ramping,
+    /// Operators have lost the remote access that they need for a repair.
+    LockedOut,
+    /// The instance was promoted in a failover and is still the primary.
+    Promoted,
+    /// The instance was the primary, and refuses requests because another was promoted.
+    Demoted,
+    /// The instance has writes that the new primary lacks.
+    Diverged,
+    /// The instance is a replica whose replication lag exceeds its `max_lag` setting.
+    Lagging,
+    /// Operators are restoring the instance.
+    Restoring,
+    /// Operators have paused the instance's lease renewals and message deliveries.
+    Paused,
+    /// The instance's lease has expired.
+    NoLease,
+    /// The instance crashes at every start, because of an update on its disk.
+    CrashLoop,
+    /// The instance has published a software update, even if the update has since been withdrawn.
+    Published,
+}
+
+const STATES: [State; 15] = [
+    State::Running,
+    State::Connected,
+    State::Overloaded,
+    State::ColdCache,
+    State::Ramping,
+    State::LockedOut,
+    State::Promoted,
+    State::Demoted,
+    State::Diverged,
+    State::Lagging,
+    State::Restoring,
+    State::Paused,
+    State::NoLease,
+    State::CrashLoop,
+    State::Published,
+];
+
+/// The state of a service graph at one instant, with its traffic since the previous sample.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Sample {
+    /// The state and traffic of each service, in the order in which the scenario lists them.
+    pub services: Vec<Service>,
+    /// The faults that have been injected and not healed.
+    pub faults: BTreeSet<FaultId>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Service {
+    instances: [u16; STATES.len()],
+    /// Requests that this client started.
+    pub started: u32,
+    /// Requests of this client that succeeded without a retry.
+    pub succeeded: u32,
+    /// Number of this client's requests whose first failed attempt occurred in this sampling
+    /// period. Each request is counted once.
+    pub failed: u32,
+    /// Successful responses to this client, and how many of them were stale.
+    pub responses: (u32, u32),
+    /// This client's attempts that were answered within the latency SLO.
+    pub timely: u32,
+    pub totals: Totals,
+    /// Statistics for each service that this one calls, in the order in which it lists its
+    /// dependencies.
+    pub dependencies: Vec<Dependency>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Dependency {
+    /// Number of the dependency's instances that at least one calling instance still sends requests
+    /// to.
+    pub in_rotation: u16,
+    /// Number of finished request attempts at this dependency. Only attempts by clients are
+    /// counted, not calls between services.
+    pub attempts: u32,
+    pub answered: u32,
+}
+
+impl Service {
+    pub const fn instances(&self, state: State) -> u16 {
+        self.instances[state as usize]
+    }
+}
+
+/// Counters of a service that are not reset between samples.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Totals {
+    /// Messages that a queue holds.
+    pub backlog: u32,
+    /// Messages that a queue has dead-lettered.
+    pub dropped: u32,
+    /// Writes that the old primary had not replicated at the time of a failover.
+    pub stranded: u32,
+    /// Actions that operators have carried out.
+    pub actions: u32,
+}
+
+#[derive(Clone, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the states are independent")]
+struct Member {
+    is_down: bool,
+    is_overloaded: bool,
+    is_promoted: bool,
+    has_published: bool,
+    totals: Totals,
+    impairments: BTreeSet<&'static str>,
+    /// The instances to which this instance has stopped sending requests, because it considers them
+    /// unhealthy.
+    ejected: BTreeSet<Address>,
+}
+
+impl Member {
+    fn is(&self, state: State) -> bool {
+        let has = |impairment| self.impairments.contains(impairment);
+        match state {
+            State::Running => !self.is_down && !has(STOPPED) && !has(CRASH_LOOP),
+            State::Connected => self.is(State::Running) && !has(DISCONNECTED),
+            State::Overloaded => self.is_overloaded,
+            State::ColdCache => has(COLD_CACHE),
+            State::Ramping => has(RAMPING),
+            State::LockedOut => has(LOCKED_OUT),
+            State::Promoted => self.is_promoted,
+            State::Published => self.has_published,
+            State::Demoted => has(DEMOTED),
+            State::Diverged => has(DIVERGED),
+            State::Lagging => has(LAGGING),
+            State::Restoring => has(RESTORING),
+            State::Paused => has(PAUSED),
+            State::NoLease => has(NO_LEASE),
+            State::CrashLoop => has(CRASH_LOOP),
+        }
+    }
+
+    fn note(&mut self, note: &ProtocolEvent) {
+        match *note {
+            ProtocolEvent::Impaired { by } => _ = self.impairments.insert(by),
+            ProtocolEvent::Mended { by } => _ = self.impairments.remove(by),
+            ProtocolEvent::Overloaded { .. } | ProtocolEvent::Taken { .. } => {
+                self.is_overloaded = true;
+            }
+            ProtocolEvent::Relieved => self.is_overloaded = false,
+            ProtocolEvent::Suspects(node) => _ = self.ejected.insert(node),
+            ProtocolEvent::Trusts(node) => _ = self.ejected.remove(&node),
+            ProtocolEvent::Instance(InstanceEvent::Promoted) => self.is_promoted = true,
+            ProtocolEvent::Instance(InstanceEvent::Demoted { stranded }) => {
+                self.is_promoted = false;
+                self.totals.stranded += stranded;
+            }
+            ProtocolEvent::Instance(InstanceEvent::Published) => self.has_published = true,
+            ProtocolEvent::Instance(InstanceEvent::Action { .. }) => self.totals.actions += 1,
+            _ => {}
+        }
+    }
+
+    fn count_message(&mut self, event: CallEvent) {
+        match event {
+            CallEvent::Enqueued { backlog } | CallEvent::Acknowledged { backlog, .. } => {
+                self.totals.backlog = backlog;
+            }
+            CallEvent::DeadLettered => {
+                self.totals.backlog = self.totals.backlog.saturating_sub(1);
+                self.totals.dropped += 1;
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Reads the trace of a service graph and takes one sample per simulated second.
+#[derive(Clone, Debug)]
+pub struct Meter {
+    layout: Arc<Layout>,
+    slo: Span,
+    samples: Samples,
+    /// The traffic since the last sample.
+    current: Sample,
+    members: BTreeMap<Address, Member>,
+    /// Unfinished requests that were already counted as failed.
+    retried: BTreeSet<(Address, u32)>,
+    pub(super) calls: CallMeter,
+}
+
+impl Meter {
+    /// Creates a meter, or returns `None` if the scenario is not a service graph.
+    pub fn new(scenario: &Scenario) -> Option<Meter> {
+        let ProtocolSpec::Mesh(spec) = &scenario.protocol else { return None };
+        let layout = Arc::new(Layout::new(spec));
+        let members = layout.members().map(|(who, _)| (who, Member::default())).collect();
+        let current = Sample { services: idle(&layout), faults: BTreeSet::new() };
+        Some(Meter {
+            layout,
+            slo: scenario.bounds.on_time,
+            samples: Samples::new(),
+            current,
+            members,
+            retried: BTreeSet::new(),
+            calls: CallMeter::default(),
+        })
+    }
+
+    pub fn observe(&mut self, record: &Record) {
+        while self.next_sample() < record.at {
+            self.take_sample();
+        }
+        self.calls.observe(&self.layout, record);
+        let member = |members| Meter::member(members, record.who);
+        match &record.what {
+            EventKind::Injected(fault) => _ = self.current.faults.insert(*fault),
+            EventKind::Healed(fault) => _ = self.current.faults.remove(fault),
+            EventKind::Booted => _ = member(&mut self.members).map(std::mem::take),
+            EventKind::Life(process_state) => {
+                _ = member(&mut self.members)
+                    .map(|m| m.is_down = *process_state != ProcessState::Up);
+            }
+            EventKind::Noted(note) => _ = member(&mut self.members).map(|member| member.note(note)),
+            EventKind::Call(event) => {
+                _ = member(&mut self.members).map(|it| it.count_message(*event));
+            }
+            EventKind::Client(note) => _ = record.who.and_then(|client| self.count(client, note)),
+            _ => {}
+        }
+    }
+
+    fn member(
+        members: &mut BTreeMap<Address, Member>,
+        who: Option<Address>,
+    ) -> Option<&mut Member> {
+        members.get_mut(&who?)
+    }
+
+    /// Returns the samples up to `now`. Every record up to that time must already have been passed
+    /// to `observe`.
+    pub fn until(&self, now: Instant) -> Samples {
+        if self.next_sample() > now {
+            return self.samples.clone();
+        }
+        let mut meter = self.clone();
+        while meter.next_sample() <= now {
+            meter.take_sample();
+        }
+        meter.samples
+    }
+
+    fn next_sample(&self) -> Instant {
+        Instant(self.samples.len() as u64 * PERIOD.0)
+    }
+
+    fn count(&mut self, client: Address, note: &ClientReport) -> Option<()> {
+        let parts = &self.layout.parts;
+        let index = parts.iter().position(|part| part.copies().next() == Some(client))?;
+        let counts = &mut self.current.services[index];
+        match *note {
+            ClientReport::Called { .. } => counts.started += 1,
+            ClientReport::Retried { call, .. } => {
+                counts.failed += u32::from(self.retried.insert((client, call.serial)));
+            }
+            ClientReport::Returned { call, outcome, .. } => {
+                counts.responses.0 += 1;
+                counts.responses.1 += u32::from(outcome == Outcome::OLD);
+                counts.succeeded += u32::from(!self.retried.remove(&(client, call.serial)));
+            }
+            ClientReport::GaveUp { call, .. } => {
+                counts.failed += u32::from(!self.retried.remove(&(client, call.serial)));
+            }
+            ClientReport::Saw(attempt) => {
+                let callee = self.layout.of(attempt.node)?;
+                let mut needs = parts[index].needs.iter();
+                let need = needs.position(|need| std::ptr::eq(&raw const parts[*need], callee))?;
+                counts.dependencies[need].attempts += 1;
+                counts.dependencies[need].answered += u32::from(attempt.answered);
+                counts.timely += u32::from(attempt.answered && attempt.took <= self.slo);
+            }
+            ClientReport::Judged { node, healthy, .. } => {
+                let note = if healthy {
+                    ProtocolEvent::Trusts(node)
+                } else {
+                    ProtocolEvent::Suspects(node)
+                };
+                self.members.get_mut(&client)?.note(&note);
+            }
+            _ => {}
+        }
+        Some(())
+    }
+
+    fn take_sample(&mut self) {
+        let mut services = std::mem::replace(&mut self.current.services, idle(&self.layout));
+        for (service, part) in services.iter_mut().zip(&self.layout.parts) {
+            let members: Vec<&Member> = part.copies().map(|who| &self.members[&who]).collect();
+            service.instances =
+                STATES.map(|state| members.iter().filter(|member| member.is(state)).count() as u16);
+            let sum = |of: fn(&Totals) -> u32| members.iter().map(|it| of(&it.totals)).sum();
+            service.totals = Totals {
+                backlog: sum(|it| it.backlog),
+                dropped: sum(|it| it.dropped),
+                stranded: sum(|it| it.stranded),
+                actions: sum(|it| it.actions),
+            };
+            for (dependency, callee) in service.dependencies.iter_mut().zip(&part.needs) {
+                let callee = &self.layout.parts[*callee];
+                let is_used = |node: &Address| members.iter().any(|m| !m.ejected.contains(node));
+                let (used, all) = (callee.copies().filter(is_used).count(), callee.spec.copies);
+                // If the share of healthy instances is below the panic threshold, callers ignore
+                // the health checks and use all instances.
+                let threshold = u64::from(callee.spec.check.keep.as_ppm()) * u64::from(all);
+                let panics = (used as u64) * 1_000_000 < threshold;
+                dependency.in_rotation = if panics { all } else { used as u16 };
+            }
+        }
+        self.samples.push_back(Arc::new(Sample { services, faults: self.current.faults.clone() }));
+    }
+}
+
+/// Returns zeroed counters for every service.
+fn idle(layout: &Layout) -> Vec<Service> {
+    let service = |needs: usize| Service {
+        dependencies: vec![Dependency::default(); needs],
+        ..Service::default()
+    };
+    layout.parts.iter().map(|part| service(part.needs.len())).collect()
+}

@@ -1,0 +1,170 @@
+//! The diagram that a lesson step shows, and the metrics that its text refers to.
+
+use super::Tutor;
+use crate::lab::session::request_log::Status;
+use crate::lab::{MilestoneEvent, Session};
+use crate::lessons::conditions::Look;
+use crate::lessons::conditions::predicate::{Predicate, Who};
+use crate::lessons::format::LessonStep;
+use crate::lessons::format::diagrams_and_metrics::{Measure, Picture};
+use crate::oracles::Signal;
+use crate::sim::display_names::thousands;
+use crate::sim::{Instant, ProcessState, Span};
+
+/// The label and value of a lesson metric, such as the number of elections, in one run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Reading {
+    pub label: String,
+    pub value: Value,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Value {
+    Count(u64),
+    Duration(Span),
+    /// There is no value yet, for example because the event being timed has not happened.
+    Pending,
+}
+
+impl Value {
+    /// Formats the value in the same way as a number or duration in the lesson's text.
+    pub(crate) fn text(self) -> String {
+        match self {
+            Value::Count(count) => thousands(count),
+            Value::Duration(span) => crate::lessons::format::template::span(span),
+            Value::Pending => "–".to_owned(),
+        }
+    }
+}
+
+fn read(measure: &Measure, session: &Session, look: Look<'_>, since: Instant) -> Reading {
+    let next = session.next_record();
+    let counts = session.requests().counts(since, next);
+    let milestones = |is_counted: fn(&MilestoneEvent) -> bool| {
+        let all = session.milestones().filter(|m| m.record < next && m.at >= since);
+        Value::Count(all.filter(|milestone| is_counted(&milestone.what)).count() as u64)
+    };
+    let count = |count: u32| Value::Count(count.into());
+    let (label, value) = match measure {
+        Measure::Elections => {
+            ("leader(s) elected", milestones(|what| matches!(what, MilestoneEvent::Leads { .. })))
+        }
+        Measure::Alarms => (
+            "alarm(s)",
+            milestones(|it| matches!(it, MilestoneEvent::Judged { healthy: false, .. })),
+        ),
+        Measure::Slowest => {
+            let requests = session.requests().newest(next).take_while(|it| it.at >= since);
+            let responses = requests.filter(|request| request.status != Status::Failed);
+            let slowest = responses.map(|request| request.latency).max();
+            ("slowest response", slowest.map_or(Value::Pending, Value::Duration))
+        }
+        Measure::Completed => ("request(s) completed", count(counts.ok + counts.slow)),
+        Measure::Slow => ("response(s) over the SLO", count(counts.slow)),
+        Measure::TimedOut => ("request(s) timed out", count(counts.failed)),
+        Measure::Rejected => ("request(s) rejected", count(counts.rejected)),
+        Measure::Running => {
+            let nodes = session.scene().nodes;
+            let running = nodes.iter().filter(|node| node.life != ProcessState::Down);
+            ("node(s) running", Value::Count(running.count() as u64))
+        }
+        Measure::Queue(who) => return queue(session, &look, who),
+        Measure::Count(label, condition) => {
+            (label.as_str(), count(condition.counted(&look).map_or(0, |found| found.count)))
+        }
+        Measure::Ongoing(label, property) => {
+            let active = session.active_findings();
+            let same = active.iter().filter(|finding| finding.property == property);
+            (label.as_str(), Value::Count(same.count() as u64))
+        }
+        Measure::Time(label, condition) => {
+            let took = condition.holds(&look).map(|found| found.at.since(since));
+            (label.as_str(), took.map_or(Value::Pending, Value::Duration))
+        }
+        Measure::After(name, measure) => {
+            let event = Predicate::Event(name.clone()).holds(&look);
+            let (record, at) = event.map_or((next, session.clock()), |it| (it.record, it.at));
+            return read(measure, session, look.since(record, at), at);
+        }
+    };
+    Reading { label: inflect(label, value), value }
+}
+
+/// If the metric covers only the period since a named event, returns the name of that event.
+fn start_event(measure: &Measure) -> Option<&str> {
+    if let Measure::After(name, _) = measure { Some(name) } else { None }
+}
+
+/// Resolves the `(s)` in a label to the singular or the plural.
+fn inflect(label: &str, value: Value) -> String {
+    label.replace("(s)", if value == Value::Count(1) { "" } else { "s" })
+}
+
+fn queue(session: &Session, look: &Look<'_>, who: &Who) -> Reading {
+    let nodes = session.scene().nodes;
+    match nodes.iter().find(|node| look.is(who, Some(node.address))) {
+        Some(node) => Reading {
+            label: format!("queued at {}", node.address),
+            value: Value::Count(node.inbox as u64),
+        },
+        None => Reading { label: format!("queued at {who}"), value: Value::Pending },
+    }
+}
+
+impl Tutor {
+    /// Returns the current step's diagram and metrics. An `Explain` step that follows a `Compare`
+    /// step inherits them from it, unless it sets its own.
+    fn picture_and_measures(&self) -> (Picture, &[Measure]) {
+        let (picture, measures) = self.current_step().picture_and_measures();
+        let compared = self
+            .lesson
+            .explained_comparison(self.at)
+            .map(|at| self.lesson.beats[at].picture_and_measures());
+        let (inherited, inherited_measures) = compared.unwrap_or_default();
+        let picture = picture.or(inherited).or(self.lesson.picture).unwrap_or_default();
+        (picture, if measures.is_empty() { inherited_measures } else { measures })
+    }
+
+    /// Returns the diagram to show during the current lesson step.
+    pub(crate) fn picture(&self) -> Picture {
+        if self.over && !matches!(self.current_step(), LessonStep::End(_)) {
+            Picture::Off
+        } else {
+            self.picture_and_measures().0
+        }
+    }
+
+    /// Returns the index of the `Compare` step whose runs are on screen, if any.
+    fn comparison(&self) -> Option<usize> {
+        let own = matches!(self.current_step(), LessonStep::Compare(_)).then_some(self.at);
+        own.or_else(|| self.lesson.explained_comparison(self.at))
+    }
+
+    /// Returns the start of the period that the current step's diagram and metrics cover.
+    pub(crate) fn period_start(&self) -> Instant {
+        let named = self
+            .picture_and_measures()
+            .1
+            .iter()
+            .find_map(|measure| self.current_run_marks.get(start_event(measure)?));
+        let compared = self.comparison().map(|at| self.starts[at].clock());
+        named.map(|event| event.at).or(compared).unwrap_or(Instant::ZERO)
+    }
+
+    /// Computes the current step's metrics for one of its runs.
+    pub(crate) fn readings(&self, session: &Session) -> Vec<Reading> {
+        let measures = self.picture_and_measures().1;
+        if measures.is_empty() {
+            return Vec::new();
+        }
+        let since = self.period_start();
+        // Runs with different settings number their records differently, so find the first record
+        // of the measured period by its time.
+        let records = session.newest_records().take_while(|record| record.at >= since);
+        let signals = session.signals().filter_map(Signal::raised).filter(|it| it.at >= since);
+        let first = records.map(|record| record.id).chain(signals.map(|it| it.event)).min();
+        let look =
+            self.predicate_context(session).since(first.unwrap_or(session.next_record()), since);
+        measures.iter().map(|measure| read(measure, session, look, since)).collect()
+    }
+}

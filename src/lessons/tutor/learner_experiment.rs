@@ -1,0 +1,71 @@
+//! Probes: experiments that a learner can run before answering a question.
+//!
+//! Each probe starts from the state in which the question was asked and makes one change, so its
+//! result is due to that change alone. The answer is graded against the original run.
+
+use super::page_writer::PageWriter;
+use super::{StepState, Tutor, comparison};
+use crate::lab::Session;
+use crate::lessons::conditions::{Look, Match};
+use crate::lessons::format::comparison::Run;
+use crate::lessons::format::learner_experiment::Probe;
+use crate::lessons::page::Block;
+
+/// Returns the letter key (`a`, `b`, …) that runs the experiment with index `place`.
+pub const fn letter(place: usize) -> char {
+    (b'a' + place as u8) as char
+}
+
+/// Runs the learner's experiment on a copy of `run`. Returns the resulting session and the
+/// experiment's result event, if it occurred.
+fn run_probe(probe: &Probe, run: &Session) -> (Session, Option<Match>) {
+    let (last, first) = probe.change.split_last().map_or((None, &[][..]), |(a, b)| (Some(a), b));
+    let (with, change) = (probe.with.clone(), first.to_vec());
+    let mut run = comparison::begin(&Run { name: String::new(), with, change }, run);
+    let (since, from) = (run.next_record(), run.clock());
+    last.into_iter().for_each(|change| comparison::apply_move(&mut run, change));
+    let found = probe.finds.counted(&Look::new(&run).since(since, from));
+    (run, found)
+}
+
+impl Tutor {
+    /// Runs the experiment with index `place`, starting from the state in which the question was
+    /// asked.
+    pub(crate) fn probe(
+        &mut self,
+        session: &mut Session,
+        place: usize,
+    ) -> Result<(), &'static str> {
+        let probe = self.current_step().probes().get(place).ok_or("there is nothing to try")?;
+        if self.stage != StepState::Open {
+            return Err("try it before you answer: Backspace withdraws your answer");
+        }
+        let (run, found) = run_probe(probe, self.start());
+        *session = run;
+        self.tried.insert(place, found);
+        Ok(())
+    }
+}
+
+impl PageWriter<'_> {
+    /// Appends the question's experiments to the page, with the results of those that the learner
+    /// has run.
+    pub fn probes(&mut self) {
+        for (place, probe) in self.tutor.current_step().probes().iter().enumerate() {
+            let tries = self.fill(&probe.tries, None);
+            let found = self.tutor.tried.get(&place).map(|found| {
+                if found.is_none() {
+                    self.missing.push(missing_event_label(&probe.tries));
+                }
+                self.fill(&probe.text, found.as_ref())
+            });
+            self.blocks.push(Block::Probe { letter: letter(place), tries, found });
+        }
+    }
+}
+
+/// Returns the phrase `the event behind "<text>"`, which lint errors use when the run lacks the
+/// event that an answer option or experiment needs.
+pub(crate) fn missing_event_label(text: &str) -> String {
+    format!("the event behind \"{text}\"")
+}

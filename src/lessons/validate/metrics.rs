@@ -1,0 +1,65 @@
+//! Validates the metrics (`measures`) and live data (`shows`) that a lesson step displays.
+
+use super::{Validator, predicates};
+use crate::lab::parse::source_map::Step;
+use crate::lab::parse::source_map::Step::{Field, Item};
+use crate::lessons::conditions::predicate::Predicate;
+use crate::lessons::format::diagrams_and_metrics::{Measure, Shown};
+
+/// Maximum number of metrics that one step may display. More would not fit side by side in 80
+/// columns.
+const MEASURES_MAX: usize = 3;
+
+impl Validator<'_> {
+    /// Validates the metrics that a lesson step displays (its `measures` field).
+    pub(crate) fn measures(&mut self, measures: &[Measure], path: &[Step]) {
+        if measures.len() > MEASURES_MAX {
+            let message = format!("{} measures are too many for one step", measures.len());
+            self.report(path, "measures", message, format!("at most {MEASURES_MAX}"));
+        }
+        for (index, measure) in measures.iter().enumerate() {
+            self.measure(measure, &[path, &[Field("measures"), Item(index)]].concat());
+        }
+    }
+
+    fn measure(&mut self, measure: &Measure, path: &[Step]) {
+        let at = |index| [path, &[Item(index)]].concat();
+        let (scope, problems) = (&self.scope, &mut self.problems);
+        match measure {
+            Measure::Queue(who) => predicates::node_selector(who, &at(0), scope, problems),
+            Measure::Count(_, condition) | Measure::Time(_, condition) => {
+                predicates::predicate(condition, &at(1), scope, problems);
+            }
+            Measure::Ongoing(_, property) => {
+                predicates::predicate(&Predicate::Found(property.clone()), path, scope, problems);
+            }
+            Measure::After(name, measure) => {
+                predicates::event(name, &at(0), scope, problems);
+                self.measure(measure, &at(1));
+            }
+            _ => {}
+        }
+    }
+
+    /// Validates the live data, such as a queue length, that a lesson step displays (its `shows`
+    /// field).
+    pub fn live_data(&mut self, all: &[Shown], path: &[Step]) {
+        for (k, shown) in all.iter().enumerate() {
+            let path = [path, &[Field("shows"), Item(k)]].concat();
+            match shown {
+                Shown::Values { since, .. } => {
+                    let path = [&path[..], &[Field("since")]].concat();
+                    predicates::event(since, &path, &self.scope, &mut self.problems);
+                }
+                Shown::Queue(who) => {
+                    predicates::node_selector(
+                        who,
+                        &[&path[..], &[Item(0)]].concat(),
+                        &self.scope,
+                        &mut self.problems,
+                    );
+                }
+            }
+        }
+    }
+}

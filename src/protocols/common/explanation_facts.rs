@@ -1,0 +1,156 @@
+//! A protocol-independent summary of a protocol's quorums, leader rotation and timeouts. Cause
+//! analysis uses it to explain failures without depending on individual protocols.
+
+use super::fault_bounds::{bound, quorum};
+use super::leader_rotation;
+use crate::protocols::ProtocolSpec;
+use crate::protocols::phi_accrual::{Detector, Level};
+use crate::sim::{Address, Role, Span};
+
+/// The kind of quorum that a protocol needs: for a consensus decision, for a unanimous commit, or
+/// for reads and writes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum QuorumRule {
+    #[default]
+    Decision,
+    /// A transaction commits only if every node votes for it.
+    Unanimous,
+    ReadWrite {
+        read: u16,
+        write: u16,
+        /// Whether other nodes may replace unreachable replicas.
+        is_sloppy: bool,
+    },
+}
+
+/// The leader schedule of a rotating-leader protocol, and the timeout after which a leader is
+/// replaced.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Rotation {
+    /// Maps `(view, _)` or `(height, round)`, and the cluster size, to the leader's node number.
+    pub leader: fn((u64, u64), u16) -> u16,
+    pub role: Role,
+    /// Whether the protocol calls a leader's tenure a "view" (PBFT, `HotStuff`) rather than a
+    /// "round" (Tendermint).
+    pub is_view: bool,
+    pub timeout: Span,
+}
+
+/// How a protocol reacts when an expected message does not arrive in time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum OnSilence {
+    /// Byzantine generals: an order that is missing after a round of this length counts as
+    /// "retreat".
+    Retreat(Span),
+    /// Gossip without anti-entropy: a node that misses an update never receives it.
+    NoRepair,
+    /// Phi accrual failure detector: a silent node is suspected once its suspicion level (phi)
+    /// exceeds this threshold.
+    Phi(Level),
+    /// SWIM: a ping fails after this timeout, and a node that stays suspected is declared dead.
+    PingTimeout(Span),
+}
+
+/// The condition under which a protocol considers a node to have failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Detection {
+    /// The primary's lease must expire.
+    Lease(Span),
+    /// The node has sent no heartbeat for this long.
+    Timeout(Span),
+    /// The node's suspicion level (phi) exceeds `threshold`. The detector tolerates heartbeats that
+    /// are delayed by up to `pause`.
+    Phi { threshold: Level, pause: Span },
+    /// The node fails a SWIM probe. Each node probes one peer per protocol period, which has this
+    /// length.
+    Probe(Span),
+}
+
+/// The quorums, leader rotation and failure detection of a configured protocol. The default value
+/// describes an unknown protocol.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Characteristics {
+    /// The voting nodes, and how many of them must be up to serve both reads and writes. `None` if
+    /// the protocol needs no quorum.
+    pub quorum: Option<(Vec<Address>, usize)>,
+    pub quorum_rule: QuorumRule,
+    /// The number of Byzantine nodes tolerated.
+    pub byzantine_max: Option<usize>,
+    /// Whether any node can coordinate a request, in which case each coordinating node must reach a
+    /// quorum itself.
+    pub is_leaderless: bool,
+    pub lock_service: Option<Address>,
+    pub rotation: Option<Rotation>,
+    pub on_silence: Option<OnSilence>,
+    pub detection: Option<Detection>,
+    /// How long a tombstone is kept; `None` if deletes leave none.
+    pub tombstone_lifetime: Option<Span>,
+}
+
+impl Characteristics {
+    pub fn of(spec: &ProtocolSpec, nodes: u16) -> Characteristics {
+        let mut it = Characteristics {
+            quorum: Some(quorum(spec, nodes, true)).filter(|(_, needed)| *needed > 1),
+            byzantine_max: Some(usize::from(bound(spec, nodes).liars)),
+            ..Characteristics::default()
+        };
+        let rotates =
+            |leader, role, is_view, timeout| Some(Rotation { leader, role, is_view, timeout });
+        match spec {
+            ProtocolSpec::Raft(_) | ProtocolSpec::MultiPaxos(_) => {}
+            ProtocolSpec::Paxos(_) => it.is_leaderless = true,
+            ProtocolSpec::Pbft(spec) => {
+                let leader = |(view, _), nodes| leader_rotation::pbft(view, nodes);
+                it.rotation = rotates(leader, Role::Primary, true, spec.view_timeout);
+            }
+            ProtocolSpec::HotStuff(spec) => {
+                let leader = |(view, _), nodes| leader_rotation::hotstuff(view, nodes);
+                it.rotation = rotates(leader, Role::Proposer, true, spec.timeout);
+            }
+            ProtocolSpec::Tendermint(spec) => {
+                let leader =
+                    |(height, round), nodes| leader_rotation::tendermint(height, round, nodes);
+                it.rotation = rotates(leader, Role::Proposer, false, spec.timeout);
+            }
+            ProtocolSpec::Generals(spec) => {
+                (it.quorum, it.on_silence) = (None, Some(OnSilence::Retreat(*spec.round.0.end())));
+            }
+            // Both protocols need every node's vote to commit. Three-phase commit can finish with
+            // votes missing, but only by aborting.
+            ProtocolSpec::TwoPhaseCommit(_) | ProtocolSpec::ThreePhaseCommit(_) => {
+                it.quorum = Some(((1..=nodes).map(Address::Node).collect(), usize::from(nodes)));
+                it.quorum_rule = QuorumRule::Unanimous;
+            }
+            ProtocolSpec::PrimaryBackup(spec) => {
+                (it.lock_service, it.detection) =
+                    (Some(spec.lock), Some(Detection::Lease(spec.lease)));
+            }
+            ProtocolSpec::QuorumStore(spec) => {
+                let [read, write] =
+                    [spec.read, spec.write].map(|size| size.unwrap_or(nodes / 2 + 1));
+                it.quorum_rule = QuorumRule::ReadWrite { read, write, is_sloppy: spec.sloppy };
+                it.is_leaderless = true;
+            }
+            ProtocolSpec::Gossip(spec) => {
+                it.on_silence = (!spec.anti_entropy).then_some(OnSilence::NoRepair);
+                it.tombstone_lifetime = spec.death_certificates.then_some(spec.certificate_life);
+            }
+            ProtocolSpec::Swim(spec) => {
+                it.on_silence = Some(OnSilence::PingTimeout(spec.ping_timeout));
+                it.detection = Some(Detection::Probe(spec.period));
+            }
+            ProtocolSpec::PhiAccrual(spec) => {
+                let is_phi = !matches!(spec.detector, Detector::Fixed { .. });
+                it.on_silence = is_phi.then_some(OnSilence::Phi(spec.threshold));
+                let threshold = spec.threshold;
+                it.detection = Some(match spec.detector {
+                    Detector::Fixed(timeout) => Detection::Timeout(timeout),
+                    Detector::Cassandra => Detection::Phi { threshold, pause: Span::ZERO },
+                    _ => Detection::Phi { threshold, pause: spec.acceptable_pause },
+                });
+            }
+            ProtocolSpec::Mesh(_) => it.quorum = None,
+        }
+        it
+    }
+}

@@ -1,0 +1,351 @@
+//! The faults active on one node. Each applied primitive is stored until its fault heals.
+
+use super::gray_reads::Cache;
+use super::misconfiguration::Setting;
+use crate::sim::address::Address;
+use crate::sim::injection::fault_primitive::{
+    Content, CorruptionSite, Direction, DiskFault, FaultId, FaultPrimitive, Lie,
+};
+use crate::sim::model::node::{CrashDurability, ProcessState};
+use crate::sim::protocol::service_events::Rejection;
+use crate::sim::protocol::signatures::ByzantineSigner;
+use crate::sim::rng::{Identity, KeyedRng, Purpose};
+use crate::sim::time::{Rate, Span};
+use crate::sim::trace::EventId;
+
+/// An active fault that drops a fraction of a node's outgoing or incoming messages.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Omission {
+    pub fault: FaultId,
+    pub applied: EventId,
+    pub direction: Direction,
+    pub rate: Rate,
+}
+
+/// An active fault that adds processing time to each event.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Slowness {
+    pub fault: FaultId,
+    pub applied: EventId,
+    pub time: Span,
+}
+
+/// An active fault that changes which writes a disk keeps in a crash. If there are several, the one
+/// that loses the most data applies.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ActiveDurabilityFault {
+    pub fault: FaultId,
+    pub applied: EventId,
+    pub durability: CrashDurability,
+}
+
+/// An active fault on disk writes. Delays from several faults add up.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ActiveWriteFault {
+    pub fault: FaultId,
+    pub applied: EventId,
+    pub kind: DiskFault,
+}
+
+/// An active clock drift. Drifts from several faults add up.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ActiveDrift {
+    pub fault: FaultId,
+    pub applied: EventId,
+    pub ppm: i32,
+}
+
+/// An active fault that drops or delays a fraction of client requests.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ActiveGrayFault {
+    pub fault: FaultId,
+    pub applied: EventId,
+    pub rate: Rate,
+    /// Delay before an affected request is handled. Zero drops the request.
+    pub delay: Span,
+}
+
+/// An active fault that rejects a fraction of a service's requests.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ActiveRejection {
+    pub fault: FaultId,
+    pub applied: EventId,
+    pub rate: Rate,
+    pub how: Rejection,
+}
+
+/// An active fault that returns stale or wrong values for a fraction of the keys.
+#[derive(Clone, Debug)]
+pub(crate) struct ActiveContentFault {
+    pub fault: FaultId,
+    pub applied: EventId,
+    pub keys: Rate,
+    pub content: Content,
+    pub cache: Cache,
+}
+
+/// An active fault that lets messages leave before preceding writes are durable.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ActiveEarlySend {
+    pub fault: FaultId,
+    pub applied: EventId,
+}
+
+/// An active fault that pauses or crashes a node.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ActiveProcessFault {
+    pub fault: FaultId,
+    pub applied: EventId,
+    pub state: ProcessState,
+}
+
+/// An active fault that overrides an on/off protocol setting on one node.
+#[derive(Clone, Debug)]
+pub(crate) struct SwitchOverride {
+    pub fault: FaultId,
+    pub applied: EventId,
+    pub switch: Option<String>,
+    pub on: Option<bool>,
+}
+
+impl SwitchOverride {
+    /// Overrides the setting that this fault names among `switches`, or the first one if it names
+    /// none.
+    pub fn apply(&self, switches: Vec<(&'static str, &mut bool)>) {
+        let is_meant = |name| self.switch.as_ref().is_none_or(|switch| switch == name);
+        if let Some((_, place)) = switches.into_iter().find(|(name, _)| is_meant(*name)) {
+            *place = self.on.unwrap_or(!*place);
+        }
+    }
+}
+
+/// An active misconfiguration.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ActiveSetting {
+    pub fault: FaultId,
+    pub applied: EventId,
+    pub setting: Setting,
+}
+
+/// An active Byzantine fault.
+#[derive(Clone, Debug)]
+pub(crate) struct ActiveByzantineFault {
+    pub fault: FaultId,
+    pub applied: EventId,
+    /// The Byzantine behavior, with all node selectors resolved.
+    pub lie: Lie,
+    /// Signs on behalf of this node and the nodes that it colludes with.
+    pub signer: ByzantineSigner,
+}
+
+impl ActiveByzantineFault {
+    /// Returns whether this fault alters messages sent to `receiver`.
+    pub fn alters_messages_to(&self, receiver: Address) -> bool {
+        match &self.lie {
+            Lie::Tell { to: None, .. } => true,
+            Lie::Tell { to: Some(target), .. } => target.members().contains(&receiver),
+            _ => false,
+        }
+    }
+}
+
+/// An active fault that flips bits in a fraction of a node's outgoing messages.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Flips {
+    pub fault: FaultId,
+    pub applied: EventId,
+    pub site: CorruptionSite,
+    pub rate: Rate,
+}
+
+/// All faults active on one node.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ActiveFaults {
+    pub omissions: Vec<Omission>,
+    pub slowdowns: Vec<Slowness>,
+    pub gray_faults: Vec<ActiveGrayFault>,
+    pub rejections: Vec<ActiveRejection>,
+    pub contents: Vec<ActiveContentFault>,
+    pub early: Vec<ActiveEarlySend>,
+    pub settings: Vec<ActiveSetting>,
+    pub switch_overrides: Vec<SwitchOverride>,
+    pub process_faults: Vec<ActiveProcessFault>,
+    pub durability_faults: Vec<ActiveDurabilityFault>,
+    pub writes: Vec<ActiveWriteFault>,
+    pub drifts: Vec<ActiveDrift>,
+    pub byzantine_faults: Vec<ActiveByzantineFault>,
+    pub flips: Vec<Flips>,
+}
+
+impl ActiveFaults {
+    /// Adds a fault primitive to this node's active faults if it needs no other handling, such as
+    /// message omission or clock drift. Ignores the remaining primitives, which the kernel applies
+    /// itself.
+    pub fn add(&mut self, (fault, applied): (FaultId, EventId), primitive: &FaultPrimitive) {
+        match *primitive {
+            FaultPrimitive::Turn { ref switch, on, .. } => {
+                let switch = switch.clone();
+                self.switch_overrides.push(SwitchOverride { fault, applied, switch, on });
+            }
+            FaultPrimitive::Omit { way, rate, .. } => {
+                self.omissions.push(Omission { fault, applied, direction: way, rate });
+            }
+            FaultPrimitive::Disk { mood, .. } => {
+                self.durability_faults.push(ActiveDurabilityFault {
+                    fault,
+                    applied,
+                    durability: mood,
+                });
+            }
+            FaultPrimitive::Write { trouble, .. } => {
+                self.writes.push(ActiveWriteFault { fault, applied, kind: trouble });
+            }
+            FaultPrimitive::Clock { drift_ppm: ppm, .. } => {
+                self.drifts.push(ActiveDrift { fault, applied, ppm });
+            }
+            FaultPrimitive::Service { time, .. } => {
+                self.slowdowns.push(Slowness { fault, applied, time });
+            }
+            FaultPrimitive::Gray { rate, delay, .. } => {
+                let drops = |delay: Span| delay == Span::ZERO;
+                self.gray_faults
+                    .retain(|old| old.fault != fault || drops(old.delay) != drops(delay));
+                self.gray_faults.push(ActiveGrayFault { fault, applied, rate, delay });
+            }
+            FaultPrimitive::Reject { rate, how, .. } => {
+                self.rejections.push(ActiveRejection { fault, applied, rate, how });
+            }
+            FaultPrimitive::Content { keys, content, .. } => {
+                let cache = Cache::default();
+                self.contents.push(ActiveContentFault { fault, applied, keys, content, cache });
+            }
+            FaultPrimitive::Setting { setting, .. } => {
+                self.settings.push(ActiveSetting { fault, applied, setting });
+            }
+            FaultPrimitive::Early { .. } => self.early.push(ActiveEarlySend { fault, applied }),
+            _ => {}
+        }
+    }
+
+    /// Returns the active durability fault that loses the most data in a crash. It takes precedence
+    /// over milder ones.
+    pub fn worst_disk(&self) -> Option<&ActiveDurabilityFault> {
+        self.durability_faults.iter().max_by_key(|active| active.durability)
+    }
+
+    /// Removes a healed fault from this node. Its crashes, pauses, durability changes, Byzantine
+    /// behavior and bit flips are left for the kernel to remove, because they need further cleanup.
+    pub fn release(&mut self, fault: FaultId) {
+        self.omissions.retain(|active| active.fault != fault);
+        self.slowdowns.retain(|active| active.fault != fault);
+        self.writes.retain(|active| active.fault != fault);
+        self.drifts.retain(|active| active.fault != fault);
+        self.gray_faults.retain(|active| active.fault != fault);
+        self.rejections.retain(|active| active.fault != fault);
+        self.contents.retain(|active| active.fault != fault);
+        self.early.retain(|active| active.fault != fault);
+        self.settings.retain(|active| active.fault != fault);
+        self.switch_overrides.retain(|active| active.fault != fault);
+    }
+
+    /// Returns the IDs of the active faults, possibly with duplicates.
+    pub fn faults(&self) -> Vec<FaultId> {
+        let mut faults: Vec<FaultId> =
+            self.process_faults.iter().map(|active| active.fault).collect();
+        faults.extend(self.omissions.iter().map(|active| active.fault));
+        faults.extend(self.slowdowns.iter().map(|active| active.fault));
+        faults.extend(self.durability_faults.iter().map(|active| active.fault));
+        faults.extend(self.writes.iter().map(|active| active.fault));
+        faults.extend(self.drifts.iter().map(|active| active.fault));
+        faults.extend(self.gray_faults.iter().map(|active| active.fault));
+        faults.extend(self.rejections.iter().map(|active| active.fault));
+        faults.extend(self.contents.iter().map(|active| active.fault));
+        faults.extend(self.early.iter().map(|active| active.fault));
+        faults.extend(self.settings.iter().map(|active| active.fault));
+        faults.extend(self.switch_overrides.iter().map(|active| active.fault));
+        faults.extend(self.byzantine_faults.iter().map(|active| active.fault));
+        faults.extend(self.flips.iter().map(|active| active.fault));
+        faults
+    }
+
+    /// Returns the process state that the active faults impose. Down overrides paused, which
+    /// overrides up.
+    pub fn process_state(&self) -> ProcessState {
+        self.process_faults.iter().map(|active| active.state).max().unwrap_or_default()
+    }
+
+    /// Returns the total clock drift from all active faults.
+    pub fn drift_ppm(&self) -> i32 {
+        self.drifts.iter().fold(0, |sum, active| sum.saturating_add(active.ppm))
+    }
+
+    /// Returns the base processing time `own` plus any delay added by faults.
+    pub fn processing_time(&self, own: Span) -> Span {
+        self.slowdowns.iter().fold(own, |sum, active| sum + active.time)
+    }
+
+    /// Returns the base write latency `own` plus any delay added by faults.
+    pub fn write_latency(&self, own: Span) -> Span {
+        self.writes.iter().fold(own, |sum, active| match active.kind {
+            DiskFault::Slow(by) => sum + by,
+            DiskFault::Hangs | DiskFault::Full => sum,
+        })
+    }
+
+    /// Returns whether the disk has stopped completing writes.
+    pub fn hangs(&self) -> bool {
+        self.writes.iter().any(|active| active.kind == DiskFault::Hangs)
+    }
+
+    /// Returns whether no fault slows the node's processing or disk writes.
+    pub fn is_prompt(&self) -> bool {
+        self.slowdowns.is_empty() && self.writes.is_empty()
+    }
+
+    /// Returns the timer duration `wait`, scaled by any misconfiguration.
+    pub fn scale_timer(&self, wait: Span) -> Span {
+        self.settings.iter().fold(wait, |wait, active| match active.setting {
+            Setting::Timers { factor } => Span(wait.0.saturating_mul(u64::from(factor))),
+            _ => wait,
+        })
+    }
+
+    /// Returns how long acknowledged writes stay in the disk's volatile cache, and the fault event
+    /// responsible. `None` if they are durable when acknowledged.
+    pub fn flush_delay(&self) -> Option<(Span, EventId)> {
+        let caches = self.settings.iter().filter_map(|active| match active.setting {
+            Setting::Flush { after } => Some((after, active.applied)),
+            _ => None,
+        });
+        caches.max()
+    }
+
+    /// Returns the fault that drops this message in direction `way`, if any.
+    #[inline]
+    pub fn omits(
+        &self,
+        way: Direction,
+        identity: Identity,
+        rng: KeyedRng,
+    ) -> Option<(FaultId, EventId)> {
+        if self.omissions.is_empty() {
+            return None;
+        }
+        let mut omissions = self.omissions.iter().filter(|active| active.direction == way);
+        let hit = omissions.find(|active| {
+            let key = identity.child(if way == Direction::Send { 5 } else { 6 });
+            rng.hits(key, Purpose::Fault(active.fault.0), active.rate)
+        });
+        hit.map(|active| (active.fault, active.applied))
+    }
+
+    /// Returns the Byzantine fault that withholds messages from `to`, if any.
+    #[inline]
+    pub fn withholds_from(&self, to: Address) -> Option<(FaultId, EventId)> {
+        let silent = |active: &&ActiveByzantineFault| match &active.lie {
+            Lie::Withhold { from } => from.members().contains(&to),
+            _ => false,
+        };
+        self.byzantine_faults.iter().find(silent).map(|active| (active.fault, active.applied))
+    }
+}

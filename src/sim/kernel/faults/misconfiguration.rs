@@ -1,0 +1,242 @@
+//! Misconfiguration faults, and the health checks with which a staged rollout contains them.
+//!
+//! A change rolled out node by node can be stopped at the first node that becomes unhealthy. The
+//! health check sees only what an operator's dashboard would show: crashes, the node's message
+//! loss, and the fraction of requests that it served. It misses any fault that does not affect
+//! those metrics.
+
+use super::active_on_node::{ActiveProcessFault, ActiveSetting};
+use crate::sim::address::Address;
+use crate::sim::client::Outcome;
+use crate::sim::injection::fault_primitive::{FaultId, FaultPrimitive};
+use crate::sim::kernel::Kernel;
+use crate::sim::kernel::schedule::pending_event::Pending;
+use crate::sim::model::node::ProcessState;
+use crate::sim::time::Span;
+use crate::sim::trace::{CausalParent, EventId, TraceSink};
+
+/// A misconfiguration of a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Setting {
+    /// The node's timers run longer than intended.
+    Timers {
+        /// Multiplier for timer durations.
+        factor: u32,
+    },
+    /// The disk acknowledges writes before they are durable.
+    Flush {
+        /// Time from the acknowledgement until the write is durable.
+        after: Span,
+    },
+    /// The process crashes on any input, restarts and crashes again (a crash loop).
+    Poison,
+    /// The node's software has a latent bug. The protocol implementation decides which code path it
+    /// affects.
+    Bug,
+}
+
+/// Delay before a process that crashed itself is restarted.
+pub const RESTART: Span = Span::millis(500);
+
+/// Per-node traffic counters, from which a staged rollout judges whether a changed node is still
+/// healthy.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct TrafficCounters {
+    /// Number of messages that the node has received.
+    pub received: u64,
+    /// Messages to or from the node that were lost.
+    pub lost: u64,
+    /// Client requests received.
+    pub calls: u64,
+    /// Client requests served, or redirected to a known node.
+    pub answered: u64,
+}
+
+/// A node that a staged rollout has changed, with its incarnation and counters at that time as the
+/// baseline for health checks.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ChangedNode {
+    address: Address,
+    applied: EventId,
+    incarnation: u32,
+    tally: TrafficCounters,
+}
+
+/// Name of the on/off setting that enables health checks and automatic rollback during a staged
+/// rollout.
+pub const STAGED_ROLLOUT: &str = "staged_rollout";
+/// Minimum number of messages that a changed node must have received or lost before a staged
+/// rollout judges its loss rate.
+const MESSAGES_MIN: u64 = 10;
+/// Minimum number of requests that a changed node must have received before a staged rollout judges
+/// its success rate.
+const CALLS_MIN: u64 = 5;
+
+impl Kernel {
+    /// Returns the timer duration `wait`, scaled by any misconfiguration of the node.
+    pub(crate) fn scale_timer(&self, me: Address, wait: Span) -> Span {
+        self.nodes[me.index()].faults.scale_timer(wait)
+    }
+
+    /// Updates the node's protocol settings to reflect the faults that override them. A node
+    /// without overrides uses the settings shared by the cluster.
+    pub(super) fn apply_switch_overrides(&mut self, me: Address) {
+        self.program.override_switches(me.index(), &self.nodes[me.index()].faults.switch_overrides);
+    }
+
+    /// Returns how long acknowledged writes stay in the disk's volatile cache, and the fault event
+    /// responsible. `None` if they are durable when acknowledged.
+    pub(crate) fn flush_delay(&self, me: Address) -> Option<(Span, EventId)> {
+        self.nodes[me.index()].faults.flush_delay()
+    }
+
+    /// Returns a node's software bug, if it has one.
+    pub(crate) fn bug(&self, me: Address) -> Option<&ActiveSetting> {
+        self.nodes[me.index()].faults.settings.iter().find(|active| active.setting == Setting::Bug)
+    }
+
+    /// Crashes a node that has just received a message, if a fault makes it crash on any input.
+    /// Returns whether it crashed.
+    pub(crate) fn crash_if_poisoned(&mut self, me: Address, sink: &mut TraceSink) -> bool {
+        let mut settings = self.nodes[me.index()].faults.settings.iter();
+        let Some(active) = settings.find(|active| active.setting == Setting::Poison).copied()
+        else {
+            return false;
+        };
+        let ActiveSetting { fault, applied, .. } = active;
+        self.crash_and_schedule_restart(me, (fault, applied), sink);
+        true
+    }
+
+    /// Crashes a node's process and schedules a restart. The same fault may crash it again.
+    pub(super) fn crash_and_schedule_restart(
+        &mut self,
+        me: Address,
+        (fault, applied): (FaultId, EventId),
+        sink: &mut TraceSink,
+    ) {
+        self.apply_process_fault(
+            me,
+            ActiveProcessFault { fault, applied, state: ProcessState::Down },
+            sink,
+        );
+        let incarnation = self.nodes[me.index()].incarnation;
+        self.queue.push(self.now + RESTART, Pending::Restart { node: me, fault, incarnation });
+    }
+
+    /// Restarts a process that crashed itself.
+    pub(crate) fn restart(
+        &mut self,
+        me: Address,
+        fault: FaultId,
+        incarnation: u32,
+        sink: &mut TraceSink,
+    ) {
+        let node = &mut self.nodes[me.index()];
+        if node.incarnation != incarnation {
+            return; // Already rolled back.
+        }
+        let Some(place) =
+            node.faults.process_faults.iter().position(|active| active.fault == fault)
+        else {
+            return;
+        };
+        let active = node.faults.process_faults.remove(place);
+        self.count_event(fault.into());
+        self.update_process_state(me, active.applied, sink);
+    }
+
+    /// If `switch` is `staged_rollout`, turns the health checks of staged rollouts on or off and
+    /// returns `true`.
+    pub(super) fn set_rollout_checks(&mut self, switch: &str, on: bool) -> bool {
+        let is_match = switch == STAGED_ROLLOUT;
+        if is_match {
+            self.checks_rollouts = on;
+        }
+        is_match
+    }
+
+    /// Adds a response to the node's count of served requests, unless it is a rejection or a
+    /// redirect without a known target.
+    pub(crate) fn count_response(&mut self, me: Address, outcome: Outcome) {
+        let good = !matches!(outcome, Outcome::Redirect(None) | Outcome::Refused | Outcome::Busy);
+        self.nodes[me.index()].counters.answered += u64::from(good);
+    }
+
+    /// If the fault is a staged rollout, records the current state of the nodes that it has just
+    /// changed, as the baseline for later health checks.
+    pub(super) fn note_change(
+        &mut self,
+        fault: FaultId,
+        primitive: &FaultPrimitive,
+        applied: EventId,
+    ) {
+        let Some(injected) = self.faults.get_mut(&fault).filter(|f| f.guard.is_some()) else {
+            return;
+        };
+        for address in
+            primitive.groups().0.members().iter().copied().filter(|address| address.is_node())
+        {
+            let Some(node) = self.nodes.get(address.index()) else { continue };
+            if injected.changed.iter().all(|changed| changed.address != address) {
+                let (incarnation, tally) = (node.incarnation, node.counters);
+                injected.changed.push(ChangedNode { address, applied, incarnation, tally });
+            }
+        }
+    }
+
+    /// Rolls a change back on all nodes if any changed node is unhealthy. Returns whether it did.
+    pub(super) fn roll_back_if_unhealthy(&mut self, fault: FaultId, sink: &mut TraceSink) -> bool {
+        let Some(injected) = self.faults.get(&fault) else { return false };
+        if injected.guard.is_none() || !self.checks_rollouts {
+            return false;
+        }
+        let Some(unhealthy) =
+            injected.changed.iter().find(|changed| self.is_unhealthy(changed)).copied()
+        else {
+            return false;
+        };
+        self.record_containment(
+            unhealthy.address,
+            "staged rollout",
+            unhealthy.address,
+            unhealthy.applied,
+            sink,
+        );
+        self.heal(fault, sink);
+        true
+    }
+
+    /// Runs a staged rollout's final health check, once its last change has been observed for long
+    /// enough. Rolls back if a node is unhealthy.
+    pub(crate) fn check_rollout(
+        &mut self,
+        fault: FaultId,
+        injected: EventId,
+        sink: &mut TraceSink,
+    ) {
+        if self.faults.get(&fault).map(|fault| fault.record) == Some(injected) {
+            self.count_event(fault.into());
+            self.roll_back_if_unhealthy(fault, sink);
+        }
+    }
+
+    fn is_unhealthy(&self, since: &ChangedNode) -> bool {
+        let node = &self.nodes[since.address.index()];
+        if node.process_state != ProcessState::Up || node.incarnation != since.incarnation {
+            return true;
+        }
+        let (now, then) = (node.counters, since.tally);
+        let (received, lost) = (now.received - then.received, now.lost - then.lost);
+        let (calls, answered) = (now.calls - then.calls, now.answered - then.answered);
+        (received + lost >= MESSAGES_MIN && lost > received)
+            || (calls >= CALLS_MIN && answered * 2 < calls)
+    }
+
+    /// Returns the fault events that misconfigured a node's timers.
+    pub(crate) fn slow_timers(&self, me: Address) -> impl Iterator<Item = CausalParent> {
+        let settings = self.nodes[me.index()].faults.settings.iter();
+        let timers = settings.filter(|active| matches!(active.setting, Setting::Timers { .. }));
+        timers.map(|active| CausalParent::Of(active.applied))
+    }
+}

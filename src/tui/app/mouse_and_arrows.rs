@@ -1,0 +1,285 @@
+//! Mouse handling and arrow-key navigation, both based on the layout of the last frame.
+
+use ratatui::layout::{Position, Rect};
+
+use super::state::{Overlay, State};
+use crate::lab::Seek;
+use crate::lab::query::service_traffic::Flow;
+use crate::sim::{Address, EventId};
+use crate::tui::app;
+use crate::tui::app::screens;
+use crate::tui::input::Mouse;
+use crate::tui::input::action::Arrow;
+use crate::tui::lab::Lab;
+use crate::tui::overview::service_graph;
+use crate::tui::screen::Place;
+use crate::tui::views::timeline;
+use crate::tui::views::view_inputs::{Hit, Pane, Selection};
+
+/// Number of rows scrolled per wheel notch.
+const WHEEL: isize = 3;
+
+/// Handles a mouse event. Returns whether the screen may need to be redrawn.
+pub(crate) fn input(state: &mut State, does: Mouse, at: Position) -> bool {
+    match does {
+        Mouse::Press => press(state, at),
+        Mouse::Drag => {
+            if state.over.is_some() || pane_at(state, at) != Some(Pane::Timeline) {
+                return false;
+            }
+            seek_to(state, at);
+        }
+        Mouse::ScrollUp => wheel(state, at, true),
+        Mouse::ScrollDown => wheel(state, at, false),
+    }
+    true
+}
+
+fn hit(state: &State, at: Position) -> Option<Hit> {
+    state.drawn.hits.iter().rev().find(|hit| hit.area.contains(at)).copied()
+}
+
+fn pane_at(state: &State, at: Position) -> Option<Pane> {
+    hit(state, at).map(|hit| hit.pane)
+}
+
+fn press(state: &mut State, at: Position) {
+    state.toast = None;
+    let row = state.drawn.rows.iter().find(|(area, _)| area.contains(at)).map(|(_, row)| *row);
+    match (&state.over, row) {
+        (Some(Overlay::Palette(_)), Some(row)) => screens::palette::choose(state, row),
+        (Some(Overlay::Prompt(_)), Some(row)) => screens::prompt::choose(state, row),
+        (Some(Overlay::Board(_)), row) => screens::boards::click(state, row),
+        (Some(_), _) => state.over = None,
+        (None, Some(row)) if state.place == Place::Home => {
+            state.home.selected = row;
+            screens::home::choose(state, row);
+        }
+        (None, _) => press_lab(state, at),
+    }
+}
+
+fn press_lab(state: &mut State, at: Position) {
+    let Some(hit) = hit(state, at) else { return };
+    let Some(lab) = state.shown_lab() else { return };
+    let again = lab.shown_target() == hit.target && hit.target != Selection::Nothing;
+    // A click moves the keyboard focus only when the detail panes are shown. In the overview, the
+    // focus stays on the diagram.
+    if lab.focus != hit.pane && lab.details {
+        lab.focus = hit.pane;
+        lab.scroll = 0;
+    }
+    lab.select(hit.target);
+    if hit.pane == Pane::Timeline {
+        match hit.target {
+            Selection::Record(id) => {
+                lab.seek(Seek::Record(id));
+                lab.refresh();
+            }
+            _ => seek_to(state, at),
+        }
+    } else if again {
+        app::open(lab);
+        lab.refresh();
+    }
+}
+
+/// Seeks to the time that corresponds to a position on the timeline.
+fn seek_to(state: &mut State, at: Position) {
+    let found = state.drawn.hits.iter().find(|hit| hit.pane == Pane::Timeline);
+    let Some(area) = found.map(|hit| hit.area) else { return };
+    let Some(lab) = state.shown_lab() else { return };
+    let Some(instant) = timeline::instant_at(lab.session(), area, at.x) else { return };
+    lab.seek(Seek::Time(instant));
+    lab.refresh();
+}
+
+fn wheel(state: &mut State, at: Position, up: bool) {
+    let rows = if up { -WHEEL } else { WHEEL };
+    let turn = |scroll: usize| scroll.saturating_add_signed(rows);
+    let most = screens::help::scroll_max(state);
+    match &mut state.over {
+        Some(Overlay::Help(scroll)) => *scroll = turn(*scroll).min(most),
+        Some(Overlay::Palette(palette)) => {
+            palette.selected = turn(palette.selected).min(palette.found.len().saturating_sub(1));
+        }
+        Some(Overlay::Board(_)) => {
+            screens::boards::step(state, if up { Arrow::Up } else { Arrow::Down });
+        }
+        Some(Overlay::Prompt(_) | Overlay::Why | Overlay::Share(_) | Overlay::Glossary(_)) => {}
+        None if state.place == Place::Home => screens::home::step(state, if up { -1 } else { 1 }),
+        None => {
+            if screens::lesson::scroll(state, rows) || select_row(state, up, WHEEL as usize) {
+                return;
+            }
+            let pane = pane_at(state, at);
+            if let (Some(lab), Some(pane)) = (state.shown_lab(), pane) {
+                if lab.focus != pane && lab.details {
+                    (lab.focus, lab.scroll) = (pane, 0);
+                }
+                lab.scroll_by(rows);
+            }
+        }
+    }
+}
+
+/// Moves the selection in the sequence diagram up or down by `by` rows. Moving past the last row
+/// resumes following the run. Returns whether the diagram is shown.
+pub(super) fn select_row(state: &mut State, up: bool, by: usize) -> bool {
+    let rows = state.drawn.hits.iter().filter_map(|hit| match hit.target {
+        Selection::Record(id) if hit.pane == Pane::Grid => Some(id),
+        _ => None,
+    });
+    let mut rows: Vec<EventId> = rows.collect();
+    // In the sequence diagram, an event and its explanation are two rows with the same event ID.
+    // Count them once, so that each key press selects a different event.
+    rows.dedup();
+    let Some(lab) = state.shown_lab().filter(|lab| lab.shows_rows()) else { return false };
+    let Some(last) = rows.last() else { return false };
+    let here = lab.event.and_then(|id| rows.iter().position(|row| *row == id));
+    lab.event = match (here, up) {
+        (None, true) => Some(*last),
+        (Some(here), true) => Some(rows[here.saturating_sub(by)]),
+        (here, false) => here.and_then(|here| rows.get(here + by)).copied(),
+    };
+    true
+}
+
+/// Moves the selection to the nearest selectable item on screen in `direction`. If there is none,
+/// up and down scroll the focused pane.
+pub(super) fn move_selection(state: &mut State, direction: Arrow) {
+    if matches!(direction, Arrow::Up | Arrow::Down) && select_row(state, direction == Arrow::Up, 1)
+    {
+        return;
+    }
+    // Lesson diagrams lay nodes out in various ways, so the arrow keys select nodes in numeric
+    // order instead of by screen position.
+    let in_lesson =
+        |lab: &&mut Lab| !lab.details && lab.guide.as_ref().is_some_and(|it| it.leads());
+    if let Some(lab) = state.shown_lab().filter(in_lesson) {
+        let (count, here) = (lab.scene.nodes.len(), lab.aimed().map_or(0, Address::index));
+        let step = if matches!(direction, Arrow::Left | Arrow::Up) { count - 1 } else { 1 };
+        return lab.select(Selection::Member(lab.scene.nodes[(here + step) % count].address));
+    }
+    if move_along_edges(state, direction).is_some() {
+        return;
+    }
+    let hits = std::mem::take(&mut state.drawn.hits);
+    if let Some(lab) = state.shown_lab() {
+        let is_horizontal = matches!(direction, Arrow::Left | Arrow::Right);
+        // Choose the pane to move in. List panes have no columns, so in them left and right move
+        // between the cluster's nodes instead.
+        let pane = match lab.focus {
+            Pane::Grid | Pane::Chain => lab.focus,
+            _ if is_horizontal => Pane::Grid,
+            other => other,
+        };
+        let rows = lab.shows_rows();
+        let mine = |hit: &&Hit| match hit.target {
+            Selection::Nothing => false,
+            Selection::Record(_) if rows => false,
+            _ => hit.pane == pane,
+        };
+        let here = hits.iter().filter(mine);
+        // With nothing selected, a service graph highlights the default fault target, so the arrow
+        // keys start from that service.
+        let is_marked =
+            lab.aim == Selection::Nothing && lab.session().scenario().services().is_some();
+        let target = lab.aimed().filter(|_| is_marked).map_or(lab.aim, Selection::Member);
+        let shown = if pane == Pane::Grid { target } else { lab.shown_target() };
+        let from = here.clone().find(|hit| hit.target == shown);
+        let next = match from {
+            Some(from) => nearest(from.area, here, direction),
+            None => here.map(|hit| hit.target).next(),
+        };
+        match (next, direction) {
+            (Some(next), _) => lab.select(next),
+            (None, Arrow::Up | Arrow::Down) if lab.focus == Pane::Events && lab.event.is_some() => {
+                lab.select_beside(direction == Arrow::Down);
+            }
+            (None, Arrow::Up) => lab.scroll_by(-1),
+            (None, Arrow::Down) => lab.scroll_by(1),
+            (None, Arrow::Left | Arrow::Right) => {}
+        }
+    }
+    state.drawn.hits = hits;
+}
+
+/// Moves the selection in a service graph that does not fit on the screen. Left and right go to a
+/// caller or a dependency; up and down cycle through all services. Returns `None` if no such graph
+/// is shown.
+fn move_along_edges(state: &mut State, direction: Arrow) -> Option<()> {
+    let is_service = |hit: &&Hit| hit.pane == Pane::Grid && hit.target != Selection::Nothing;
+    let shown = state.drawn.hits.iter().filter(is_service).count();
+    let lab = state.shown_lab().filter(|lab| !lab.details && !lab.shows_rows())?;
+    let flow = Flow::of(lab.session()).filter(|flow| shown < flow.layout.parts.len())?;
+    let here =
+        flow.part(service_graph::focus(lab.session(), &lab.faults, lab.aim, lab.aimed())?)?;
+    let (parts, order) = (&flow.layout.parts, flow.layers().concat());
+    let place = order.iter().position(|service| *service == here)?;
+    let calls = |from: usize, to: usize| from != to && parts[from].needs.contains(&to);
+    let next = match direction {
+        Arrow::Up => order.get((place + order.len() - 1) % order.len()),
+        Arrow::Down => order.get((place + 1) % order.len()),
+        Arrow::Left => order.iter().rfind(|service| calls(**service, here)),
+        Arrow::Right => order.iter().find(|service| calls(here, **service)),
+    };
+    lab.select(Selection::Member(parts[next.copied().unwrap_or(here)].copies().next()?));
+    Some(())
+}
+
+/// Finds the item nearest to `from` in the direction of an arrow key. Distance across that
+/// direction counts double, to favour items straight ahead.
+fn nearest<'a>(
+    from: Rect,
+    hits: impl Iterator<Item = &'a Hit>,
+    direction: Arrow,
+) -> Option<Selection> {
+    // Compute each item's centre in doubled coordinates, so that halving a width or height never
+    // needs rounding.
+    let middle = |area: Rect| {
+        let x = 2 * i32::from(area.x) + i32::from(area.width);
+        // A terminal cell is about twice as tall as it is wide, so double `y` again to make
+        // vertical and horizontal distances comparable.
+        let y = 4 * i32::from(area.y) + 2 * i32::from(area.height);
+        (x, y)
+    };
+    let (x, y) = middle(from);
+    let cost = |hit: &Hit| {
+        let (right, down) = (middle(hit.area).0 - x, middle(hit.area).1 - y);
+        let (along, is_horizontal) = match direction {
+            Arrow::Up => (-down, right),
+            Arrow::Down => (down, right),
+            Arrow::Left => (-right, down),
+            Arrow::Right => (right, down),
+        };
+        (along > 0).then(|| along + 2 * is_horizontal.abs())
+    };
+    let ahead = hits.filter_map(|hit| cost(hit).map(|cost| (cost, hit.target)));
+    ahead.min_by_key(|(cost, _)| *cost).map(|(_, target)| target)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sim::Address;
+
+    #[test]
+    fn arrow_selects_the_nearest_item_in_its_direction() {
+        let hit = |number: u16, x: u16, y: u16| Hit {
+            area: Rect::new(x, y, 10, 3),
+            pane: Pane::Grid,
+            target: Selection::Member(Address::Node(number)),
+        };
+        let hits = [hit(1, 0, 0), hit(2, 12, 0), hit(3, 0, 4), hit(4, 12, 4), hit(5, 24, 4)];
+        let go = |from: usize, way| match nearest(hits[from - 1].area, hits.iter(), way) {
+            Some(Selection::Member(Address::Node(number))) => Some(number),
+            _ => None,
+        };
+        assert_eq!(go(1, Arrow::Right), Some(2));
+        assert_eq!(go(1, Arrow::Down), Some(3));
+        assert_eq!(go(4, Arrow::Up), Some(2));
+        assert_eq!(go(5, Arrow::Left), Some(4));
+        assert_eq!(go(1, Arrow::Up), None);
+    }
+}

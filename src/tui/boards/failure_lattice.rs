@@ -1,0 +1,147 @@
+//! The lattice page, which shows which failure classes can simulate which others. Each arrow in the
+//! lattice is a claim about two classes. It is checked by simulation and can be opened as a run.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use crate::experiments::Trials;
+use crate::experiments::failure_lattice::{ARROWS, BOUNDS, Claim, Proved};
+use crate::lab::Replay;
+use crate::tui::input::action::Arrow;
+use crate::tui::screen::builtin_content::capitalized;
+use crate::tui::screen::startup_options::Start;
+use crate::tui::widgets::drawing::put;
+use crate::tui::widgets::paragraphs::{Prose, split};
+use crate::tui::widgets::text::clip;
+use crate::tui::widgets::theme::{StyleRole, Theme};
+
+/// Number of trials, and their seed, used to check each claim that one failure class can simulate
+/// another. The `faultlab lattice` command runs more trials.
+const RUNS: Trials = Trials { count: 3, seed: 1, threads: 1 };
+
+/// A diagram of which failure classes can simulate which others. Each edge is one of the claims
+/// listed next to it.
+const PICTURE: [&str; 9] = [
+    "         Byzantine",
+    "        :    |",
+    "  amnesia  timing",
+    "    ╳      /",
+    "    ╳ omission",
+    "    ╳  |   \\",
+    "    ╳  |  partition",
+    "    ╳  |     /",
+    "      crash",
+];
+const LEGEND: &str = "| can simulate the class below · : violates the same property · ╳ cannot";
+
+/// Width of the diagram, including the gap after it.
+const PICTURE_WIDTH: u16 = 24;
+/// Minimum screen width for showing the lattice diagram next to the list of claims.
+const PICTURE_SCREEN_WIDTH_MIN: u16 = 78;
+
+/// The page that shows which failure classes can simulate which others, with the claims checked so
+/// far.
+#[derive(Debug, Default)]
+pub struct Lattice {
+    proved: Vec<Proved>,
+    selected: usize,
+    error: Option<String>,
+}
+
+impl Lattice {
+    /// Returns whether any claim about two failure classes remains to be checked.
+    pub fn is_busy(&self) -> bool {
+        self.error.is_none() && self.proved.len() < ARROWS.len()
+    }
+
+    /// Checks the next unchecked claim about two failure classes by simulation.
+    pub(super) fn work(&mut self) {
+        let Some(arrow) = ARROWS.get(self.proved.len()) else { return };
+        match arrow.prove(&RUNS) {
+            Ok(proved) => self.proved.push(proved),
+            Err(report) => self.error = Some(report.to_string()),
+        }
+    }
+
+    pub(super) fn step(&mut self, direction: Arrow) {
+        self.selected = match direction {
+            Arrow::Up | Arrow::Left => self.selected.saturating_sub(1),
+            Arrow::Down | Arrow::Right => (self.selected + 1).min(ARROWS.len() - 1),
+        };
+    }
+
+    /// Returns the run that demonstrates the selected claim about two failure classes, or `None` if
+    /// the claim is not checked yet.
+    pub(super) fn selected_run(&self) -> Option<Result<Start, String>> {
+        let proved = self.proved.get(self.selected)?;
+        let name = format!("{}, {}", proved.by.title(), proved.of.title());
+        let opened = Replay::from_token(&proved.token).and_then(|replay| replay.open());
+        Some(match opened {
+            Ok(session) => Ok(Start::Replay { session: Box::new(session), name }),
+            Err(wrong) => Err(wrong.to_string()),
+        })
+    }
+
+    /// Draws the lattice diagram, the list of claims, and the number of nodes that consensus needs
+    /// in each timing model.
+    pub(super) fn draw(&self, theme: &Theme, area: Rect, buf: &mut Buffer) {
+        let progress = format!("{} of {} claims checked", self.proved.len(), ARROWS.len());
+        let area = super::title(theme, "Which class can simulate which", &progress, area, buf);
+        let rows = ARROWS.len().max(PICTURE.len()) as u16;
+        let (top, below) = split(split(area, u16::from(area.height > 24)).1, rows);
+        let mut prose = Prose::new(theme, area.width);
+        let mut list = top;
+        if area.width >= PICTURE_SCREEN_WIDTH_MIN {
+            for (row, line) in (0..).zip(PICTURE) {
+                put(buf, top, row, line, theme.ink(StyleRole::Text));
+            }
+            prose.text(1, StyleRole::Muted, LEGEND);
+            list = Rect { x: top.x + PICTURE_WIDTH, width: top.width - PICTURE_WIDTH, ..top };
+        }
+        for (row, (place, arrow)) in (0..).zip(ARROWS.iter().enumerate()) {
+            let claim = arrow.claim();
+            let (mark, style) = match self.proved.get(place).map(|proved| proved.holds) {
+                None => ('…', StyleRole::Muted),
+                Some(false) => ('?', StyleRole::Error),
+                Some(true) if claim == Claim::CannotImitate => ('╳', StyleRole::Failure),
+                Some(true) => ('→', StyleRole::Contained),
+            };
+            let style = if place == self.selected { StyleRole::Selection } else { style };
+            let line =
+                format!("{mark} {} {} {}", arrow.by.title(), claim.words(), arrow.of.title());
+            put(buf, list, row, &clip(&line, usize::from(list.width)), theme.ink(style));
+        }
+        let arrow = &ARROWS[self.selected];
+        prose.gap(2);
+        prose.text(0, StyleRole::Text, arrow.says);
+        match (self.proved.get(self.selected), &self.error) {
+            (Some(proved), _) if proved.holds => {
+                prose.text(0, StyleRole::Accent, &capitalized(&proved.evidence));
+            }
+            (Some(proved), _) => {
+                prose.text(0, StyleRole::Error, &format!("Not confirmed: {}", proved.evidence));
+            }
+            (None, Some(wrong)) => prose.text(0, StyleRole::Error, wrong),
+            (None, None) => prose.text(0, StyleRole::Muted, "Not checked yet."),
+        }
+        prose.text(3, StyleRole::Muted, arrow.source);
+        let bounds = split(below, prose.height() + 1).1;
+        prose.draw(below, buf);
+        draw_bounds(theme, bounds, buf);
+    }
+}
+
+/// Draws, if it fits, how many nodes consensus needs to tolerate t faults in each timing model.
+fn draw_bounds(theme: &Theme, area: Rect, buf: &mut Buffer) {
+    let head = "Nodes needed for t faults  synchronous  asynchronous  partially synchronous";
+    if usize::from(area.height) <= BOUNDS.len() || usize::from(area.width) < head.len() {
+        return;
+    }
+    put(buf, area, 0, head, theme.ink(StyleRole::Title));
+    for (row, bound) in (1..).zip(BOUNDS) {
+        let sync = bound.synchronous;
+        let none = if bound.asynchronous == "none" { "impossible" } else { bound.asynchronous };
+        let line = format!("{:<26} {sync:<12} {none:<13} {}", bound.fault, bound.partial);
+        put(buf, area, row, &line, theme.ink(StyleRole::Text));
+    }
+}

@@ -1,0 +1,180 @@
+//! Chooses what the overview shows: the run alone, a side-by-side comparison, the runs of a lesson,
+//! or the point of view of one node, client or monitor.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use super::Lab;
+use super::lesson_controller::LessonController;
+use crate::lab::{Fault, FaultStatus, Session};
+use crate::lessons::format::diagrams_and_metrics::Picture;
+use crate::oracles::Finding;
+use crate::sim::{Address, Span, WorldSnapshot};
+use crate::tui::overview;
+use crate::tui::overview::lesson_figure::{Figure, Panel};
+use crate::tui::overview::side_by_side::Lane;
+use crate::tui::overview::slide::caption::Card;
+use crate::tui::overview::{Controls, observer_view, side_by_side, slide};
+use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
+
+/// The node, client or monitor for which the screen shows only what it can observe, instead of the
+/// true state of the system.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Watcher {
+    /// Show the cluster as the selected node sees it, or as the leader does if none is selected.
+    Node,
+    /// Show the cluster as the scenario's first client sees it.
+    Client,
+    /// Show the cluster as the scenario's first health monitor sees it.
+    Monitor,
+}
+
+impl Lab {
+    /// Cycles through the points of view of a node, a client and a monitor, then returns to the
+    /// true state of the system.
+    pub(crate) fn observe(&mut self) {
+        self.watcher = match self.watcher {
+            None => Some(Watcher::Node),
+            Some(Watcher::Node) if self.scene.clients > 0 => Some(Watcher::Client),
+            Some(Watcher::Node | Watcher::Client) if self.scene.monitors > 0 => {
+                Some(Watcher::Monitor)
+            }
+            _ => None,
+        };
+        self.details = false;
+    }
+
+    /// Returns whether the view of service levels (success rate, latency and SLO) can be opened. It
+    /// needs the plain overview of one run: no incident, comparison, point of view or lesson.
+    pub(crate) fn can_show_service_levels(&self) -> bool {
+        let in_lesson = self.guide.as_ref().is_some_and(|lesson| lesson.leads());
+        self.incident.is_none() && self.other.is_none() && self.watcher.is_none() && !in_lesson
+    }
+
+    /// Returns the node, client or monitor whose point of view is shown.
+    fn watched(&self) -> Option<Address> {
+        Some(match self.watcher? {
+            Watcher::Node => self.aimed().unwrap_or(Address::Node(1)),
+            Watcher::Client => Address::Client(1),
+            Watcher::Monitor => Address::Monitor(1),
+        })
+    }
+}
+
+/// The data needed to draw a run that is shown side by side with the main run.
+struct RunSnapshot<'a> {
+    name: &'a str,
+    session: &'a Session,
+    scene: WorldSnapshot,
+    faults: Vec<(Fault, FaultStatus)>,
+    active_findings: Vec<&'a Finding>,
+}
+
+impl<'a> RunSnapshot<'a> {
+    fn new(name: &'a str, session: &'a Session) -> RunSnapshot<'a> {
+        let (scene, faults) = (session.scene(), session.faults());
+        RunSnapshot { name, session, scene, faults, active_findings: session.active_findings() }
+    }
+
+    fn lane(&self) -> Lane<'_> {
+        let RunSnapshot { name, session, scene, faults, active_findings } = self;
+        Lane {
+            name,
+            moment: RunView { session, scene, standing: active_findings, faults, chains: &[] },
+        }
+    }
+}
+
+/// Draws the overview screen: a side-by-side comparison, one node's point of view, a talk's slide
+/// or the run alone.
+pub(crate) fn draw(
+    lab: &Lab,
+    run: RunView<'_>,
+    options: &ViewOptions<'_>,
+    controls: &Controls<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+    hits: &mut Vec<Hit>,
+) {
+    match (&lab.other, lab.watched()) {
+        (Some(other), _) => {
+            let shared_history = side_by_side::shared(&run, &other.twin);
+            let there = RunSnapshot::new(&other.name, &other.twin.session);
+            let lanes = [Lane { name: "this run", moment: run }, there.lane()];
+            side_by_side::draw(&lanes, &shared_history, options, controls, area, buf, hits);
+        }
+        (None, Some(who)) => observer_view::whole(run, who, options, controls, area, buf, hits),
+        _ if controls.card.as_ref().is_some_and(shows_run) && !lab.variants.is_empty() => {
+            let variants: Vec<RunSnapshot<'_>> = lab
+                .variants
+                .iter()
+                .map(|(name, session)| RunSnapshot::new(name, session))
+                .collect();
+            let own = std::iter::once(Lane { name: &lab.label, moment: run });
+            let lanes: Vec<Lane<'_>> = own.chain(variants.iter().map(RunSnapshot::lane)).collect();
+            side_by_side::captioned(&lanes, options, controls, area, buf, hits);
+        }
+        _ if controls.card.as_ref().is_some_and(|card| card.page.is_some()) => {
+            slide::draw(&run, options, controls, area, buf, hits);
+        }
+        _ => overview::draw(&run, options, controls, area, buf, hits),
+    }
+}
+
+/// Returns whether the talk's caption `card` is shown with a diagram of the run, as opposed to on a
+/// slide of text.
+fn shows_run(card: &Card) -> bool {
+    matches!(card.page, None | Some(slide::Page::Asks))
+}
+
+/// Builds the diagram for a lesson's current step and passes it to `use_figure`.
+pub(crate) fn with_figure<T>(
+    lab: &Lab,
+    lesson: &LessonController,
+    run: RunView<'_>,
+    use_figure: impl FnOnce(&Figure<'_>) -> T,
+) -> T {
+    let (tutor, scene) = (lesson.tutor(), run.scene);
+    let (mut names, mut others) = (vec![String::new()], Vec::new());
+    let mut observers = lab.watched().map(|who| vec![who]);
+    if let Some(other) = &lab.other {
+        (names, others) =
+            (vec!["this run".to_owned(), other.name.clone()], vec![&other.twin.session]);
+    } else if let Some((beside, run_names)) = lesson.beside() {
+        (names, others) =
+            (run_names, beside.others.iter().map(|comparison| &comparison.session).collect());
+        // If the lesson hides some nodes, show only what everyone else can observe, so that the
+        // hidden nodes' state is not revealed.
+        let hidden = Some(&beside.hidden).filter(|hidden| !hidden.is_empty());
+        observers = hidden.map(|hidden| members_except(hidden, scene)).or(observers);
+    } else if let Some(who) = lab.watched() {
+        names = vec![format!("all that {who} can observe (o: next view)")];
+    }
+    let others: Vec<RunSnapshot<'_>> =
+        others.into_iter().map(|session| RunSnapshot::new("", session)).collect();
+    let moments = std::iter::once(run).chain(others.iter().map(|other| other.lane().moment));
+    let panels = names.iter().zip(moments).map(|(name, run)| Panel {
+        name,
+        readings: tutor.readings(run.session),
+        run: run,
+    });
+    let (start, end) = (tutor.period_start(), tutor.due().unwrap_or(scene.now));
+    use_figure(&Figure {
+        picture: match lab.picture {
+            overview::Picture::SpaceTime(_) => Picture::Messages,
+            _ => lesson.picture(),
+        },
+        panels: panels.collect(),
+        period: (start, end.max(start + Span::secs(1))),
+        target: lab.aimed().filter(|_| lesson.locked().is_none()),
+        observers,
+        hides_chain: tutor.asks() && !tutor.asks_prediction(),
+    })
+}
+
+fn members_except(hidden: &[Address], scene: &WorldSnapshot) -> Vec<Address> {
+    let clients = (1..=scene.clients).map(Address::Client);
+    let monitors = (1..=scene.monitors).map(Address::Monitor);
+    let all = scene.nodes.iter().map(|node| node.address).chain(clients).chain(monitors);
+    all.filter(|who| !hidden.contains(who)).collect()
+}

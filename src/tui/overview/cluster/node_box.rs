@@ -1,0 +1,424 @@
+//! One node as a box: its role, term, log and timer, and the fault that affects it.
+//!
+//! The border is thick if the node acts as leader and dashed if it is not running. The fault's
+//! class is written on the border, so that it shows in the smallest box.
+
+use ratatui::layout::Rect;
+use unicode_width::UnicodeWidthStr;
+
+use crate::faults;
+use crate::faults::FaultSpec;
+use crate::lab::text::fault_descriptions;
+use crate::lab::{Fault, FaultStatus};
+use crate::oracles::Subject;
+use crate::oracles::finding::counted;
+use crate::sim::display_names::timer_title;
+use crate::sim::{Address, NodeSnapshot, ProcessState, Role};
+use crate::tui::overview::summary::error_and_failure::{BACKLOG, Symptom};
+use crate::tui::overview::summary::quorum_counts::Votes;
+use crate::tui::overview::summary::{RunSummary, quorum_counts};
+use crate::tui::views::view_inputs::ViewOptions;
+use crate::tui::widgets::canvas::{BorderStyle, Canvas};
+use crate::tui::widgets::event_text::span;
+use crate::tui::widgets::theme::StyleRole;
+
+/// A node's log is highlighted as lagging if it is at least this many entries behind the longest
+/// log.
+const LAGGING: u64 = 4;
+/// The minimum inner width of a node box for showing the term beside the role. Narrower boxes show
+/// it on the bottom border.
+const WIDE: usize = 19;
+/// The maximum number of log entries shown in a node's box.
+const ENTRIES_MAX: usize = 12;
+
+/// The protocol timers that detect failures, as (timer name, label for narrow boxes). A node's box
+/// shows the first of these that is running, or else the timer that expires next.
+const DETECTING_TIMERS: [(&str, &str); 12] = [
+    ("election timeout", "timeout"),
+    ("view timeout", "timeout"),
+    ("propose timeout", "timeout"),
+    ("prevote timeout", "timeout"),
+    ("precommit timeout", "timeout"),
+    ("round timeout", "timeout"),
+    ("vote timeout", "timeout"),
+    ("decision timeout", "timeout"),
+    ("lease timeout", "lease"),
+    ("end of its lease", "lease"),
+    ("suspicion", "suspicion"),
+    ("heartbeat", "heartbeat"),
+];
+
+type Line = Vec<(StyleRole, String)>;
+
+fn width(line: &Line) -> usize {
+    line.iter().map(|(_, text)| text.width()).sum()
+}
+
+/// Returns the first of the alternative texts that fits in `room` columns, as a styled line.
+fn fitting(wordings: &[&str], room: usize, style: StyleRole) -> Option<Line> {
+    let form = wordings.iter().find(|form| form.width() <= room)?;
+    Some(vec![(style, (*form).to_owned())])
+}
+
+/// Appends a right-aligned text if there is room for it.
+fn append_right(line: &mut Line, text: &str, room: usize, style: StyleRole) -> bool {
+    let blanks = room.saturating_sub(width(line) + text.width());
+    if blanks > 0 {
+        line.push((style, format!("{}{text}", " ".repeat(blanks))));
+    }
+    blanks > 0
+}
+
+/// Draws node boxes, and holds the cluster-wide state that they all need for one rendered frame.
+#[derive(Debug)]
+pub(super) struct Painter<'a> {
+    summary: &'a RunSummary<'a>,
+    /// The node that the user has selected as the target of the next fault.
+    target: Option<Address>,
+    /// The leader of the highest term.
+    leader: Option<&'a NodeSnapshot>,
+    longest_log: u64,
+    /// Whether a lesson question is open. A paused node's role is then hidden, as it might reveal
+    /// the answer.
+    is_question_open: bool,
+}
+
+impl<'a> Painter<'a> {
+    pub fn new(
+        summary: &'a RunSummary<'a>,
+        options: &ViewOptions<'_>,
+        target: Option<Address>,
+    ) -> Painter<'a> {
+        let lengths = summary.moment.scene.nodes.iter().map(|node| node.glance.length);
+        Painter {
+            leader: summary.rightful(),
+            longest_log: lengths.max().unwrap_or(0),
+            summary: summary,
+            target: target,
+            is_question_open: options.asks,
+        }
+    }
+
+    /// Returns the newest unhealed fault that affects `node`. An overload fault counts as affecting
+    /// the leader and any node with queued messages.
+    fn fault(&self, node: &NodeSnapshot) -> Option<&'a FaultSpec> {
+        let session = self.summary.moment.session;
+        let affects = |(fault, stage): &&(Fault, FaultStatus)| {
+            let is_loaded = Symptom::from_fault(&fault.spec) == Symptom::ExtraLoad
+                && (node.inbox > 1 || self.is_leader(node));
+            let targets = session.targets_of(fault.id).unwrap_or_default();
+            *stage != FaultStatus::Healed && (is_loaded || targets.contains(&node.address))
+        };
+        self.summary.moment.faults.iter().rfind(affects).map(|(fault, _)| &fault.spec)
+    }
+
+    fn is_leader(&self, node: &NodeSnapshot) -> bool {
+        self.leader.is_some_and(|leader| leader.address == node.address)
+    }
+
+    /// Returns a node's border style, its colour, and alternative labels for its role from longest
+    /// to shortest.
+    fn role(&self, node: &NodeSnapshot) -> (BorderStyle, StyleRole, Vec<String>) {
+        let role = node.glance.role;
+        let word = self.summary.moment.words().role(role);
+        let short = match role {
+            Role::PreCandidate => "pre-cand.",
+            Role::Coordinator => "coord.",
+            Role::Participant => "partic.",
+            role => role.word(),
+        };
+        let mut wordings = vec![word.to_owned(), short.to_owned()];
+        let (border, style) = match node.life {
+            ProcessState::Down => {
+                return (BorderStyle::Dashed, StyleRole::Active, vec!["CRASHED".to_owned()]);
+            }
+            ProcessState::Paused => {
+                return (BorderStyle::Dashed, StyleRole::Active, vec!["PAUSED".to_owned()]);
+            }
+            ProcessState::Up if role.leads() && (self.is_leader(node) || !role.is_alone()) => {
+                (BorderStyle::Thick, StyleRole::Leader)
+            }
+            ProcessState::Up if role.leads() => {
+                if self.leader.is_some() {
+                    wordings.insert(0, format!("stale {word}"));
+                }
+                (BorderStyle::Thick, StyleRole::Error)
+            }
+            ProcessState::Up if matches!(role, Role::Candidate | Role::PreCandidate) => {
+                (BorderStyle::Plain, StyleRole::Title)
+            }
+            ProcessState::Up => (BorderStyle::Plain, StyleRole::Muted),
+        };
+        (border, style, wordings)
+    }
+
+    /// Returns a line that shows a node's newest log entries: `■` is committed, `□` is uncommitted,
+    /// and `·` is an entry that only other nodes have.
+    fn log(&self, node: &NodeSnapshot, room: usize) -> Option<Line> {
+        let (terms, status) = (self.summary.moment.words(), node.glance);
+        if terms.length.is_empty() {
+            return None;
+        }
+        let length = status.length.to_string();
+        let label = format!("{} ", terms.length);
+        let cells = room.saturating_sub(label.width() + length.width() + 1).min(ENTRIES_MAX);
+        let mut line = vec![(StyleRole::Muted, label)];
+        let is_lagging = terms.length == "log" && self.longest_log >= status.length + LAGGING;
+        let behind = self.longest_log - status.length;
+        if terms.length == "log" && behind >= cells as u64 && behind > 0 {
+            // The node is so far behind that all of the displayed entries would be missing, so
+            // state the lag in words instead.
+            let wordings = [format!("log {behind} entries behind"), format!("log {behind} behind")];
+            let style =
+                if node.life == ProcessState::Up { StyleRole::Error } else { StyleRole::Muted };
+            return fitting(&[&wordings[0], &wordings[1], &format!("log {length}")], room, style);
+        }
+        if terms.length == "log" {
+            let first = self.longest_log.saturating_sub(cells as u64) + 1;
+            let committed =
+                if node.life == ProcessState::Up { StyleRole::Leader } else { StyleRole::Muted };
+            line.extend((first..=self.longest_log).map(|index| match index {
+                _ if index > status.length => (StyleRole::Border, "·".to_owned()),
+                _ if index > status.decided => (StyleRole::Text, "□".to_owned()),
+                _ => (committed, "■".to_owned()),
+            }));
+        }
+        let style = if is_lagging && node.life == ProcessState::Up {
+            StyleRole::Error
+        } else {
+            StyleRole::Muted
+        };
+        append_right(&mut line, &length, room, style).then_some(line)
+    }
+
+    /// Returns a progress bar for a node's main timer, which fills up as the timer nears expiry.
+    fn timer(&self, node: &NodeSnapshot, room: usize) -> Option<Line> {
+        let timers = self.summary.moment.session.timers(node.address);
+        let detecting = DETECTING_TIMERS.iter().find_map(|(name, label)| {
+            Some((timers.iter().find(|timer| timer.name == *name)?, *label))
+        });
+        let (timer, label) = detecting.or_else(|| Some((timers.first()?, "timer")))?;
+        let name =
+            [timer_title(timer.name), label].into_iter().find(|name| name.width() + 9 <= room);
+        let name = name.or_else(|| Some(label).filter(|label| label.width() + 4 <= room))?;
+        let cells = (room - name.width() - 1) as u64;
+        let (elapsed, whole) = (self.summary.ago(timer.started), timer.due.since(timer.started));
+        let full = (elapsed.0 * cells / whole.0.max(1)).min(cells);
+        let is_close = label == "timeout" && full * 3 >= cells * 2;
+        Some(vec![
+            (StyleRole::Muted, format!("{name} ")),
+            (if is_close { StyleRole::Error } else { StyleRole::Text }, "━".repeat(full as usize)),
+            (StyleRole::Border, "─".repeat((cells - full) as usize)),
+        ])
+    }
+
+    fn votes(&self, node: &NodeSnapshot, room: usize) -> Option<Line> {
+        let Votes { have, need, all, .. } = quorum_counts::votes_for(self.summary, node)?;
+        let mut line = vec![
+            (StyleRole::Muted, "votes ".to_owned()),
+            (StyleRole::Leader, "■".repeat(have)),
+            (StyleRole::Muted, "□".repeat(all - have)),
+        ];
+        let wordings = [format!("needs {need}"), format!("{have}/{need}")];
+        wordings.iter().any(|form| append_right(&mut line, form, room, StyleRole::Text));
+        (width(&line) <= room).then_some(line)
+    }
+
+    /// Returns status lines for a node's box, such as a long queue or clock skew, most important
+    /// first.
+    fn notes(&self, node: &NodeSnapshot, room: usize) -> Vec<Line> {
+        let mut notes = Vec::new();
+        let mut note =
+            |wordings: &[&str], style: StyleRole| notes.extend(fitting(wordings, room, style));
+        let (role, terms) = (node.glance.role, self.summary.moment.words());
+        if let Some(versions) = &self.summary.stories
+            && let Some(version) = versions.version(node.address)
+        {
+            let entry = format!("entry {}", versions.number);
+            let wordings = [format!("{entry}: value {version}"), format!("{entry} = {version}")];
+            let received = format!("was sent value {version}");
+            let wordings = if self.summary.is_forked() {
+                wordings
+            } else {
+                [received, format!("got value {version}")]
+            };
+            let style = if version == 'A' { StyleRole::Leader } else { StyleRole::Error };
+            note(&[&wordings[0], &wordings[1], &format!("value {version}")], style);
+        }
+        let is_own = |subject| subject == Subject::Node(node.address);
+        let mut findings = self.summary.moment.standing.iter();
+        if node.life == ProcessState::Up
+            && findings.any(|it| it.property == "in doubt" && is_own(it.subject))
+        {
+            note(&["in doubt"], StyleRole::Error);
+        }
+        if node.inbox >= BACKLOG {
+            note(&[&format!("queue {}", node.inbox)], StyleRole::Error);
+        }
+        if self.fault(node).map(Symptom::from_fault) == Some(Symptom::PendingWrites)
+            && node.unsynced > 0
+        {
+            let writes = counted(node.unsynced, "write");
+            note(
+                &[&format!("{writes} pending"), &format!("{} pending", node.unsynced)],
+                StyleRole::Error,
+            );
+        }
+        let follows = node.glance.leader.filter(|leader| *leader != node.address);
+        match (node.life, follows, self.leader) {
+            (ProcessState::Down, ..) => {
+                note(&[&format!("was {}", terms.role(role))], StyleRole::Muted);
+            }
+            (ProcessState::Paused, ..)
+                if role.leads() && !self.is_question_open && !self.is_leader(node) =>
+            {
+                note(&[&format!("stale {}", terms.role(role))], StyleRole::Error);
+            }
+            (ProcessState::Paused, ..) if !self.is_question_open => {
+                note(&[terms.role(role)], StyleRole::Muted)
+            }
+            (ProcessState::Up, Some(old), Some(leader))
+                if old != leader.address && role == Role::Follower =>
+            {
+                note(
+                    &[&format!("still follows {old}"), &format!("follows {old}")],
+                    StyleRole::Error,
+                );
+            }
+            _ => {}
+        }
+        if node.clock_offset_us.abs() >= 1_000 && self.fault(node).is_some() {
+            let sign = if node.clock_offset_us < 0 { '-' } else { '+' };
+            let offset = span(crate::sim::Span(node.clock_offset_us.unsigned_abs()));
+            note(&[&format!("clock {sign}{offset}")], StyleRole::Error);
+        }
+        notes
+    }
+
+    /// Writes the name of the node's fault on the top border of its box, or the zone if there is no
+    /// fault. If only the fault's class fits there, returns its subtype name as a line to draw
+    /// inside the box.
+    fn top_border(
+        &self,
+        node: &NodeSnapshot,
+        zone: &str,
+        at: Rect,
+        canvas: &mut Canvas<'_>,
+    ) -> Option<Line> {
+        let room = usize::from(at.width - 2);
+        let Some(spec) = self.fault(node) else {
+            if !zone.is_empty() {
+                border_label(&format!("zone {zone}"), at, at.y, StyleRole::Muted, canvas);
+            }
+            return None;
+        };
+        if border_label(&fault_descriptions::fault_name(spec), at, at.y, StyleRole::Active, canvas)
+        {
+            return None;
+        }
+        let variant = [faults::variant(spec).title(), fault_descriptions::mark(spec)];
+        if border_label(faults::class(spec).title(), at, at.y, StyleRole::Active, canvas) {
+            return fitting(&variant, room, StyleRole::Active);
+        }
+        variant.iter().any(|form| border_label(form, at, at.y, StyleRole::Active, canvas));
+        None
+    }
+
+    /// Returns a one-row summary of a node: its name and role, then as many other details as fit.
+    pub fn row(&self, node: &NodeSnapshot, zone: &str, room: usize, names_fault: bool) -> Line {
+        let (_, style, roles) = self.role(node);
+        let name =
+            if self.target == Some(node.address) { StyleRole::Selection } else { StyleRole::Title };
+        let mut line = vec![(name, node.address.to_string()), (StyleRole::Text, " ".to_owned())];
+        let roles: Vec<&str> = roles.iter().map(String::as_str).collect();
+        let style = if style == StyleRole::Muted { StyleRole::Text } else { style };
+        line.extend(fitting(&roles, room.saturating_sub(width(&line)), style).unwrap_or_default());
+        let column = if room >= 2 * WIDE + 8 { 15 } else { 11 };
+        line.push((style, " ".repeat(column.min(room).saturating_sub(width(&line)))));
+        let fault = self.fault(node).filter(|_| names_fault).and_then(|spec| {
+            let wordings = [&fault_descriptions::fault_name(spec), faults::class(spec).title()];
+            fitting(&wordings, room.saturating_sub(width(&line) + 2), StyleRole::Active)
+        });
+        let muted = |text: String| (!text.is_empty()).then(|| vec![(StyleRole::Muted, text)]);
+        let terms = self.summary.moment.words();
+        let zone = muted(if zone.is_empty() { String::new() } else { format!("zone {zone}") });
+        let log = (terms.length == "log").then(|| format!("log {}", node.glance.length));
+        let (epoch, log) = (muted(terms.epoch(node.glance.epoch)), log.and_then(muted));
+        // If the term and the log length do not both fit, drop the term while the cluster is still
+        // in its first term.
+        let both: usize = epoch.iter().chain(&log).map(|part| width(part) + 2).sum();
+        let is_first_term = self.summary.moment.scene.nodes.iter().all(|it| it.glance.epoch <= 1);
+        let omits_epoch = log.is_some() && is_first_term && width(&line) + both > room;
+        let state = [epoch.filter(|_| !omits_epoch), log];
+        // The zone, term and log length are sorted before faults and notes, so that they line up in
+        // columns across the rows of all nodes.
+        let unusual = fault.into_iter().chain(self.notes(node, room));
+        let parts = zone.into_iter().map(|part| (0, part)).chain(unusual.map(|part| (2, part)));
+        let mut left = room.saturating_sub(width(&line));
+        let mut parts: Vec<(u8, Line)> = parts
+            .chain(state.into_iter().flatten().map(|part| (1, part)))
+            .filter(|(_, part)| left.checked_sub(width(part) + 2).map(|rest| left = rest).is_some())
+            .collect();
+        parts.sort_by_key(|(rank, _)| *rank);
+        for (_, part) in parts {
+            line.push((StyleRole::Text, "  ".to_owned()));
+            line.extend(part);
+        }
+        line
+    }
+
+    /// Draws a node's box. Pass an empty `zone` if a surrounding frame already names the zone.
+    pub fn draw(&self, node: &NodeSnapshot, zone: &str, at: Rect, canvas: &mut Canvas<'_>) {
+        let (room, rows) = (usize::from(at.width - 2), usize::from(at.height - 2));
+        let (border, style, roles) = self.role(node);
+        canvas.draw_box(at, border, style);
+        let variant = self.top_border(node, zone, at, canvas);
+        let name = node.address.to_string();
+        let text = if style == StyleRole::Muted { StyleRole::Text } else { style };
+        let name_style = match (self.target == Some(node.address), style) {
+            (true, _) => StyleRole::Selection,
+            (false, StyleRole::Muted) => StyleRole::Title,
+            (false, style) => style,
+        };
+        let roles: Vec<&str> = roles.iter().map(String::as_str).collect();
+        let epoch = self.summary.moment.words().epoch(node.glance.epoch);
+        let mut title = vec![(name_style, name.clone()), (text, " ".to_owned())];
+        if let Some(role) = fitting(&roles, room - width(&title), text) {
+            title.extend(role);
+            let is_shown = room >= WIDE && append_right(&mut title, &epoch, room, StyleRole::Muted);
+            if !is_shown && !epoch.is_empty() {
+                border_label(&epoch, at, at.bottom() - 1, StyleRole::Muted, canvas);
+            }
+        } else {
+            title = fitting(&roles, room, text).unwrap_or_default();
+            border_label(&name, at, at.bottom() - 1, name_style, canvas);
+        }
+        let running = || self.votes(node, room).or_else(|| self.timer(node, room));
+        let running = (node.life == ProcessState::Up).then(running).flatten();
+        let notes: Vec<Line> = variant.into_iter().chain(self.notes(node, room)).collect();
+        // If the box has too few rows, drop the timer line and then the log line to make room for
+        // status lines such as "in doubt".
+        let state = self.log(node, room).into_iter().chain(running);
+        let state = state.take(rows.saturating_sub(1 + notes.len()));
+        // A fault's name replaces the zone on the top border, so show the zone inside the box
+        // instead.
+        let hidden_zone = self.fault(node).filter(|_| !zone.is_empty());
+        let zone =
+            hidden_zone.and_then(|_| fitting(&[&format!("zone {zone}")], room, StyleRole::Muted));
+        let lines = std::iter::once(title).chain(state).chain(notes).chain(zone).take(rows);
+        for (y, line) in (at.y + 1..).zip(lines) {
+            canvas.line(Rect::new(at.x + 1, y, at.width - 2, 1), &line);
+        }
+    }
+}
+
+/// Writes a label on a horizontal border, padded if there is room. Returns whether it fits.
+fn border_label(label: &str, at: Rect, y: u16, style: StyleRole, canvas: &mut Canvas<'_>) -> bool {
+    let room = usize::from(at.width - 2);
+    if label.width() + 2 <= room {
+        canvas.put(at.x + 1, y, &format!(" {label} "), style);
+    } else if label.width() <= room {
+        canvas.put(at.x + 1, y, label, style);
+    }
+    label.width() <= room
+}

@@ -1,0 +1,209 @@
+//! The local view: a run as observed by a subset of its members.
+//!
+//! It shows each observer's own state and the last message it received from every other node.
+//! Nothing else is drawn, so a crash appears only as silence.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use super::footer::next_step_hint::Next;
+use super::side_by_side::{Lane, put_fitting};
+use super::sidebar::client_status;
+use super::summary::RunSummary;
+use super::{Controls, Rows, draw_prompt, header, keys};
+use crate::lab::query::received_messages;
+use crate::lab::{Kind, Session};
+use crate::sim::{Address, NodeSnapshot, ProcessState, Span};
+use crate::tui::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
+use crate::tui::widgets::canvas::Canvas;
+use crate::tui::widgets::event_text::{ago, instant, span};
+use crate::tui::widgets::theme::StyleRole;
+
+/// Minimum width per run for drawing runs side by side. With less width, they are stacked.
+const LANE_MIN: u16 = 34;
+/// Width of the column of node names.
+const NAMES: u16 = 11;
+/// A node that is silent for longer than this (a few heartbeats) is highlighted.
+const SILENCE: Span = Span::millis(150);
+
+/// A set of observers that pool their knowledge, with a caption for the view.
+#[derive(Clone, Debug)]
+pub struct Known {
+    /// The nodes, clients or monitors whose combined knowledge is shown.
+    pub members: Vec<Address>,
+    /// Caption that describes what the observers see in all of the runs.
+    pub told: String,
+}
+
+/// Draws the run over the whole area, as observed by the member `who`.
+pub fn whole(
+    run: RunView<'_>,
+    who: Address,
+    options: &ViewOptions<'_>,
+    controls: &Controls<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+    hits: &mut Vec<Hit>,
+) {
+    let text = format!("This is all that {who} can observe. Press o for the next view.");
+    let observers = Known { members: vec![who], told: text };
+    let kind = if matches!(who, Address::Monitor(_)) { "monitor " } else { "" };
+    let name = format!("as {kind}{who} sees it");
+    let lane = Lane { name: &name, moment: run };
+    side_by_side(&[lane], &observers, options, controls, area, buf, hits);
+}
+
+/// Draws runs side by side, showing for each only what the given observers know.
+pub fn side_by_side(
+    lanes: &[Lane<'_>],
+    observers: &Known,
+    options: &ViewOptions<'_>,
+    controls: &Controls<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+    hits: &mut Vec<Hit>,
+) {
+    let Some(first) = lanes.first() else { return };
+    let area = area.intersection(buf.area);
+    buf.set_style(area, options.ink(StyleRole::Text));
+    let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
+    let mut rows = Rows { remaining: area };
+    header(&RunSummary::read(&first.moment), options, controls, rows.top(1), buf);
+    rows.top(1);
+    keys(controls, options, rows.bottom(1), buf);
+    // Pass no faults to the bar of failure classes. Highlighting the injected class would reveal
+    // something that the observers cannot know.
+    super::classes(&[], options, controls, &mut rows, buf);
+    let notice =
+        controls.said.as_deref().filter(|notice| !notice.is_empty()).unwrap_or(&observers.told);
+    draw_prompt(Some(notice), &Next::default(), options, rows.bottom(2), buf);
+    rows.bottom(1);
+    let count = lanes.len() as u16;
+    let is_wide = area.width / count >= LANE_MIN;
+    for (place, lane) in (0..).zip(lanes) {
+        let at = if is_wide {
+            let wide = area.width / count;
+            Rect { x: area.x + place * wide, width: wide - 2, ..rows.remaining }
+        } else {
+            let high = rows.remaining.height / count;
+            Rect { y: rows.remaining.y + place * high, height: high, ..rows.remaining }
+        };
+        let mut canvas = Canvas { buf, theme: options.theme, area: at };
+        put_fitting(&mut canvas, (at.x, at.y), [lane.name], StyleRole::Accent);
+        let below = Rect { y: at.y + 1, height: at.height.saturating_sub(1), ..at };
+        draw(&lane.moment, &observers.members, options, below, buf, hits);
+    }
+}
+
+/// Draws what the observers in `members` know about each node, followed by their own most recent
+/// events.
+pub(super) fn draw(
+    run: &RunView<'_>,
+    members: &[Address],
+    options: &ViewOptions<'_>,
+    area: Rect,
+    buf: &mut Buffer,
+    hits: &mut Vec<Hit>,
+) {
+    let (session, scene) = (run.session, run.scene);
+    let words = received_messages::last_words(session, members);
+    let monitor = members.iter().copied().find(|who| matches!(who, Address::Monitor(_)));
+    let reports =
+        monitor.map(|monitor| received_messages::reports(session, monitor)).unwrap_or_default();
+    let mut canvas = Canvas { buf, theme: options.theme, area };
+    let mut y = area.y;
+    for node in &scene.nodes {
+        if y >= area.bottom() {
+            return;
+        }
+        let who = node.address;
+        let target = Selection::Member(who);
+        hits.push(Hit { area: Rect { y, height: 1, ..area }, pane: Pane::Grid, target });
+        canvas.put(area.x, y, &who.to_string(), StyleRole::Title);
+        let (style, text) = if members.contains(&who) {
+            let (style, text) = own_state(session, node);
+            (style, vec![text])
+        } else if let Some((healthy, at)) = reports.get(&who).filter(|_| members.len() == 1) {
+            let (style, word) = if *healthy {
+                (StyleRole::Healthy, "healthy")
+            } else {
+                (StyleRole::Failure, "unhealthy")
+            };
+            (style, vec![format!("{word} for {}", span(scene.now.since(*at)))])
+        } else if let Some(word) = words.get(&who) {
+            let silent = scene.now.since(word.at);
+            let style = if silent > SILENCE { StyleRole::Error } else { StyleRole::Text };
+            let (says, ago) = (&word.says, ago(scene.now, word.at));
+            let wordings = [
+                format!("last message: {says}, {ago}"),
+                format!("{says}, {ago}"),
+                format!("last heard {ago}"),
+            ];
+            (style, wordings.map(|form| format!("?  {form}")).to_vec())
+        } else {
+            (StyleRole::Muted, silence_text(session))
+        };
+        put_fitting(&mut canvas, (area.x + NAMES.min(area.width / 6), y), text, style);
+        y += 1;
+    }
+    // List each observer's client status, except for a monitor that is the only observer: its
+    // health reports already appear beside each node.
+    let is_listed = |status: &client_status::ClientStatus| {
+        members.contains(&status.client) && !(monitor.is_some() && members.len() == 1)
+    };
+    for status in
+        client_status::clients_and_monitors(&RunSummary::read(run)).into_iter().filter(is_listed)
+    {
+        if y < area.bottom() {
+            canvas.put(area.x, y, &status.client.to_string(), StyleRole::Title);
+            put_fitting(
+                &mut canvas,
+                (area.x + NAMES.min(area.width / 6), y),
+                [&status.text],
+                status.style,
+            );
+        }
+        y += 1;
+    }
+    draw_recent_events(session, members, &mut canvas, Rect { y: y + 1, ..area });
+}
+
+/// Returns the label for a node from which no message was found. If only recent records were
+/// searched, the label names that period instead of claiming that no message ever arrived.
+fn silence_text(session: &Session) -> Vec<String> {
+    let Some(since) = received_messages::horizon(session) else {
+        return vec!["?  no message received".to_owned()];
+    };
+    let period = span(session.clock().since(since));
+    vec![format!("?  no message in the last {period}"), "?  no recent message".to_owned()]
+}
+
+/// Returns the style and text for an observer's own role and term, or "not running".
+fn own_state(session: &Session, node: &NodeSnapshot) -> (StyleRole, String) {
+    if node.life != ProcessState::Up {
+        return (StyleRole::Muted, "not running".to_owned());
+    }
+    let terms = &session.scenario().protocol.entry().words;
+    let role = terms.role(node.glance.role);
+    let style = if node.glance.role.leads() { StyleRole::Accent } else { StyleRole::Text };
+    (style, format!("{role}{}", terms.within(node.glance.epoch)))
+}
+
+/// Lists the most recent election and suspicion events at `members`, oldest first.
+fn draw_recent_events(session: &Session, members: &[Address], canvas: &mut Canvas<'_>, area: Rect) {
+    let next = session.next_record();
+    let room = usize::from(canvas.area.bottom().saturating_sub(area.y));
+    let is_local_event = |milestone: &&crate::lab::Milestone| {
+        let record = session.record(milestone.record);
+        let who = record.and_then(|record| record.who);
+        milestone.record < next
+            && matches!(milestone.kind(), Kind::Election | Kind::Suspicion)
+            && who.is_some_and(|who| members.contains(&who))
+    };
+    let newest = session.milestones().rev().filter(is_local_event).take(room);
+    let newest: Vec<_> = newest.collect();
+    for (y, milestone) in (area.y..).zip(newest.into_iter().rev()) {
+        let x = canvas.put(area.x, y, &instant(milestone.at), StyleRole::Muted) + 2;
+        put_fitting(canvas, (x, y), [milestone.to_string()], StyleRole::Text);
+    }
+}

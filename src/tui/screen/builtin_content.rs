@@ -1,0 +1,190 @@
+//! The built-in lessons and scenarios that the home screen lists and opens, in both the terminal
+//! and web builds.
+
+use std::collections::BTreeMap;
+
+use super::startup_options::{EntryKind, Listed, Start};
+use crate::lab::parse::name_lookup;
+use crate::lab::replay::{ReplayError, token};
+use crate::lab::run_source::SEED;
+use crate::lab::scenario::builtin;
+use crate::lab::{Reopened, Replay, RunSource, incidents};
+use crate::lessons::glossary::See;
+use crate::lessons::{LESSONS, LessonProgress};
+use crate::tui::talk::presenter::Presenter;
+use crate::tui::widgets::text::count;
+use crate::{lessons, talks};
+
+/// The name of the home screen entry that starts a review of the lesson questions that are due.
+pub(crate) const REVIEW: &str = "review";
+
+/// The user's progress in a lesson.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Status {
+    Done,
+    Started,
+    /// The first lesson that has not been started.
+    Next,
+    Open,
+}
+
+impl Status {
+    /// Returns the string that encodes this status in a home screen entry. It is stored in
+    /// [`Listed::protocol`], which lessons do not otherwise use.
+    const fn id(self) -> &'static str {
+        match self {
+            Status::Done => "done",
+            Status::Started => "started",
+            Status::Next => "next",
+            Status::Open => "",
+        }
+    }
+
+    /// Builds the home screen entry of a built-in lesson, marked with this progress status.
+    fn listed(self, name: &str, text: &str) -> Option<Listed> {
+        let (question, minutes) = lessons::heading(text)?;
+        let status = match self {
+            Status::Done => ", done",
+            Status::Started => ", started",
+            Status::Next => ", up next",
+            Status::Open => "",
+        };
+        let line = format!("{question} ({minutes} min{status})");
+        Some(Listed { protocol: self.id(), ..lesson_entry(name, line) })
+    }
+
+    /// Reads the user's progress status from a lesson's home screen entry.
+    pub(crate) fn of(listed: &Listed) -> Status {
+        let mut all = [Status::Done, Status::Started, Status::Next].into_iter();
+        all.find(|status| status.id() == listed.protocol).unwrap_or(Status::Open)
+    }
+}
+
+fn lesson_entry(name: &str, line: String) -> Listed {
+    Listed { room: EntryKind::Lesson, name: name.to_owned(), protocol: "", line }
+}
+
+/// Lists the lessons with the user's progress, preceded by a review entry if any questions are due.
+pub fn course(known: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<Listed> {
+    let mut is_next = true;
+    let lessons = LESSONS.iter().filter_map(|(name, text)| {
+        let status = match known.get(*name) {
+            Some(kept) if kept.finished > 0 => Status::Done,
+            Some(kept) if kept.reached > 0 => Status::Started,
+            _ if std::mem::take(&mut is_next) => Status::Next,
+            _ => Status::Open,
+        };
+        status.listed(name, text)
+    });
+    let due = crate::lessons::tutor::spaced_review::due(known, today)
+        .len()
+        .min(crate::lessons::tutor::spaced_review::CARDS_MAX);
+    let review = (due > 0).then(|| lesson_entry(REVIEW, format!("{} due", count(due, "question"))));
+    review.into_iter().chain(lessons).collect()
+}
+
+/// Returns the display name of the lesson or scenario that demonstrates a glossary term.
+pub(crate) fn see_label(see: &See) -> String {
+    match see {
+        See::Lesson(name) => lessons::label(name),
+        See::Scenario(name) => format!("scenario {name}"),
+    }
+}
+
+/// Opens the lesson or scenario that demonstrates a glossary term.
+pub(crate) fn see(see: &See) -> Result<Start, String> {
+    match see {
+        See::Lesson(name) => Ok(Start::Lesson(name.clone())),
+        See::Scenario(name) => named(name),
+    }
+}
+
+/// Opens a built-in incident, with the seed that matches its documented timeline.
+pub(crate) fn incident(name: &str) -> Result<Start, String> {
+    let incident =
+        incidents::find(name).ok_or_else(|| format!("There is no incident `{name}`."))?;
+    Ok(Start::lab(incident.scenario().clone(), incident.seed, name))
+}
+
+/// Returns the title of an incident: `Facebook 2021` for `facebook-2021`.
+pub(crate) fn incident_title(name: &str) -> String {
+    // Take the company's name from the incident file's title, because `name` is lower-case and
+    // would lose capitals such as those in `GitHub`.
+    let file = incidents::INCIDENTS.iter().find(|(known, _)| *known == name);
+    let title = file.and_then(|(_, text)| builtin::field(text, "title")?.split_once(','));
+    match title.zip(name.rsplit_once('-')) {
+        Some(((subject, _), (_, year))) => format!("{subject} {year}"),
+        None => capitalized(&name.replace('-', " ")),
+    }
+}
+
+/// Returns a text with its first letter in upper case.
+pub(crate) fn capitalized(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
+}
+
+/// Opens a built-in talk at its start.
+pub(crate) fn talk(name: &str) -> Result<Start, String> {
+    let talk = talks::find(name).ok_or_else(|| format!("There is no talk `{name}`."))?;
+    let talk = talk.map_err(|report| report.to_string())?;
+    Ok(Start::Talk(Box::new(Presenter::new(name.to_owned(), talk))))
+}
+
+/// Lists the scenarios by protocol, with each protocol's fault-free scenario first.
+pub fn scenarios() -> Vec<Listed> {
+    let listed = builtin::by_protocol().into_iter().map(|(name, title, protocol)| {
+        let (name, line) = (name.to_owned(), title.to_owned());
+        Listed { room: EntryKind::Scenario, name, protocol: protocol.name, line }
+    });
+    listed.collect()
+}
+
+/// Returns what to open for a home screen entry that is a lesson or the review of due questions.
+/// Returns `None` for other kinds of entry.
+pub fn lesson(room: EntryKind, name: &str) -> Option<Start> {
+    let start = || if name == REVIEW { Start::Review } else { Start::Lesson(name.to_owned()) };
+    (room == EntryKind::Lesson).then(start)
+}
+
+/// Opens a built-in scenario by name, or any run by its replay token.
+///
+/// # Errors
+/// Fails if the token is invalid or the name is unknown. The message suggests a similar name if
+/// there is one.
+pub fn named(argument: &str) -> Result<Start, String> {
+    let source = if token::is_meant(argument) {
+        Replay::from_token(argument).map(|replay| RunSource::Replay(Box::new(replay)))
+    } else {
+        RunSource::find(argument, true).ok_or_else(|| {
+            let names: Vec<&str> = builtin::SCENARIOS.iter().map(|(name, _)| *name).collect();
+            name_lookup::unknown("run", argument, "a scenario name or a replay token", &names)
+        })?
+    };
+    source.and_then(|source| Start::of(source, None)).map_err(|refusal| refusal.to_string())
+}
+
+impl Start {
+    /// Opens a scenario or replay. A scenario uses `seed`, or its default seed if that is `None`.
+    ///
+    /// # Errors
+    /// Fails if a saved run cannot be replayed.
+    pub fn of(source: RunSource, seed: Option<u64>) -> Result<Start, ReplayError> {
+        Ok(match source {
+            RunSource::Scenario(name, described) => {
+                let usual =
+                    incidents::of(&described.scenario).map_or(SEED, |incident| incident.seed);
+                Start::Described { described, seed: seed.unwrap_or(usual), name }
+            }
+            RunSource::Replay(replay) => {
+                let name = replay.name().unwrap_or("replay").to_owned();
+                let Reopened { session, parted } = replay.reopen()?;
+                let session = Box::new(session);
+                match parted {
+                    None => Start::Replay { session, name },
+                    Some(parted) => Start::Reopened { session, name, parted },
+                }
+            }
+        })
+    }
+}

@@ -1,0 +1,307 @@
+//! The web build's event handling: applies user input and returns the changes to the screen.
+
+use faultlab::lab::run_source::{is_lesson, is_talk};
+use faultlab::lab::{RunSource, decode};
+use faultlab::lessons::{LESSONS, read_lesson};
+use faultlab::tui::app::state::Overlay;
+use faultlab::tui::app::touch_buttons::Button;
+use faultlab::tui::app::{draw, screens, touch_buttons};
+use faultlab::tui::export::html;
+use faultlab::tui::export::svg::Paper;
+use faultlab::tui::home::user_lessons::in_a_line;
+use faultlab::tui::input::{Code, Event, Held, Key, Mouse};
+use faultlab::tui::screen::startup_options::{Options, Start};
+use faultlab::tui::screen::{Place, builtin_content};
+use faultlab::tui::{State, app};
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Position, Rect};
+use serde::{Deserialize, Serialize};
+
+use super::storage;
+
+/// Compute budget per frame in milliseconds, small enough that a key takes effect in the next
+/// frame.
+const FRAME_BUDGET_MS: f64 = 8.0;
+/// Compute budget per frame in milliseconds while the simulation is paused and only an analysis is
+/// running.
+const ANALYSIS_BUDGET_MS: f64 = 24.0;
+/// Maximum real time in milliseconds that one frame catches up on, for example after the tab was
+/// hidden.
+const CATCH_UP_MAX_MS: f64 = 100.0;
+/// Maximum screen size in columns and rows.
+const SIZE_MAX: (u16, u16) = (400, 200);
+
+/// A request from the JavaScript side.
+#[derive(Deserialize)]
+pub enum Request {
+    Open(StartupOptions),
+    Key {
+        name: String,
+        shift: bool,
+    },
+    Button(String),
+    Press(u16, u16),
+    Wheel {
+        up: bool,
+        at: (u16, u16),
+    },
+    Paste(String),
+    Resize(u16, u16),
+    /// A new URL fragment to open: a replay token, or the name of a lesson or scenario.
+    Word(String),
+    File {
+        name: String,
+        text: String,
+    },
+    /// A request to decode the bytes of a file dropped on the page. The response is `{"Ok": text}`
+    /// or `{"Err": message}`.
+    Decode {
+        name: String,
+        bytes: Vec<u8>,
+    },
+    /// Lesson progress stored by another browser window.
+    Kept(String),
+    /// An animation frame, with the milliseconds since the previous one.
+    Frame(f64),
+}
+
+/// Startup parameters from the browser: the URL fragment (`word`), stored progress (`kept`), the
+/// date, size and theme, and the reduced-motion preference (`calm`).
+#[derive(Deserialize)]
+pub struct StartupOptions {
+    word: String,
+    kept: Option<String>,
+    today: u32,
+    size: (u16, u16),
+    theme: Option<String>,
+    calm: bool,
+}
+
+/// The response to a request: what has changed since the last frame.
+#[derive(Default, Serialize)]
+struct Changes {
+    /// Changed rows as (0-based index, HTML).
+    rows: Vec<(usize, String)>,
+    /// Total number of rows.
+    height: usize,
+    /// Default foreground and background colours.
+    paper: (String, String),
+    theme: String,
+    /// Whether more frames are needed even without input.
+    busy: bool,
+    /// Cursor position, if a text field is active.
+    cursor: Option<(u16, u16)>,
+    /// Whether Tab moves the focus between panes.
+    panes: bool,
+    /// Whether a talk is being presented. If so, the page must not reload on F5, which presentation
+    /// remotes send.
+    talk: bool,
+    says: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    buttons: Option<Vec<(String, String)>>,
+    /// The run's replay token, while the share dialog is open.
+    word: Option<String>,
+    keep: Option<String>,
+    /// The error from opening a link or file.
+    wrong: Option<String>,
+}
+
+pub struct Page {
+    state: State,
+    rows: Vec<String>,
+    buttons: Vec<Button>,
+    error: Option<String>,
+}
+
+impl Page {
+    pub fn open(opened: StartupOptions) -> Page {
+        storage::set_today(opened.today);
+        let damaged = opened.kept.and_then(|kept| storage::merge_progress(&kept).err());
+        let mut options = Options { notice: damaged, ..shelf::options() };
+        options.reduced_motion = opened.calm;
+        options.theme = opened.theme.unwrap_or(options.theme);
+        let state = State::new(Start::Home, options).expect("no keymap of one's own");
+        let mut page = Page { state, rows: Vec::new(), buttons: Vec::new(), error: None };
+        page.resize(opened.size.0, opened.size.1);
+        page.open_fragment(&opened.word);
+        page
+    }
+
+    /// Handles a request and returns the screen changes as JSON.
+    pub fn handle(&mut self, request: Request) -> String {
+        match request {
+            Request::Open(_) => {}
+            Request::Key { name, shift } => {
+                // Pass on only Shift, because the browser itself handles keys with other modifiers.
+                let held = Held { shift, ..Held::NONE };
+                self.input(code(&name).map(|code| Key { code, held }));
+            }
+            Request::Button(key) => self.input(Button::pressed(&key)),
+            Request::Press(x, y) => {
+                self.input(Some(Event::Mouse(Mouse::Press, Position::new(x, y))))
+            }
+            Request::Wheel { up, at: (x, y) } => {
+                let does = if up { Mouse::ScrollUp } else { Mouse::ScrollDown };
+                self.input(Some(Event::Mouse(does, Position::new(x, y))));
+            }
+            Request::Paste(text) => self.input(Some(Event::Paste(text))),
+            Request::Resize(columns, rows) => self.resize(columns, rows),
+            Request::Word(fragment) => self.open_fragment(&fragment),
+            Request::File { name, text } => self.open_file(&name, text),
+            Request::Decode { name, bytes } => {
+                let text = decode(&name, &bytes).map_err(|report| report.to_string());
+                return serde_json::to_string(&text).unwrap_or_default();
+            }
+            Request::Kept(text) => {
+                // Ignore invalid progress data, because the window that stored it has already
+                // reported the error.
+                let _ = storage::merge_progress(&text);
+                self.state.home.listed = None;
+            }
+            Request::Frame(passed) => self.tick(passed),
+        }
+        self.draw()
+    }
+
+    fn input(&mut self, event: Option<impl Into<Event>>) {
+        let Some(event) = event else { return };
+        app::input(&mut self.state, event);
+        self.state.suspend = false;
+        if self.state.show.is_some() {
+            // During a talk, turn a quit request into a confirmation prompt.
+            app::ends(&mut self.state);
+        }
+        if std::mem::take(&mut self.state.quit) {
+            // A web page cannot quit, so go to the home screen. The run stays open, so no
+            // confirmation is needed.
+            if self.state.place == Place::Home {
+                self.state.say("this is the home screen; close the tab to quit");
+            }
+            (self.state.over, self.state.show, self.state.at_once) = (None, None, false);
+            self.state.place = Place::Home;
+        }
+    }
+
+    fn resize(&mut self, columns: u16, rows: u16) {
+        let size = (columns.clamp(1, SIZE_MAX.0), rows.clamp(1, SIZE_MAX.1));
+        app::input(&mut self.state, Event::Resize(size.0, size.1));
+    }
+
+    /// Opens the replay token, lesson or scenario in the URL fragment.
+    fn open_fragment(&mut self, fragment: &str) {
+        let start = match LESSONS.iter().find(|(name, _)| *name == fragment) {
+            _ if fragment.is_empty() => return,
+            Some((name, _)) => Ok(Start::Lesson((*name).to_owned())),
+            None => builtin_content::named(fragment),
+        };
+        self.start(start, "Cannot open this link");
+    }
+
+    /// Opens a file supplied by the user.
+    fn open_file(&mut self, name: &str, text: String) {
+        let start = if is_talk(&text) {
+            Err("talks need a terminal: run `faultlab present FILE`".to_owned())
+        } else if is_lesson(&text) {
+            let read = read_lesson(name, &text).map_err(|report| in_a_line(&report));
+            read.map(|_| {
+                storage::put_lesson(name, text);
+                screens::user_lessons::read(&mut self.state);
+                Start::Lesson(name.to_owned())
+            })
+        } else {
+            let given = RunSource::read(name, &text).and_then(|given| Start::of(given, None));
+            given.map_err(|error| error.to_string())
+        };
+        self.start(start, name);
+    }
+
+    fn start(&mut self, start: Result<Start, String>, what: &str) {
+        self.error = None;
+        match start {
+            Ok(start) => self.state.open(start),
+            Err(why) => self.error = Some(format!("{what}: {why}")),
+        }
+    }
+
+    fn tick(&mut self, passed: f64) {
+        if !self.state.is_busy() {
+            return;
+        }
+        let began = super::browser::now();
+        let work = if self.state.only_asks() { ANALYSIS_BUDGET_MS } else { FRAME_BUDGET_MS };
+        let real = passed.clamp(0.0, CATCH_UP_MAX_MS) * 1_000.0;
+        app::tick(&mut self.state, real as u64, &mut || super::browser::now() - began >= work);
+    }
+
+    /// Draws the screen and returns the changes since the previous frame as JSON.
+    pub fn draw(&mut self) -> String {
+        let state = &mut self.state;
+        if state.home.listed.is_none() {
+            screens::home::list(state);
+        }
+        let area = Rect::new(0, 0, state.size.0, state.size.1);
+        let mut buffer = Buffer::empty(area);
+        state.drawn = draw::draw(state, area, &mut buffer);
+        let paper = Paper::of(&state.theme);
+        let rows = html::rows(&buffer, &paper);
+        let is_new = |(k, row): &(usize, &String)| self.rows.get(*k) != Some(*row);
+        let changed = rows.iter().enumerate().filter(is_new);
+        let changed = changed.map(|(k, row)| (k, row.clone())).collect();
+        let buttons = touch_buttons::of(state);
+        let are_new = buttons != self.buttons;
+        let shared = match &state.over {
+            Some(Overlay::Share(shared)) => Some(shared.token.clone()),
+            _ => None,
+        };
+        let changes = Changes {
+            rows: changed,
+            height: rows.len(),
+            paper: colours(&paper),
+            theme: state.theme.name.clone(),
+            busy: state.is_busy(),
+            cursor: state.drawn.cursor.map(|at| (at.x, at.y)),
+            panes: state.lab.as_ref().is_some_and(|lab| lab.details) && state.place == Place::Lab,
+            talk: state.show.is_some(),
+            says: draw::aloud(state),
+            buttons: are_new.then(|| {
+                buttons.iter().map(|button| (button.key.clone(), button.does.clone())).collect()
+            }),
+            word: shared,
+            keep: storage::take_unsaved_progress(),
+            wrong: self.error.clone(),
+        };
+        (self.rows, self.buttons) = (rows, buttons);
+        serde_json::to_string(&changes).unwrap_or_default()
+    }
+}
+
+fn colours(paper: &Paper) -> (String, String) {
+    let colour = |colour| format!("#{colour:06x}");
+    (colour(paper.foreground), colour(paper.background))
+}
+
+/// Converts a browser's `KeyboardEvent.key` name to a key code.
+fn code(name: &str) -> Option<Code> {
+    let mut letters = name.chars();
+    if let (Some(letter), None) = (letters.next(), letters.next()) {
+        return Some(Code::Char(letter));
+    }
+    Some(match name {
+        "Enter" => Code::Enter,
+        "Escape" => Code::Esc,
+        "Tab" => Code::Tab,
+        "Backspace" => Code::Backspace,
+        "Delete" => Code::Delete,
+        "ArrowLeft" => Code::Left,
+        "ArrowRight" => Code::Right,
+        "ArrowUp" => Code::Up,
+        "ArrowDown" => Code::Down,
+        "Home" => Code::Home,
+        "End" => Code::End,
+        "PageUp" => Code::PageUp,
+        "PageDown" => Code::PageDown,
+        "F1" => Code::F(1),
+        "F5" => Code::F(5),
+        _ => return None,
+    })
+}

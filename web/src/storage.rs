@@ -1,0 +1,98 @@
+//! The web build's replacement for the file system: it stores lesson progress and dropped lesson
+//! files.
+
+use std::cell::RefCell;
+
+use faultlab::lab::Session;
+use faultlab::lab::replay::Replay;
+use faultlab::lessons::{LessonProgress, Progress};
+use faultlab::tui::screen::builtin_content;
+use faultlab::tui::screen::startup_options::{
+    EntryKind, Listed, Options, OwnLesson, Shared, Start,
+};
+
+/// The text that the share dialog shows in place of a file name, since the web build shares a run
+/// by its URL.
+const SHARE_LOCATION: &str = "the address of this page: copy it to share this run";
+
+/// Global storage. It is global because the callbacks in `Options` are plain function pointers.
+#[derive(Default)]
+struct Storage {
+    progress: Progress,
+    /// Whether there is progress that the browser has not stored yet.
+    is_dirty: bool,
+    /// Current date in days since 1970.
+    today: u32,
+    lessons: Vec<OwnLesson>,
+}
+
+thread_local! {
+    static STORAGE: RefCell<Storage> = RefCell::default();
+}
+
+/// Returns the TUI options for the web build.
+pub fn options() -> Options {
+    Options {
+        listing: || STORAGE.with_borrow(listed),
+        open,
+        share,
+        kept: |lesson| {
+            let known =
+                STORAGE.with_borrow(|storage| storage.progress.lessons.get(lesson).cloned());
+            Ok(known.unwrap_or_default())
+        },
+        keep: |lesson, progress| {
+            STORAGE.with_borrow_mut(|storage| save_progress(storage, lesson, progress));
+            Ok(())
+        },
+        today: || STORAGE.with_borrow(|storage| storage.today),
+        read_own: |_| STORAGE.with_borrow(|storage| storage.lessons.clone()),
+        ..Options::default()
+    }
+}
+
+fn listed(storage: &Storage) -> Vec<Listed> {
+    let lessons = builtin_content::course(&storage.progress.lessons, storage.today);
+    lessons.into_iter().chain(builtin_content::scenarios()).collect()
+}
+
+fn open(kind: EntryKind, name: &str) -> Result<Start, String> {
+    builtin_content::lesson(kind, name).map_or_else(|| builtin_content::named(name), Ok)
+}
+
+fn share(session: &Session) -> Result<Shared, String> {
+    let token = Replay::of(session).to_token();
+    Ok(Shared { token, file: Some(SHARE_LOCATION.to_owned()) })
+}
+
+fn save_progress(storage: &mut Storage, lesson: &str, progress: &LessonProgress) {
+    storage.progress.lessons.entry(lesson.to_owned()).or_default().go_on(progress.clone());
+    storage.is_dirty = true;
+}
+
+/// Sets the current date in days since 1970.
+pub fn set_today(today: u32) {
+    STORAGE.with_borrow_mut(|storage| storage.today = today);
+}
+
+/// Merges progress stored by the browser, possibly from another window. Fails if it is invalid.
+pub fn merge_progress(kept: &str) -> Result<(), String> {
+    let progress = Progress::read(kept).map_err(|damage| damage.to_string())?;
+    STORAGE.with_borrow_mut(|storage| storage.progress.merge(progress));
+    Ok(())
+}
+
+/// Returns the serialised progress if it has changed since the last call.
+pub fn take_unsaved_progress() -> Option<String> {
+    STORAGE.with_borrow_mut(|storage| {
+        std::mem::take(&mut storage.is_dirty).then(|| storage.progress.write())
+    })
+}
+
+/// Adds a user's lesson, replacing any earlier one with the same name.
+pub fn put_lesson(name: &str, text: String) {
+    STORAGE.with_borrow_mut(|storage| {
+        storage.lessons.retain(|lesson| lesson.name != name);
+        storage.lessons.push(OwnLesson { name: name.to_owned(), text: Ok(text) });
+    });
+}
