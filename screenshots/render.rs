@@ -10,7 +10,7 @@ use faultlab::lab::read_scenario;
 use faultlab::lab::scenario::builtin;
 use faultlab::sim::Span;
 use faultlab::tui::app::draw;
-use faultlab::tui::export::svg::{Paper, svg};
+use faultlab::tui::export::svg::{ExportPalette, svg};
 use faultlab::tui::input::Code;
 use faultlab::tui::screen::builtin_content;
 use faultlab::tui::screen::startup_options::{Options, Start};
@@ -82,7 +82,7 @@ fn screen(state: &mut State, (width, height): (u16, u16)) -> Buffer {
 }
 
 /// Joins frames into a looping SVG animation. A row that occurs in several frames is stored once.
-fn animation(frames: &[(Buffer, u64)], paper: &Paper) -> Result<String, std::fmt::Error> {
+fn animation(frames: &[(Buffer, u64)], paper: &ExportPalette) -> Result<String, std::fmt::Error> {
     let area = frames[0].0.area;
     let total: u64 = frames.iter().map(|(_, millis)| millis).sum();
     let (mut rows, mut definitions, mut body) = (BTreeMap::new(), String::new(), String::new());
@@ -123,7 +123,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let write =
         |name: &str, picture: String| std::fs::write(folder.join(format!("{name}.svg")), picture);
     let mut home = open(Start::Home);
-    let paper = Paper::of(&home.theme);
+    let paper = ExportPalette::of(&home.theme);
     write("home", svg(&screen(&mut home, (100, 30)), &paper))?;
     play(&mut home, "T5", 0);
     write("taxonomy", svg(&screen(&mut home, (120, 36)), &paper))?;

@@ -13,7 +13,7 @@ use crate::lessons::LessonProgress;
 use crate::tui;
 use crate::tui::app::talk_rehearsal;
 use crate::tui::screen::builtin_content;
-use crate::tui::screen::startup_options::{EntryKind, Listed, Options, Shared, Start};
+use crate::tui::screen::startup_options::{EntryKind, HomeEntry, Options, Shared, Start};
 use crate::tui::widgets::theme::THEMES;
 
 /// The subdirectory of the data directory that holds saved replays.
@@ -27,7 +27,7 @@ const REPLAYS_MAX: usize = 20;
 
 /// Display options, accepted before or after the subcommand.
 #[derive(Clone, Debug, Default, clap::Args)]
-pub struct Look {
+pub struct DisplayOptions {
     /// The colour theme: default, light, projector, terminal, high-contrast, colour-blind-safe
     #[arg(long, value_name = "NAME", value_parser = theme)]
     theme: Option<String>,
@@ -39,11 +39,11 @@ pub struct Look {
     no_mouse: bool,
 }
 
-impl Look {
+impl DisplayOptions {
     /// Merges these options with `before`, the options given before the subcommand. A theme in
     /// `self` takes precedence.
-    pub fn or(self, before: Look) -> Look {
-        Look {
+    pub fn or(self, before: DisplayOptions) -> DisplayOptions {
+        DisplayOptions {
             theme: self.theme.or(before.theme),
             ascii: self.ascii | before.ascii,
             no_mouse: self.no_mouse | before.no_mouse,
@@ -51,8 +51,11 @@ impl Look {
     }
 
     /// Defaults to the projector theme if no theme was chosen.
-    pub fn for_projector(self) -> Look {
-        Look { theme: self.theme.or_else(|| Some(talk_rehearsal::THEME.to_owned())), ..self }
+    pub fn for_projector(self) -> DisplayOptions {
+        DisplayOptions {
+            theme: self.theme.or_else(|| Some(talk_rehearsal::THEME.to_owned())),
+            ..self
+        }
     }
 }
 
@@ -79,13 +82,13 @@ fn has_true_colour() -> bool {
 }
 
 /// Runs the terminal UI until the user quits.
-pub fn open(start: Start, own: Vec<PathBuf>, look: Look) -> Result<ExitCode> {
+pub fn open(start: Start, own: Vec<PathBuf>, look: DisplayOptions) -> Result<ExitCode> {
     super::output::progress_line::stop();
     tui::run(start, options(own, look)).map_err(CliError::Terminal)
 }
 
 /// Builds the options of the UI from the flags, the environment and the configuration files.
-pub fn options(own: Vec<PathBuf>, look: Look) -> Options {
+pub fn options(own: Vec<PathBuf>, look: DisplayOptions) -> Options {
     let is_set = |name: &str| std::env::var_os(name).is_some_and(|value| !value.is_empty());
     let mut notice = None;
     let keys = files::config_folder().map(|folder| {
@@ -156,12 +159,12 @@ fn save_progress(lesson: &str, progress: &LessonProgress) -> std::result::Result
 }
 
 /// Lists the entries of the home screen.
-fn listing() -> Vec<Listed> {
+fn listing() -> Vec<HomeEntry> {
     let folder = files::data_folder();
     let known = folder.as_deref().map(progress_file::all).unwrap_or_default();
     let lessons = builtin_content::course(&known, review::today());
     let kept = folder.map(|folder| files::newest(&folder.join(REPLAYS), ".ron", REPLAYS_MAX));
-    let kept = kept.unwrap_or_default().into_iter().map(|path| Listed {
+    let kept = kept.unwrap_or_default().into_iter().map(|path| HomeEntry {
         room: EntryKind::Replay,
         name: path.display().to_string(),
         protocol: "",

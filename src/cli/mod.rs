@@ -56,7 +56,7 @@ pub struct Cli {
     #[arg(long, value_name = "FOLDER")]
     lessons: Option<PathBuf>,
     #[command(flatten)]
-    look: launch_tui::Look,
+    look: launch_tui::DisplayOptions,
     #[command(subcommand)]
     command: Option<Command>,
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use crate::cli::files;
-use crate::cli::files::Kept;
+use crate::cli::files::ReadResult;
 use crate::lessons::progress::VERSION;
 use crate::lessons::{Damage, LessonProgress, Progress};
 
@@ -58,14 +58,14 @@ fn read(path: &Path) -> (Option<Progress>, Option<String>) {
         read => read.map(Ok),
     };
     match files::read_kept(path, parse) {
-        Kept::Nothing => (None, None),
-        Kept::Read(Ok(progress)) => (Some(progress), None),
-        Kept::Read(Err(newer)) => {
+        ReadResult::Nothing => (None, None),
+        ReadResult::Read(Ok(progress)) => (Some(progress), None),
+        ReadResult::Read(Err(newer)) => {
             let line =
                 format!("{}: {newer}; new progress is saved to a separate file", path.display());
             (None, Some(line))
         }
-        Kept::Damaged(line) => (None, Some(line)),
+        ReadResult::Damaged(line) => (None, Some(line)),
     }
 }
 

@@ -12,7 +12,7 @@ use crate::lab::parse::{FILE_BYTES_MAX, name_lookup};
 use crate::lab::replay::token;
 pub use crate::lab::run_source::{SEED, stem};
 use crate::lab::run_source::{is_incident, is_lesson, is_talk};
-use crate::lab::scenario::overrides::Unsettable;
+use crate::lab::scenario::overrides::OverrideError;
 use crate::lab::scenario::{PlannedSwitch, build, builtin, overrides, read_scenario};
 use crate::lab::{Replay, Scenario, ScenarioFile, decode, incidents};
 use crate::mechanisms::switch_id;
@@ -80,7 +80,7 @@ pub(super) fn current_or_former<T, E>(
 pub fn with_settings(
     scenario: &Scenario,
     settings: &str,
-) -> std::result::Result<Scenario, Unsettable> {
+) -> std::result::Result<Scenario, OverrideError> {
     overrides::set(scenario, settings).or_else(|error| {
         let switches = build::switches(scenario);
         let (mut fields, mut toggles) = (Vec::new(), Vec::new());

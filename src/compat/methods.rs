@@ -2,17 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use crate::causes::counterfactual::rerun::Sought;
+use crate::causes::counterfactual::rerun::FindingCriteria;
 use crate::lab::{RunCommand, Session, Trial};
 use crate::lessons::Tutor;
 use crate::oracles::state::log_tracker::LogTracker;
-use crate::oracles::state::observed_health::{Eye, ObservedHealth};
+use crate::oracles::state::observed_health::{MonitorConfig, ObservedHealth};
 use crate::oracles::{Finding, GroundTruth, OracleSet};
-use crate::protocols::generals::{Hearing, Order};
+use crate::protocols::generals::{Order, ReceivedOrders};
 use crate::protocols::quorum_store;
 use crate::sim::model::disk::Disk;
 use crate::sim::{Address, ByzantineSigner, EventId, FaultId, Instant, LieKind, Protocol};
-use crate::tui::lab::comparison_run::Other;
+use crate::tui::lab::comparison_run::ComparisonView;
 use crate::tui::lab::lesson_controller::LessonController;
 
 #[doc(hidden)]
@@ -80,16 +80,16 @@ impl LessonController {
 }
 
 #[doc(hidden)]
-impl Other {
+impl ComparisonView {
     pub fn make(&mut self, run: &Session, command: RunCommand) {
         self.apply(run, command);
     }
 }
 
 #[doc(hidden)]
-impl Sought {
+impl FindingCriteria {
     #[must_use]
-    pub fn asked(self, requested_at: Option<Instant>) -> Sought {
+    pub fn asked(self, requested_at: Option<Instant>) -> FindingCriteria {
         self.requested_at(requested_at)
     }
 }
@@ -110,13 +110,13 @@ impl GroundTruth {
 
 #[doc(hidden)]
 impl ObservedHealth {
-    pub fn eyes(&self) -> &[Eye] {
+    pub fn eyes(&self) -> &[MonitorConfig] {
         self.monitors()
     }
 }
 
 #[doc(hidden)]
-impl Hearing {
+impl ReceivedOrders {
     pub fn told(&self, path: &[u16]) -> Option<Order> {
         self.oral(path)
     }
@@ -124,7 +124,7 @@ impl Hearing {
 
 #[doc(hidden)]
 impl quorum_store::State {
-    pub fn shelf(&self) -> &quorum_store::Shelf {
+    pub fn shelf(&self) -> &quorum_store::ReplicaStore {
         self.store()
     }
 }

@@ -155,7 +155,9 @@ pub mod lessons {
     }
     pub mod predicate {
         pub use crate::lessons::conditions::predicate::*;
-        pub use crate::lessons::conditions::{Look, Marks, Match};
+        pub use crate::lessons::conditions::{
+            Match, NamedEvents as Marks, PredicateContext as Look,
+        };
     }
     pub mod probe {
         pub use crate::lessons::format::learner_experiment::*;
@@ -212,7 +214,7 @@ pub mod tui {
     }
     pub mod show {
         pub use crate::tui::app::screens::talk::{key, stand};
-        pub use crate::tui::lab::Cue;
+        pub use crate::tui::lab::PlaybackBounds as Cue;
         pub use crate::tui::talk::presenter::*;
     }
 

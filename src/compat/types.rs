@@ -8,6 +8,7 @@ pub mod causes {
 
 pub mod causes_counterfactual_failure_probability {
     pub use crate::causes::counterfactual::failure_probability::FailureProbability as Decided;
+    pub use crate::causes::counterfactual::failure_probability::ProbabilitySample as Odds;
 }
 
 pub mod causes_counterfactual_variants {
@@ -20,6 +21,7 @@ pub mod cli {
 }
 
 pub mod faults {
+    pub use crate::faults::InvalidFault as Wrong;
     pub use crate::faults::TargetKind as Aim;
 }
 
@@ -32,6 +34,7 @@ pub mod faults_random_schedule {
 }
 
 pub mod lab {
+    pub use crate::lab::ReplayDivergence as Parted;
     pub use crate::lab::{
         ComparisonRun as Twin, Driver as Course, FaultStatus as Stage, MilestoneEvent as Happening,
         RunCommand as Act, RunSource as Given, ScenarioFile as Described,
@@ -40,6 +43,7 @@ pub mod lab {
 }
 
 pub mod lab_query_message_paths {
+    pub use crate::lab::query::message_paths::DropPoint as Spot;
     pub use crate::lab::query::message_paths::MessagePath as Journey;
 }
 
@@ -65,6 +69,7 @@ pub mod lab_session_milestone {
 
 pub mod lessons {
     pub use crate::lessons::LessonStep as Beat;
+    pub use crate::lessons::PredicateContext as Look;
 }
 
 pub mod mechanisms_load_balancer {
@@ -82,6 +87,7 @@ pub mod oracles_finding {
 }
 
 pub mod oracles_state_ground_truth {
+    pub use crate::oracles::state::ground_truth::EpochLeader as Led;
     pub use crate::oracles::state::ground_truth::GroundTruth as Truth;
 }
 
@@ -91,6 +97,9 @@ pub mod oracles_state_log_tracker {
 
 pub mod oracles_state_observed_health {
     pub use crate::oracles::state::observed_health::ObservedHealth as Views;
+    pub use crate::oracles::state::observed_health::{
+        MonitorConfig as Eye, NodeHealth as Standing,
+    };
 }
 
 pub mod sim {
@@ -104,6 +113,7 @@ pub mod sim {
         TraceLevel as Keep, TraceSink as Tape, TriggerEvent as Occasion, Utilisation as Pressure,
         WorldSnapshot as Scene, WriteId as Ticket,
     };
+    pub use crate::sim::{LinkImpairment as Fate, NodeLocation as Place, StoredVersion as Held};
 }
 
 pub mod sim_client {
@@ -134,6 +144,7 @@ pub mod sim_protocol {
 
 pub mod sim_protocol_events {
     pub use crate::sim::protocol::events::ProtocolEvent as Note;
+    pub use crate::sim::protocol::events::StoredVersion as Held;
 }
 
 pub mod sim_protocol_signatures {
@@ -159,6 +170,7 @@ pub mod sim_trace {
 }
 
 pub mod tui {
+    pub use crate::tui::HomeEntry as Listed;
     pub use crate::tui::{EntryKind as Room, RunView as Moment, ViewOptions as Eyes};
 }
 
@@ -168,9 +180,11 @@ pub mod tui_app_action {
 
 pub mod tui_app_options {
     pub use crate::tui::screen::startup_options::EntryKind as Room;
+    pub use crate::tui::screen::startup_options::HomeEntry as Listed;
 }
 
 pub mod tui_app_state {
+    pub use crate::tui::app::state::OpenScreen as Place;
     pub use crate::tui::app::state::Overlay as Over;
 }
 
@@ -191,9 +205,246 @@ pub mod tui_talk_presenter {
 }
 
 pub mod tui_views_context {
+    pub use crate::tui::views::view_inputs::PlaybackState as Pace;
     pub use crate::tui::views::view_inputs::{RunView as Moment, ViewOptions as Eyes};
 }
 
 pub mod tui_widgets_theme {
     pub use crate::tui::widgets::theme::StyleRole as Ink;
+}
+
+pub mod causes_counterfactual_rerun {
+    pub use crate::causes::counterfactual::rerun::FindingCriteria as Sought;
+}
+
+pub mod causes_trace_index {
+    pub use crate::causes::trace::index::RegeneratedTrace as Recalled;
+}
+
+#[cfg(feature = "terminal")]
+pub mod cli_files {
+    pub use crate::cli::files::ReadResult as Kept;
+}
+
+pub mod experiments_matrix {
+    pub use crate::experiments::matrix::ExpectedOutcome as Demand;
+}
+
+pub mod experiments_matrix_results {
+    pub use crate::experiments::matrix::results::{CellResult as Line, SweepSummary as Swept};
+}
+
+pub mod experiments_matrix_seed_sweep {
+    pub use crate::experiments::matrix::seed_sweep::Counterexample as Telling;
+}
+
+pub mod experiments_remedies {
+    pub use crate::experiments::remedies::MechanismRow as Line;
+}
+
+pub mod experiments_studies_incident_what_ifs {
+    pub use crate::experiments::studies::incident_what_ifs::RunStatistics as Course;
+}
+
+pub mod experiments_studies_raft_random_faults_membership_changes {
+    use crate::experiments::studies::raft_random_faults::membership_changes;
+    pub use membership_changes::ChangeOptions as Way;
+}
+
+pub mod experiments_sweep {
+    pub use crate::experiments::sweep::SweepResults as Swept;
+}
+
+pub mod faults_validate {
+    pub use crate::faults::validate::InvalidFault as Wrong;
+}
+
+pub mod lab_incidents_builtin_summaries {
+    pub use crate::lab::incidents::builtin_summaries::WhatIfSummary as Otherwise;
+}
+
+pub mod lab_query_received_messages {
+    pub use crate::lab::query::received_messages::LatestMessage as Word;
+}
+
+pub mod lab_query_service_traffic {
+    pub use crate::lab::query::service_traffic::EdgeTraffic as Way;
+}
+
+pub mod lab_scenario_overrides {
+    pub use crate::lab::scenario::overrides::OverrideError as Unsettable;
+}
+
+pub mod lessons_format_accessors {
+    pub use crate::lessons::format::accessors::QuestionRef as Asked;
+}
+
+pub mod lessons_format_diagrams_and_metrics {
+    pub use crate::lessons::format::diagrams_and_metrics::LiveData as Shown;
+}
+
+pub mod lessons_lint_autoplay {
+    pub use crate::lessons::lint::autoplay::PlaybackProblem as Trouble;
+}
+
+pub mod lessons_page {
+    pub use crate::lessons::page::OptionState as Mark;
+}
+
+pub mod lessons_progress {
+    pub use crate::lessons::progress::ResumePoint as Place;
+}
+
+pub mod mechanisms_circuit_breaker {
+    pub use crate::mechanisms::circuit_breaker::BreakerDecision as Says;
+}
+
+pub mod protocols_common_deferred_events {
+    pub use crate::protocols::common::deferred_events::DeferredEvents as Unsaid;
+}
+
+pub mod protocols_common_transactions {
+    pub use crate::protocols::common::transactions::KnownOutcome as Known;
+}
+
+pub mod protocols_generals {
+    pub use crate::protocols::generals::{IssuedOrder as Given, ReceivedOrders as Hearing};
+}
+
+pub mod protocols_gossip {
+    pub use crate::protocols::gossip::{DigestEntry as Line, ExchangeDirection as Way};
+}
+
+pub mod protocols_hotstuff {
+    pub use crate::protocols::hotstuff::{DecidedBlock as Decided, TimeoutVote as Wish};
+}
+
+pub mod protocols_mesh {
+    pub use crate::protocols::mesh::{
+        InvalidGraph as Misfit, PathSegment as Place, ResolvedService as Part,
+    };
+}
+
+pub mod protocols_mesh_service_graph {
+    pub use crate::protocols::mesh::service_graph::ResolvedService as Part;
+}
+
+pub mod protocols_mesh_validate {
+    pub use crate::protocols::mesh::validate::{InvalidGraph as Misfit, PathSegment as Place};
+}
+
+pub mod protocols {
+    pub use crate::protocols::InvalidSetting as Wrong;
+}
+
+pub mod protocols_paxos_multi {
+    pub use crate::protocols::paxos::multi::SelfAcceptance as Own;
+}
+
+pub mod protocols_pbft {
+    pub use crate::protocols::pbft::{CheckpointStatement as Mark, DurableSlot as Kept};
+}
+
+pub mod protocols_primary_backup {
+    pub use crate::protocols::primary_backup::PrimaryState as Lead;
+}
+
+pub mod protocols_quorum_store {
+    pub use crate::protocols::quorum_store::{
+        ReplicaStore as Shelf, TimestampSource as Stamps, VersionedValue as Copy,
+    };
+}
+
+pub mod protocols_raft_membership {
+    pub use crate::protocols::raft::membership::MembershipSchedule as Lists;
+}
+
+pub mod protocols_swim {
+    pub use crate::protocols::swim::MembershipUpdate as News;
+}
+
+pub mod protocols_tendermint {
+    pub use crate::protocols::tendermint::DecidedBlock as Decided;
+}
+
+pub mod protocols_three_phase_commit {
+    pub use crate::protocols::three_phase_commit::{
+        BackupCoordinator as Lead, CoordinatorState as Drive,
+    };
+}
+
+pub mod sim_model_network {
+    pub use crate::sim::model::network::LinkImpairment as Fate;
+}
+
+pub mod sim_model_topology {
+    pub use crate::sim::model::topology::NodeLocation as Place;
+}
+
+pub mod talks_format {
+    pub use crate::talks::format::TalkStep as Beat;
+}
+
+pub mod talks {
+    pub use crate::talks::{SavedTalk as Kept, TalkPosition as Stop, TalkStep as Beat};
+}
+
+pub mod talks_navigation {
+    pub use crate::talks::navigation::TalkPosition as Stop;
+}
+
+pub mod talks_saved_state {
+    pub use crate::talks::saved_state::SavedTalk as Kept;
+}
+
+pub mod tui_app_talk_rehearsal {
+    pub use crate::tui::app::talk_rehearsal::{KeyTiming as Pace, RehearsedScreen as Shown};
+}
+
+pub mod tui_export_svg {
+    pub use crate::tui::export::svg::ExportPalette as Paper;
+}
+
+pub mod tui_home_user_lessons {
+    pub use crate::tui::home::user_lessons::UserLesson as Own;
+}
+
+pub mod tui_input {
+    pub use crate::tui::input::Modifiers as Held;
+}
+
+pub mod tui_lab_auto_speed {
+    pub use crate::tui::lab::auto_speed::RecommendedSpeed as Tempo;
+}
+
+pub mod tui_lab_comparison_run {
+    pub use crate::tui::lab::comparison_run::ComparisonView as Other;
+}
+
+pub mod tui_lab_playback_speed {
+    pub use crate::tui::lab::playback_speed::PlaybackSpeed as Pace;
+}
+
+pub mod tui_lab_status_line {
+    pub use crate::tui::lab::status_line::StatusLine as Line;
+}
+
+pub mod tui_overview_observer_view {
+    pub use crate::tui::overview::observer_view::ObserverGroup as Known;
+}
+
+pub mod tui_overview_slide_caption {
+    pub use crate::tui::overview::slide::caption::AnswerOption as Line;
+}
+
+pub mod workloads_endpoint_selection {
+    pub use crate::workloads::endpoint_selection::EndpointPolicy as Pick;
+}
+
+pub mod workloads {
+    pub use crate::workloads::{CalledService as Asked, EndpointPolicy as Pick};
+}
+
+pub mod workloads_service_users {
+    pub use crate::workloads::service_users::CalledService as Asked;
 }

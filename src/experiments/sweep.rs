@@ -13,9 +13,11 @@ use serde::Serialize;
 use super::Trials;
 use super::harness::trials::parallel_map;
 use super::harness::value_range::{Tried, Value, values};
+#[doc(hidden)]
+pub use crate::compat::types::experiments_sweep::*;
 use crate::lab::parse::diagnostics::Wording;
 use crate::lab::scenario::overrides;
-use crate::lab::scenario::overrides::Unsettable;
+use crate::lab::scenario::overrides::OverrideError;
 use crate::lab::{Scenario, Trial};
 use crate::oracles::{Severity, State};
 use crate::sim::{ClientReport, EventKind, Instant, Outcome, Record, Span, TraceLevel};
@@ -36,7 +38,7 @@ pub struct Sweep {
 
 /// The results of a sweep.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct Swept {
+pub struct SweepResults {
     /// The path of the setting, such as `api.db.pool`.
     pub setting: String,
     /// Number of runs per value.
@@ -78,9 +80,9 @@ impl Sweep {
     /// # Errors
     /// Fails if a setting is unknown, a value is invalid, or not exactly one setting has several
     /// values.
-    pub fn new(scenario: &Scenario, settings: &[String]) -> Result<Sweep, Unsettable> {
+    pub fn new(scenario: &Scenario, settings: &[String]) -> Result<Sweep, OverrideError> {
         let (mut fixed, mut swept) = (scenario.clone(), None);
-        let wrong = |setting: &str, wording| Unsettable { setting: setting.to_owned(), wording };
+        let wrong = |setting: &str, wording| OverrideError { setting: setting.to_owned(), wording };
         for setting in grouped(&settings.join(", ")) {
             let (setting_path, text) =
                 overrides::parts(&setting).map_err(|why| wrong(&setting, why))?;
@@ -114,13 +116,13 @@ impl Sweep {
         Ok(sweep)
     }
 
-    fn with(&self, value: &str) -> Result<Scenario, Unsettable> {
+    fn with(&self, value: &str) -> Result<Scenario, OverrideError> {
         overrides::set(&self.scenario, &format!("{} = {value}", self.setting_path))
     }
 
     /// Runs the scenario for every value of the setting with every seed, then bisects the interval
     /// in which the success rate changes most sharply.
-    pub fn run(mut self, trials: &Trials) -> Swept {
+    pub fn run(mut self, trials: &Trials) -> SweepResults {
         let mut points = self.play(&self.values, trials);
         // Bisection may show that a sharp change is really a gradual slope. Remember the last
         // interval whose change reached `CLIFF_PERCENT`, so that it can still be reported.
@@ -142,7 +144,7 @@ impl Sweep {
             points.splice(place..place, self.play(std::slice::from_ref(&tried), trials));
             self.values.insert(place, tried);
         }
-        Swept { setting: self.setting_path, seeds: trials.count, points, cliff: steepest }
+        SweepResults { setting: self.setting_path, seeds: trials.count, points, cliff: steepest }
     }
 
     fn play(&self, values: &[Tried], trials: &Trials) -> Vec<Point> {
@@ -215,7 +217,8 @@ impl Run {
             ClientReport::Returned { call, outcome, .. } => {
                 let Some(at) = called.remove(&(call.client, call.serial)) else { return };
                 self.all += 1;
-                self.good += u64::from(!matches!(*outcome, Outcome::IN_PART | Outcome::OLD));
+                let is_degraded = matches!(*outcome, Outcome::IN_PART | Outcome::OLD);
+                self.good += u64::from(!is_degraded && outcome.failure().is_none());
                 self.latencies.push(record.at.since(at));
             }
             ClientReport::GaveUp { call, .. } => {
@@ -261,7 +264,7 @@ mod tests {
         read_scenario("mesh-pool", &short).expect("it is good")
     }
 
-    fn swept(settings: &str) -> Result<Swept, Unsettable> {
+    fn swept(settings: &str) -> Result<SweepResults, OverrideError> {
         let sweep = Sweep::new(&scenario(), &[settings.to_owned()])?;
         Ok(sweep.run(&Trials { count: 1, seed: 1, threads: 2 }))
     }
@@ -275,6 +278,15 @@ mod tests {
         assert!((11..=14).contains(&low) && low < high && high <= 16, "{low} {high}");
         let first = &swept.points[0];
         assert!(first.good_percent < 40.0 && first.fails["served"] == 1, "{first:?}");
+    }
+
+    /// With one participant down, two-phase commit answers every transaction with an abort.
+    #[test]
+    fn aborted_requests_are_not_successes() {
+        let text = r#"(title: "abort", protocol: TwoPhaseCommit(), nodes: 3, until: "10s",
+            faults: [(id: "down", at: "1s", fault: CrashStop(node: Node("n3")))])"#;
+        let run = Run::of(&read_scenario("abort", text).expect("it is valid"), 1);
+        assert!(!run.latencies.is_empty() && run.good < run.all / 2, "{} of {}", run.good, run.all);
     }
 
     #[test]

@@ -26,7 +26,7 @@ pub(crate) use display_names::CATALOGUE_CAPTION;
 pub use spec::{Change, Cut, Effect, FaultSpec, Shift, Target};
 pub use taxonomy_types::{Class, TargetKind, Variant};
 pub use to_primitives::plan;
-pub use validate::{Wrong, check};
+pub use validate::{InvalidFault, check};
 
 #[doc(hidden)]
 pub use crate::compat::modules::faults::*;

@@ -7,12 +7,14 @@
 use std::collections::BTreeSet;
 
 use super::spec::{Change, Cut, Effect, FaultSpec, Target};
+#[doc(hidden)]
+pub use crate::compat::types::faults_validate::*;
 use crate::sim::model::clock::Clock;
 use crate::sim::{Address, Choice, CorruptionSite, CrashDurability, Rate, Span};
 
 /// A validation error in a fault, with the field that caused it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Wrong {
+pub struct InvalidFault {
     /// The name of the invalid field, as written in a scenario file.
     pub field: &'static str,
     /// If the invalid field holds a list of nodes, the zero-based position of the invalid node in
@@ -44,7 +46,7 @@ pub const BURST_MAX: u32 = 10_000;
 ///
 /// # Errors
 /// Fails if a field is invalid. The error names the field and the accepted values.
-pub fn check(spec: &FaultSpec, nodes: u16) -> Result<(), Wrong> {
+pub fn check(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
     match spec {
         FaultSpec::CrashStop { node }
         | FaultSpec::EarlyAnswer { node }
@@ -84,20 +86,18 @@ pub fn check(spec: &FaultSpec, nodes: u16) -> Result<(), Wrong> {
         }
         FaultSpec::GrayContent { node, keys, .. } => {
             target("node", node, nodes)?;
-            check_rate(*keys).map_err(|wrong| Wrong { field: "keys", ..wrong })
+            check_rate(*keys).map_err(|wrong| InvalidFault { field: "keys", ..wrong })
         }
         FaultSpec::Leak { node, latent, gray, delay } => {
             target("node", node, nodes)?;
             leak(*latent, *gray, *delay)
         }
-        FaultSpec::Equivocate { nodes: byzantine_nodes, second } => {
-            check_byzantine(byzantine_nodes, "second", second.as_ref(), nodes)
+        FaultSpec::Equivocate { nodes: at, second } => {
+            check_byzantine(at, "second", second.as_ref(), nodes)
         }
-        FaultSpec::Lie { nodes: byzantine_nodes, to, .. } => {
-            check_byzantine(byzantine_nodes, "to", to.as_ref(), nodes)
-        }
-        FaultSpec::Withhold { nodes: byzantine_nodes, from } => {
-            check_byzantine(byzantine_nodes, "from", from.as_ref(), nodes)
+        FaultSpec::Lie { nodes: at, to, .. } => check_byzantine(at, "to", to.as_ref(), nodes),
+        FaultSpec::Withhold { nodes: at, from } => {
+            check_byzantine(at, "from", from.as_ref(), nodes)
         }
         FaultSpec::Replay { nodes: at, rate } => target("nodes", at, nodes).and(check_rate(*rate)),
         FaultSpec::FlipBit { node, place, rate } => {
@@ -117,12 +117,12 @@ pub fn check(spec: &FaultSpec, nodes: u16) -> Result<(), Wrong> {
     }
 }
 
-fn check_loss(disk: CrashDurability) -> Result<(), Wrong> {
+fn check_loss(disk: CrashDurability) -> Result<(), InvalidFault> {
     let message = "a disk that loses nothing isn't a fault";
     require(disk != CrashDurability::Durable, "disk", message, "`UnsyncedLost` or `Wiped`")
 }
 
-fn check_flip_site(site: CorruptionSite) -> Result<(), Wrong> {
+fn check_flip_site(site: CorruptionSite) -> Result<(), InvalidFault> {
     let message = "a faulty CPU core is a separate kind of fault";
     require(site != CorruptionSite::Core, "place", message, "`WrongCore(node: …, rate: …)`")
 }
@@ -131,7 +131,7 @@ fn check_trigger(
     (times, lasts): (u32, Option<Span>),
     fault: &FaultSpec,
     nodes: u16,
-) -> Result<(), Wrong> {
+) -> Result<(), InvalidFault> {
     check_range("times", times, 1, TIMES_MAX)?;
     lasts.map_or(Ok(()), |lasts| check_duration("lasts", lasts, Span::LONGEST))?;
     let alone = !matches!(fault, FaultSpec::After { .. });
@@ -140,7 +140,7 @@ fn check_trigger(
     check(fault, nodes)
 }
 
-fn check_multi_node(spec: &FaultSpec, nodes: u16) -> Result<(), Wrong> {
+fn check_multi_node(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
     match spec {
         FaultSpec::Correlated { name, of, effect, disk, .. } => {
             of.as_ref().map_or(Ok(()), |of| target("of", of, nodes))?;
@@ -164,7 +164,7 @@ fn check_multi_node(spec: &FaultSpec, nodes: u16) -> Result<(), Wrong> {
     }
 }
 
-fn timing(spec: &FaultSpec, nodes: u16) -> Result<(), Wrong> {
+fn timing(spec: &FaultSpec, nodes: u16) -> Result<(), InvalidFault> {
     match spec {
         FaultSpec::SlowLink { from, to, by, jitter } => {
             link(from, to, nodes)?;
@@ -193,17 +193,22 @@ fn timing(spec: &FaultSpec, nodes: u16) -> Result<(), Wrong> {
     }
 }
 
-fn leak(latent: Span, gray: Span, delay: Span) -> Result<(), Wrong> {
+fn leak(latent: Span, gray: Span, delay: Span) -> Result<(), InvalidFault> {
     check_duration("latent", latent, Span::LONGEST)?;
     check_duration("gray", gray, Span::LONGEST)?;
     check_duration("delay", delay, SLOWNESS_MAX)
 }
 
-fn require(holds: bool, field: &'static str, message: &str, expected: &str) -> Result<(), Wrong> {
+fn require(
+    holds: bool,
+    field: &'static str,
+    message: &str,
+    expected: &str,
+) -> Result<(), InvalidFault> {
     if holds {
         return Ok(());
     }
-    Err(Wrong {
+    Err(InvalidFault {
         field,
         member: None,
         names_a_node: false,
@@ -217,18 +222,18 @@ fn check_byzantine(
     field: &'static str,
     audience: Option<&Target>,
     nodes: u16,
-) -> Result<(), Wrong> {
+) -> Result<(), InvalidFault> {
     target("nodes", byzantine_nodes, nodes)?;
     audience.map_or(Ok(()), |some| target(field, some, nodes))
 }
 
-fn check_range(field: &'static str, found: u32, low: u32, high: u32) -> Result<(), Wrong> {
+fn check_range(field: &'static str, found: u32, low: u32, high: u32) -> Result<(), InvalidFault> {
     let message = format!("`{found}` is out of range");
     let expected = format!("a whole number from {low} to {high}");
     require((low..=high).contains(&found), field, &message, &expected)
 }
 
-fn drift(ppm: i32) -> Result<(), Wrong> {
+fn drift(ppm: i32) -> Result<(), InvalidFault> {
     let range = Clock::DRIFT_PPM_MIN..=Clock::DRIFT_PPM_MAX;
     let (low, high) = (range.start(), range.end());
     let expected = format!("a non-zero drift from {low} to {high} ppm");
@@ -236,23 +241,23 @@ fn drift(ppm: i32) -> Result<(), Wrong> {
     require(ppm != 0 && range.contains(&ppm), "ppm", &message, &expected)
 }
 
-fn check_duration(field: &'static str, span: Span, longest: Span) -> Result<(), Wrong> {
+fn check_duration(field: &'static str, span: Span, longest: Span) -> Result<(), InvalidFault> {
     let holds = span > Span::ZERO && span <= longest;
     let message = format!("the duration `{span}` is out of range");
     require(holds, field, &message, &format!("more than 0s and at most {longest}"))
 }
 
-fn check_rate(rate: Rate) -> Result<(), Wrong> {
+fn check_rate(rate: Rate) -> Result<(), InvalidFault> {
     let message = "a rate of 0 isn't a fault";
     require(rate != Rate::NEVER, "rate", message, "a fraction above 0.0 and at most 1.0")
 }
 
-fn target(field: &'static str, target: &Target, nodes: u16) -> Result<(), Wrong> {
+fn target(field: &'static str, target: &Target, nodes: u16) -> Result<(), InvalidFault> {
     check_addresses(field, target, |address| member(address, nodes))
 }
 
 /// Validates one end of a link, which may also be a client or a monitor.
-fn check_link_end(field: &'static str, target: &Target, nodes: u16) -> Result<(), Wrong> {
+fn check_link_end(field: &'static str, target: &Target, nodes: u16) -> Result<(), InvalidFault> {
     check_addresses(
         field,
         target,
@@ -265,7 +270,7 @@ fn check_addresses(
     field: &'static str,
     target: &Target,
     check: impl Fn(Address) -> Result<(), (String, String)>,
-) -> Result<(), Wrong> {
+) -> Result<(), InvalidFault> {
     match target {
         Target::Leader | Target::NextLeader | Target::All => Ok(()),
         Target::Chosen(Choice::LeaderAnd(0)) => Ok(()),
@@ -277,7 +282,7 @@ fn check_addresses(
         Target::Named(names) => {
             let found = names.iter().position(|name| name.parse::<Address>().is_err());
             let Some(k) = found else { return Ok(()) };
-            Err(Wrong {
+            Err(InvalidFault {
                 field,
                 member: (names.len() > 1).then_some(k),
                 names_a_node: names.len() == 1,
@@ -285,7 +290,7 @@ fn check_addresses(
                 expected: "a node such as \"n1\" or a client such as \"c1\"".to_owned(),
             })
         }
-        Target::Node(node) => check(*node).map_err(|(message, expected)| Wrong {
+        Target::Node(node) => check(*node).map_err(|(message, expected)| InvalidFault {
             field,
             member: None,
             names_a_node: true,
@@ -299,7 +304,7 @@ fn check_addresses(
                 let twice = || (format!("`{node}` is named twice"), "each node once".to_string());
                 let validity = check(*node);
                 let fresh = if seen.insert(*node) { Ok(()) } else { Err(twice()) };
-                validity.and(fresh).map_err(|(message, expected)| Wrong {
+                validity.and(fresh).map_err(|(message, expected)| InvalidFault {
                     field,
                     member: Some(k),
                     names_a_node: false,
@@ -322,7 +327,7 @@ fn member(address: Address, nodes: u16) -> Result<(), (String, String)> {
     }
 }
 
-fn link(from: &Target, to: &Target, nodes: u16) -> Result<(), Wrong> {
+fn link(from: &Target, to: &Target, nodes: u16) -> Result<(), InvalidFault> {
     check_link_end("from", from, nodes)?;
     check_link_end("to", to, nodes)?;
     let single = !matches!(to, Target::Nodes(_));
@@ -333,7 +338,7 @@ fn link(from: &Target, to: &Target, nodes: u16) -> Result<(), Wrong> {
     require(!(leaders(from) && leaders(to)), "to", message, "a node or a group of nodes")
 }
 
-fn partition(kind: Cut, isolate: &Target, nodes: u16) -> Result<(), Wrong> {
+fn partition(kind: Cut, isolate: &Target, nodes: u16) -> Result<(), InvalidFault> {
     target("isolate", isolate, nodes)?;
     let all = if *isolate == Target::All { usize::from(nodes) } else { 1 };
     let named = super::to_primitives::listed_addresses(isolate).map_or(all, <[Address]>::len);

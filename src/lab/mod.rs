@@ -17,7 +17,7 @@ pub use incidents::builtin_summaries::Incident;
 pub use parse::encoding::decode;
 pub use parse::{Problem, Report, read_ron, read_text, write_ron};
 pub use replay::Replay;
-pub use replay::other_engine_version::{Parted, Reopened};
+pub use replay::other_engine_version::{Reopened, ReplayDivergence};
 pub use run_source::RunSource;
 pub use scenario::custom_protocol::CustomProtocol;
 pub use scenario::file::{ScenarioFile, WhatIf, read_described};

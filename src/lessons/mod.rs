@@ -10,8 +10,9 @@
 //! Rendering belongs in `tui` and file access in `cli`.
 //!
 //! To add a lesson, put a file in `lessons/` and list it in `LESSONS`. To add a predicate, add a
-//! `Predicate` variant and handle it in `conditions` and `validate::predicates`. To add a kind of step,
-//! add a `LessonStep` variant and handle it in `format::accessors`, `validate`, `tutor` and `lint`.
+//! `Predicate` variant and handle it in `conditions` and `validate::predicates`. To add a kind of
+//! step, add a `LessonStep` variant and handle it in `format::accessors`, `validate`, `tutor` and
+//! `lint`.
 
 mod builtin;
 pub mod conditions;
@@ -29,7 +30,7 @@ mod validate;
 pub use builtin::{COURSE, LESSONS, START, after, find, heading};
 pub(crate) use builtin::{EXAM, label};
 pub use conditions::predicate::Predicate;
-pub use conditions::{Look, Match};
+pub use conditions::{Match, PredicateContext};
 pub use format::{Lesson, LessonStep};
 pub use lint::autoplay::{Choices, Transcript, play};
 pub use lint::lint;

@@ -1,5 +1,7 @@
 //! The content of a lesson page, as plain data for both the TUI and text output.
 
+#[doc(hidden)]
+pub use crate::compat::types::lessons_page::*;
 use crate::sim::{EventId, Instant};
 
 /// A page of a lesson.
@@ -45,7 +47,7 @@ pub enum Block {
         digit: u8,
         text: String,
         /// Whether this answer option is selected, correct or wrong.
-        mark: Mark,
+        mark: OptionState,
     },
     /// An experiment that the learner can run before answering.
     Probe {
@@ -171,7 +173,7 @@ impl Reply {
 
 /// The display state of an answer option.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mark {
+pub enum OptionState {
     /// The answer option can be selected.
     Open,
     /// The learner selected this option, and the answer is not graded yet.
@@ -184,14 +186,14 @@ pub enum Mark {
     Other,
 }
 
-impl Mark {
-    /// Returns the symbol that is shown with [`Mark::word`].
+impl OptionState {
+    /// Returns the symbol that is shown with [`OptionState::word`].
     pub const fn glyph(self) -> char {
         match self {
-            Mark::Open | Mark::Other => '○',
-            Mark::Chosen => '●',
-            Mark::Right => '✓',
-            Mark::Wrong => '✖',
+            OptionState::Open | OptionState::Other => '○',
+            OptionState::Chosen => '●',
+            OptionState::Right => '✓',
+            OptionState::Wrong => '✖',
         }
     }
 
@@ -199,10 +201,10 @@ impl Mark {
     /// `Open` and `Other`.
     pub const fn word(self) -> &'static str {
         match self {
-            Mark::Open | Mark::Other => "",
-            Mark::Chosen => "your answer",
-            Mark::Right => "right",
-            Mark::Wrong => "your answer, wrong",
+            OptionState::Open | OptionState::Other => "",
+            OptionState::Chosen => "your answer",
+            OptionState::Right => "right",
+            OptionState::Wrong => "your answer, wrong",
         }
     }
 }

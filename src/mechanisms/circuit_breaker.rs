@@ -8,6 +8,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+#[doc(hidden)]
+pub use crate::compat::types::mechanisms_circuit_breaker::*;
 use crate::sim::client::breaker_state::Circuit;
 use crate::sim::{Address, Instant, Span};
 
@@ -60,7 +62,7 @@ pub struct Breaker {
 
 /// A breaker's decision on a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Says {
+pub enum BreakerDecision {
     /// The request is allowed.
     Passes,
     /// The request is allowed as the trial request of a half-open circuit.
@@ -82,18 +84,18 @@ impl Breaker {
 
     /// Decides whether a request to `node` is allowed. An open circuit becomes half-open once its
     /// timeout has expired.
-    pub fn asks(&mut self, node: Address, now: Instant) -> Says {
+    pub fn asks(&mut self, node: Address, now: Instant) -> BreakerDecision {
         let circuit = self.circuit(node);
         let Some(state) = self.circuits.get_mut(&circuit).filter(|_| self.on) else {
-            return Says::Passes;
+            return BreakerDecision::Passes;
         };
         match *state {
-            State::Closed { .. } => Says::Passes,
+            State::Closed { .. } => BreakerDecision::Passes,
             State::Open { until } if now >= until => {
                 *state = State::HalfOpen;
-                Says::Tries
+                BreakerDecision::Tries
             }
-            State::Open { .. } | State::HalfOpen => Says::Refuses,
+            State::Open { .. } | State::HalfOpen => BreakerDecision::Refuses,
         }
     }
 
@@ -164,15 +166,15 @@ mod tests {
         assert_eq!(breaker.succeeded(N1), None, "not in a row");
         assert_eq!(breaker.failed(N1, at(0)), None);
         assert_eq!(breaker.failed(N1, at(0)), Some(Circuit::Open));
-        assert_eq!(breaker.asks(N1, at(0)), Says::Refuses);
-        assert_eq!(breaker.asks(N2, at(0)), Says::Passes, "each node has its own");
-        assert_eq!(breaker.asks(N1, at(1)), Says::Tries);
-        assert_eq!(breaker.asks(N1, at(1)), Says::Refuses, "one is enough");
+        assert_eq!(breaker.asks(N1, at(0)), BreakerDecision::Refuses);
+        assert_eq!(breaker.asks(N2, at(0)), BreakerDecision::Passes, "each node has its own");
+        assert_eq!(breaker.asks(N1, at(1)), BreakerDecision::Tries);
+        assert_eq!(breaker.asks(N1, at(1)), BreakerDecision::Refuses, "one is enough");
         assert_eq!(breaker.failed(N1, at(2)), Some(Circuit::Open));
-        assert_eq!(breaker.asks(N1, at(2)), Says::Refuses);
-        assert_eq!(breaker.asks(N1, at(3)), Says::Tries);
+        assert_eq!(breaker.asks(N1, at(2)), BreakerDecision::Refuses);
+        assert_eq!(breaker.asks(N1, at(3)), BreakerDecision::Tries);
         assert_eq!(breaker.succeeded(N1), Some(Circuit::Closed));
-        assert_eq!(breaker.asks(N1, at(3)), Says::Passes);
+        assert_eq!(breaker.asks(N1, at(3)), BreakerDecision::Passes);
     }
 
     #[test]
@@ -180,9 +182,9 @@ mod tests {
         let mut whole = breaker(Scope::Whole);
         whole.failed(N1, Instant::ZERO);
         assert_eq!(whole.failed(N2, Instant::ZERO), Some(Circuit::Open));
-        assert_eq!(whole.asks(N1, Instant::ZERO), Says::Refuses);
+        assert_eq!(whole.asks(N1, Instant::ZERO), BreakerDecision::Refuses);
         whole.set(false);
         assert_eq!(whole.failed(N2, Instant::ZERO), None);
-        assert_eq!(whole.asks(N1, Instant::ZERO), Says::Passes);
+        assert_eq!(whole.asks(N1, Instant::ZERO), BreakerDecision::Passes);
     }
 }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::circuit_breaker::{Breaker, Says};
+use super::circuit_breaker::{Breaker, BreakerDecision};
 
 #[doc(hidden)]
 pub use crate::compat::types::mechanisms_load_balancer::*;
@@ -138,7 +138,8 @@ impl LoadBalancer {
         (breaker, now): (&mut Breaker, Instant),
         draw: impl FnOnce(u64) -> u64,
     ) -> Result<Address, CallFailure> {
-        let mut is_allowed = |instance: &Address| breaker.asks(*instance, now) != Says::Refuses;
+        let mut is_allowed =
+            |instance: &Address| breaker.asks(*instance, now) != BreakerDecision::Refuses;
         if self.policy == Balancer::RoundRobin {
             for _ in 0..self.ready().max(1) {
                 let instance = self.next(avoid).ok_or(CallFailure::NoInstance)?;

@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 
 use super::{Bounds, OracleSet, Signal, State};
 use crate::sim::{
-    Address, CallId, ClientReport, Direction, EventId, EventKind, FaultId, FaultPrimitive, Held,
-    Instant, Lie, LieKind, NodeSelector, Op, Outcome, ProcessState, ProtocolEvent, Rate, Record,
-    Role, Sample, Slot, Span,
+    Address, CallId, ClientReport, Direction, EventId, EventKind, FaultId, FaultPrimitive, Instant,
+    Lie, LieKind, NodeSelector, Op, Outcome, ProcessState, ProtocolEvent, Rate, Record, Role,
+    Sample, Slot, Span, StoredVersion,
 };
 
 /// Runs the oracles on a textual trace and returns one line per signal for `property`, marked `+`
@@ -194,10 +194,10 @@ fn note(verb: &str, rest: &[&str]) -> ProtocolEvent {
 }
 
 /// Parses a stored value from its key, version (such as `5.n1`) and value (0 is a tombstone).
-fn held(key: &str, version: &str, value: &str) -> Held {
+fn held(key: &str, version: &str, value: &str) -> StoredVersion {
     let (stamp, by) = version.split_once('.').expect("a version is a stamp and a node");
     let by = by.parse().expect("an address");
-    Held { key: number(key), version: (number(stamp), by), value: number(value) }
+    StoredVersion { key: number(key), version: (number(stamp), by), value: number(value) }
 }
 
 fn client_note(

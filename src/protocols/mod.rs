@@ -31,6 +31,8 @@ use serde::{Deserialize, Serialize};
 
 #[doc(hidden)]
 pub use crate::compat::modules::protocols::*;
+#[doc(hidden)]
+pub use crate::compat::types::protocols::*;
 use crate::sim::{MessageKind, Span, SpanRange, Terminology};
 
 /// A protocol and its settings: the value of `protocol:` in a scenario file.
@@ -111,7 +113,7 @@ impl ProtocolSpec {
     ///
     /// # Errors
     /// Fails if `nodes` or a setting is invalid for the protocol.
-    pub fn check(&self, nodes: u16) -> Result<(), Wrong> {
+    pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         within("nodes", u64::from(nodes), self.entry().nodes.clone())?;
         match self {
             ProtocolSpec::Raft(spec) => spec.check().and_then(|()| spec.check_members(nodes)),
@@ -203,7 +205,7 @@ pub fn named(name: &str) -> Result<&'static Entry, String> {
 
 /// A validation error in a protocol's settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Wrong {
+pub struct InvalidSetting {
     /// The name of the invalid field in the scenario file.
     pub field: &'static str,
     /// A description of the problem.
@@ -226,20 +228,20 @@ pub(crate) fn within(
     field: &'static str,
     found: u64,
     range: RangeInclusive<u64>,
-) -> Result<(), Wrong> {
+) -> Result<(), InvalidSetting> {
     if range.contains(&found) {
         return Ok(());
     }
     let message = format!("`{found}` is out of range");
     let expected = format!("a whole number from {} to {}", range.start(), range.end());
-    Err(Wrong { field, message, expected })
+    Err(InvalidSetting { field, message, expected })
 }
 
 /// Validates a timer duration.
 ///
 /// # Errors
 /// Fails if `found` is outside `TIMER_MIN..=TIMER_MAX`.
-pub(crate) fn timer(field: &'static str, found: Span) -> Result<(), Wrong> {
+pub(crate) fn timer(field: &'static str, found: Span) -> Result<(), InvalidSetting> {
     timers(field, &SpanRange(found..=found))
 }
 
@@ -247,12 +249,16 @@ pub(crate) fn timer(field: &'static str, found: Span) -> Result<(), Wrong> {
 ///
 /// # Errors
 /// Fails if `found` extends outside `TIMER_MIN..=TIMER_MAX`.
-pub(crate) fn timers(field: &'static str, found: &SpanRange) -> Result<(), Wrong> {
+pub(crate) fn timers(field: &'static str, found: &SpanRange) -> Result<(), InvalidSetting> {
     if *found.0.start() >= TIMER_MIN && *found.0.end() <= TIMER_MAX {
         return Ok(());
     }
     let message = format!("`{found}` is out of range");
-    Err(Wrong { field, message, expected: format!("durations from {TIMER_MIN} to {TIMER_MAX}") })
+    Err(InvalidSetting {
+        field,
+        message,
+        expected: format!("durations from {TIMER_MIN} to {TIMER_MAX}"),
+    })
 }
 
 #[cfg(test)]

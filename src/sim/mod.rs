@@ -35,11 +35,11 @@ pub use injection::fault_primitive::{
 };
 pub use injection::trigger::{Choice, Trigger, TriggerEvent};
 pub use kernel::faults::misconfiguration::Setting;
-pub use model::network::{Fate, Latency, Network};
+pub use model::network::{Latency, LinkImpairment, Network};
 pub use model::node::{CrashDurability, ProcessState};
-pub use model::topology::{Domain, Place, Topology};
+pub use model::topology::{Domain, NodeLocation, Topology};
 pub use model::work_queue::Service;
-pub use protocol::events::{Held, ProtocolEvent, Role, Slot};
+pub use protocol::events::{ProtocolEvent, Role, Slot, StoredVersion};
 pub use protocol::outbox::Outbox;
 pub use protocol::service_events::{
     CallEvent, CallFailure, Exit, InstanceEvent, ProbeFailure, ProbeKind, Rejection,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::address::Address;
 use super::injection::fault_primitive::FaultId;
 use super::model::node::{CrashDurability, ProcessState};
-use super::model::topology::Place;
+use super::model::topology::NodeLocation;
 use super::protocol::{MessageSummary, NodeStatus, Report};
 use super::time::{Instant, Span};
 use super::trace::EventId;
@@ -74,7 +74,7 @@ pub struct WorldSnapshot {
     /// The nodes, in index order.
     pub nodes: Vec<NodeSnapshot>,
     /// Each node's location in the topology. Never changes during a run.
-    pub places: Arc<[Place]>,
+    pub places: Arc<[NodeLocation]>,
     /// Number of clients.
     pub clients: u16,
     /// Number of monitors.

@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::validate;
+#[doc(hidden)]
+pub use crate::compat::types::talks_format::*;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::scenario::overrides;
 use crate::lab::{Problem, Report, RunCommand, Scenario, read_ron};
@@ -24,7 +26,7 @@ pub struct Talk {
     /// The simulation runs that the talk's steps display.
     pub runs: Vec<Run>,
     /// The steps of the talk, in order.
-    pub beats: Vec<Beat>,
+    pub beats: Vec<TalkStep>,
     /// An optional take-home exercise.
     #[serde(default)]
     pub homework: Option<Homework>,
@@ -63,7 +65,8 @@ pub struct Run {
 /// commands, then runs until its end time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Beat {
+#[serde(rename = "Beat")]
+pub struct TalkStep {
     /// The step's name, unique within the talk.
     pub name: String,
     /// Name of the run that the step shows.

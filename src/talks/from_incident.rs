@@ -1,7 +1,7 @@
 //! Generates a talk from an incident. For each event in the incident's timeline, the audience is
 //! asked which failure class it belongs to.
 
-use super::format::{Answer, Beat, Question, Talk};
+use super::format::{Answer, Question, Talk, TalkStep};
 use super::from_replay_or_lesson::{caption_step, empty, run};
 use crate::lab::incidents::scenario_reference::World;
 use crate::lab::incidents::{Class, Day, Incident};
@@ -32,7 +32,7 @@ pub(crate) fn talk(incident: &'static Incident) -> Talk {
         let notes = format!("{} {}", step.details, step.why);
         let until = Some(Span(at as u64 * PERIOD.0));
         let begins = Span(previous as u64 * PERIOD.0);
-        steps.push(Beat {
+        steps.push(TalkStep {
             asks,
             until,
             notes,

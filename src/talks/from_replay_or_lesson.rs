@@ -1,7 +1,7 @@
 //! Generates a talk from a replay, with one step per user command, or from a lesson, with one step
 //! per question.
 
-use super::format::{Answer, Beat, Question, Run, Talk, View};
+use super::format::{Answer, Question, Run, Talk, TalkStep, View};
 use crate::lab::replay::{Replay, ReplayError};
 use crate::lab::{RunCommand, Scenario, Session};
 use crate::lessons::format::World;
@@ -38,7 +38,7 @@ pub fn of_lesson(lesson: &Lesson) -> Talk {
     let (mut tutor, mut session) = Tutor::begin(lesson.clone(), LessonProgress::default());
     let (title, goal) = (lesson.title.clone(), lesson.goal.clone());
     let mut talk = Talk { sources: lesson.sources.clone(), ..empty(title, goal) };
-    let mut open: Option<(Beat, Session)> = None;
+    let mut open: Option<(TalkStep, Session)> = None;
     let mut newest = session.clone();
     while !tutor.is_over() {
         let at = tutor.at();
@@ -60,7 +60,7 @@ pub fn of_lesson(lesson: &Lesson) -> Talk {
 
 /// Adds a step for the pending lesson question, if any, to the talk. The step plays the run up to
 /// the state that it reached before the next question.
-fn push_question_step(open: Option<(Beat, Session)>, newest: &Session, talk: &mut Talk) {
+fn push_question_step(open: Option<(TalkStep, Session)>, newest: &Session, talk: &mut Talk) {
     let Some((step, asked)) = open else { return };
     let run = |session: &Session| (session.seed(), session.scenario().title.clone());
     let is_continuation = run(&asked) == run(newest)
@@ -75,12 +75,12 @@ fn push_question_step(open: Option<(Beat, Session)>, newest: &Session, talk: &mu
         acts: commands,
         ..self::run(scenario, end_session.seed())
     });
-    talk.beats.push(Beat { run: name, until: Some(Span(end_session.clock().0)), ..step });
+    talk.beats.push(TalkStep { run: name, until: Some(Span(end_session.clock().0)), ..step });
 }
 
 /// Builds the talk step that asks a lesson's question, filling the placeholders in its text with
 /// values from the run.
-fn question_step(question: &format::Question, tutor: &Tutor, session: &Session) -> Beat {
+fn question_step(question: &format::Question, tutor: &Tutor, session: &Session) -> TalkStep {
     let (marks, scenario, seed) = (tutor.marks(), session.scenario(), session.seed());
     let filling = Filling { marks, seen: None, scenario, seed };
     let fill = |text: &str| filling.fill(text).0;
@@ -90,12 +90,12 @@ fn question_step(question: &format::Question, tutor: &Tutor, session: &Session) 
     });
     let asks = Question { question: fill(&question.question), answers: answers.collect() };
     let right = asks.right().map_or("", |right| asks.answers[right].text()).to_owned();
-    Beat { asks: Some(asks), ..caption_step(&question.name, Span(session.clock().0), &right) }
+    TalkStep { asks: Some(asks), ..caption_step(&question.name, Span(session.clock().0), &right) }
 }
 
 /// Creates a step that only pauses at `at` and shows a caption.
-pub(super) fn caption_step(name: &str, at: Span, caption: &str) -> Beat {
-    Beat {
+pub(super) fn caption_step(name: &str, at: Span, caption: &str) -> TalkStep {
+    TalkStep {
         name: name.to_owned(),
         run: RUN.to_owned(),
         at,
@@ -131,7 +131,7 @@ fn talk_from_commands(
         let text = format!("User action at {at}: {}.", describe_command(command));
         let does = vec![command.clone()];
         let next = caption_step(&format!("act-{}", k + 1), before(*at), &text);
-        steps.push(Beat { does, until: Some(until.max(Span(at.0))), ..next });
+        steps.push(TalkStep { does, until: Some(until.max(Span(at.0))), ..next });
     }
     let scenario = World::Inline(Box::new(scenario));
     Talk {

@@ -1,7 +1,7 @@
 //! Talks: lectures defined in files, in which every step is reproducible.
 //!
 //! This module contains the file format (`format`) and its validation (`validate`), navigation
-//! between steps (`navigation`), audience votes (`votes`), the state saved for a notes window and for
+//! between steps (`navigation`), `audience_votes`, the state saved for a notes window and for
 //! resuming after a crash (`saved_state`), and the grading of homework (`homework`).
 //!
 //! Non-goals: clocks, file I/O, key handling, drawing and scripted outcomes. A step names a run, a
@@ -22,12 +22,14 @@ mod validate;
 mod validate_commands;
 
 pub use audience_votes::Votes;
-pub use format::{Answer, Beat, Question, Run, Talk, Variant, View, read_talk};
-pub use navigation::{Phase, Stop};
-pub use saved_state::Kept;
+pub use format::{Answer, Question, Run, Talk, TalkStep, Variant, View, read_talk};
+pub use navigation::{Phase, TalkPosition};
+pub use saved_state::SavedTalk;
 
 #[doc(hidden)]
 pub use crate::compat::modules::talks::*;
+#[doc(hidden)]
+pub use crate::compat::types::talks::*;
 use crate::lab::Report;
 
 /// The built-in talks, as (name, file contents) pairs.

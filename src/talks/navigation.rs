@@ -1,6 +1,8 @@
 //! Positions in a talk, and how to bring a run to any of them deterministically.
 
-use super::format::{Beat, Talk};
+use super::format::{Talk, TalkStep};
+#[doc(hidden)]
+pub use crate::compat::types::talks_navigation::*;
 use crate::lab::Session;
 use crate::lessons::progress::checkpoint;
 use crate::lessons::progress::checkpoint::{Done, Start};
@@ -19,28 +21,28 @@ pub enum Phase {
 
 /// A position in a talk at which the run is paused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Stop {
+pub struct TalkPosition {
     /// Index of the step in the talk.
     pub beat: usize,
     pub phase: Phase,
 }
 
-impl Stop {
+impl TalkPosition {
     /// The title slide.
-    pub const OPENS: Stop = Stop { beat: 0, phase: Phase::Opens };
+    pub const OPENS: TalkPosition = TalkPosition { beat: 0, phase: Phase::Opens };
 
     /// Returns the position at the start of the step with the given index.
-    pub const fn begins(step: usize) -> Stop {
-        Stop { beat: step, phase: Phase::Begins }
+    pub const fn begins(step: usize) -> TalkPosition {
+        TalkPosition { beat: step, phase: Phase::Begins }
     }
 
     /// Returns the position at the end of the step with the given index.
-    pub const fn stands(step: usize) -> Stop {
-        Stop { beat: step, phase: Phase::Stands }
+    pub const fn stands(step: usize) -> TalkPosition {
+        TalkPosition { beat: step, phase: Phase::Stands }
     }
 }
 
-impl Beat {
+impl TalkStep {
     /// Returns the time at which the step ends.
     pub fn stands(&self) -> Span {
         self.until.unwrap_or(self.at)
@@ -50,26 +52,26 @@ impl Beat {
 impl Talk {
     /// Returns every position at which the talk pauses, in order: the title slide, each question
     /// and the end of each step.
-    pub fn stops(&self) -> impl DoubleEndedIterator<Item = Stop> {
+    pub fn stops(&self) -> impl DoubleEndedIterator<Item = TalkPosition> {
         let steps = self.beats.iter().enumerate().flat_map(|(k, step)| {
-            let question = step.asks.as_ref().map(|_| Stop::begins(k));
-            question.into_iter().chain([Stop::stands(k)])
+            let question = step.asks.as_ref().map(|_| TalkPosition::begins(k));
+            question.into_iter().chain([TalkPosition::stands(k)])
         });
-        (!self.beats.is_empty()).then_some(Stop::OPENS).into_iter().chain(steps)
+        (!self.beats.is_empty()).then_some(TalkPosition::OPENS).into_iter().chain(steps)
     }
 
     /// Returns the next position at which the talk pauses.
-    pub fn after(&self, stop: Stop) -> Option<Stop> {
+    pub fn after(&self, stop: TalkPosition) -> Option<TalkPosition> {
         self.stops().find(|next| *next > stop)
     }
 
     /// Returns the previous position at which the talk pauses.
-    pub fn before(&self, stop: Stop) -> Option<Stop> {
+    pub fn before(&self, stop: TalkPosition) -> Option<TalkPosition> {
         self.stops().rfind(|before| *before < stop)
     }
 
     /// Returns the virtual time of the run at a position in the talk.
-    pub fn at(&self, stop: Stop) -> Instant {
+    pub fn at(&self, stop: TalkPosition) -> Instant {
         let step = &self.beats[stop.beat];
         Instant(if stop.phase == Phase::Stands { step.stands().0 } else { step.at.0 })
     }
@@ -77,7 +79,7 @@ impl Talk {
     /// Returns the commands that have been applied to the displayed run by the time the talk
     /// reaches a position. A step's commands are one microsecond apart, because two user commands
     /// cannot share an instant.
-    pub fn done(&self, stop: Stop) -> Vec<Done> {
+    pub fn done(&self, stop: TalkPosition) -> Vec<Done> {
         let run = &self.beats[stop.beat].run;
         let until = self.at(stop).0;
         let recorded = self.run(run).into_iter().flat_map(|run| &run.acts);
@@ -93,7 +95,7 @@ impl Talk {
 
     /// Simulates the displayed run up to a position in the talk. To continue instead of starting
     /// from time zero, pass the same run at an earlier position as `before`.
-    pub fn reach(&self, stop: Stop, before: Option<Session>) -> Session {
+    pub fn reach(&self, stop: TalkPosition, before: Option<Session>) -> Session {
         let mut session = before.unwrap_or_else(|| {
             let run = self.run(&self.beats[stop.beat].run).expect("reading a talk finds its runs");
             Session::new(run.scenario().clone(), run.seed)

@@ -7,12 +7,15 @@ use serde::{Deserialize, Serialize};
 
 use super::audience_votes::Votes;
 use super::format::Talk;
-use super::navigation::{Phase, Stop};
+use super::navigation::{Phase, TalkPosition};
+#[doc(hidden)]
+pub use crate::compat::types::talks_saved_state::*;
 
 /// The saved state of a talk in progress.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Kept {
+#[serde(rename = "Kept")]
+pub struct SavedTalk {
     /// The talk's built-in name or file path.
     pub talk: String,
     /// Name of the current step.
@@ -37,17 +40,17 @@ pub struct Kept {
     pub reached: u64,
 }
 
-impl Kept {
+impl SavedTalk {
     /// Finds the saved position in `talk`. The step is looked up by name, because the talk may have
     /// been edited since the state was saved.
-    pub fn stop(&self, talk: &Talk) -> Option<Stop> {
+    pub fn stop(&self, talk: &Talk) -> Option<TalkPosition> {
         let step = talk.beats.iter().position(|step| step.name == self.beat)?;
         let phase = match (self.opens, self.stands) {
             (true, _) => Phase::Opens,
             (false, true) => Phase::Stands,
             (false, false) => Phase::Begins,
         };
-        let stop = Stop { beat: step, phase };
+        let stop = TalkPosition { beat: step, phase };
         talk.stops().find(|known| *known >= stop)
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use unicode_width::UnicodeWidthStr;
 
-use super::format::{Beat, Homework, Question, Talk, Variant};
+use super::format::{Homework, Question, Talk, TalkStep, Variant};
 use super::validate_commands;
 use crate::lab::parse::diagnostics::{did_you_mean, one_of};
 use crate::lab::parse::source_map::Step;
@@ -95,7 +95,7 @@ fn require_printable(text: &str, path: &[Step]) -> Checked {
     })
 }
 
-fn check_step(talk: &Talk, index: usize, step: &Beat) -> Checked {
+fn check_step(talk: &Talk, index: usize, step: &TalkStep) -> Checked {
     require_text(&step.name, &[Field("name")])?;
     require_text(&step.says, &[Field("says")])?;
     let optional = [("meanwhile", &step.meanwhile), ("shows", &step.shows), ("notes", &step.notes)];
@@ -108,7 +108,7 @@ fn check_step(talk: &Talk, index: usize, step: &Beat) -> Checked {
         return Err(problem);
     };
     let before = talk.beats[..index].iter().rfind(|before| before.run == step.run);
-    let previous_end = before.map_or(Span::ZERO, Beat::stands);
+    let previous_end = before.map_or(Span::ZERO, TalkStep::stands);
     let message =
         format!("`{}` is earlier than the step `{}`", step.at, before.map_or("", |b| &b.name));
     let expected = format!("{previous_end} or later, or a separate run");
@@ -137,7 +137,7 @@ fn check_step(talk: &Talk, index: usize, step: &Beat) -> Checked {
     })
 }
 
-fn leaves_time_for_commands(step: &Beat) -> Checked {
+fn leaves_time_for_commands(step: &TalkStep) -> Checked {
     let least = if step.does.is_empty() { step.at } else { step.at + Span::millis(1) };
     let message = match step.until {
         Some(until) => format!("`{until}` is too early"),

@@ -1,7 +1,7 @@
 //! Checks that the commands of a talk step refer to targets, faults and switches that exist.
 
 use super::format::Talk;
-use super::navigation::Stop;
+use super::navigation::TalkPosition;
 use crate::lab::incidents::scenario_reference::unknown;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::scenario::PlannedFault;
@@ -15,7 +15,7 @@ use crate::sim::{FaultId, Span};
 pub(super) fn check(talk: &Talk, index: usize) -> Checked {
     let step = &talk.beats[index];
     let Some(run) = talk.run(&step.run) else { return Ok(()) };
-    let (scenario, begins) = (run.scenario(), Stop::begins(index));
+    let (scenario, begins) = (run.scenario(), TalkPosition::begins(index));
     let mut earlier: Vec<RunCommand> = talk.done(begins).into_iter().map(|(_, act)| act).collect();
     for (k, command) in step.does.iter().enumerate() {
         let checked = match command {

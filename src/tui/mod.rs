@@ -30,7 +30,7 @@ pub mod views;
 pub mod widgets;
 
 pub use app::state::State;
-pub use screen::startup_options::{EntryKind, Listed, Options, OwnLesson, Shared, Start};
+pub use screen::startup_options::{EntryKind, HomeEntry, Options, OwnLesson, Shared, Start};
 #[cfg(feature = "terminal")]
 pub use terminal::run;
 pub use views::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};

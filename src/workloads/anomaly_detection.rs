@@ -58,8 +58,8 @@ struct Baseline {
 }
 
 impl Anomaly {
-    /// Creates a detector for `nodes` nodes. A status changes after `streak_threshold` consecutive evaluations
-    /// that contradict it.
+    /// Creates a detector for `nodes` nodes. A status changes after `streak_threshold` consecutive
+    /// evaluations that contradict it.
     pub fn new(nodes: u16, streak_threshold: u16) -> Anomaly {
         Anomaly {
             samples: VecDeque::new(),

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+#[doc(hidden)]
+pub use crate::compat::types::workloads_endpoint_selection::*;
 use crate::sim::{Address, HealthMessage, Instant};
 
 /// Name of the switch that makes clients avoid nodes that a monitor reports as unhealthy.
@@ -11,7 +13,8 @@ pub const EJECTION: &str = "ejection";
 
 /// How a client selects the node for a request's first attempt.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum Pick {
+#[serde(rename = "Pick")]
+pub enum EndpointPolicy {
     /// Sticky routing: keep using the node that last responded.
     #[default]
     Favourite,
@@ -23,7 +26,7 @@ pub enum Pick {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Rotation {
     nodes: u16,
-    pick: Pick,
+    pick: EndpointPolicy,
     /// The preferred node, or the next one in round-robin order.
     next: Address,
     /// The last node selected other than by a redirect. If the preferred node fails, the search for
@@ -36,7 +39,7 @@ pub struct Rotation {
 
 impl Rotation {
     /// Creates a selector over `nodes` nodes. If `ejects` is set, it skips unhealthy nodes.
-    pub fn new(nodes: u16, pick: Pick, ejects: bool) -> Rotation {
+    pub fn new(nodes: u16, pick: EndpointPolicy, ejects: bool) -> Rotation {
         let first = Address::Node(1);
         Rotation {
             nodes,
@@ -70,7 +73,7 @@ impl Rotation {
                 }
             }
         }
-        if self.pick == Pick::InTurn {
+        if self.pick == EndpointPolicy::InTurn {
             self.next = next_node(chosen, self.nodes);
         }
         (chosen, (chosen != wanted).then_some(wanted))
@@ -78,14 +81,14 @@ impl Rotation {
 
     /// With sticky routing, prefers a node that responded.
     pub fn prefer(&mut self, node: Address) {
-        if self.pick == Pick::Favourite {
+        if self.pick == EndpointPolicy::Favourite {
             self.begin(node);
         }
     }
 
     /// With sticky routing, switches to the target of a redirect.
     pub fn follow(&mut self, node: Address) {
-        if self.pick == Pick::Favourite {
+        if self.pick == EndpointPolicy::Favourite {
             self.next = node;
         }
     }
@@ -94,7 +97,7 @@ impl Rotation {
     /// redirected the client there, since partitioned nodes keep redirecting to their old leader.
     /// If several requests fail at one node, only the first advances the selection.
     pub fn leave(&mut self, node: Address) {
-        if self.pick == Pick::Favourite && self.next == node {
+        if self.pick == EndpointPolicy::Favourite && self.next == node {
             self.begin(next_node(self.search_position, self.nodes));
         }
     }
@@ -139,13 +142,13 @@ mod tests {
 
     #[test]
     fn sticky_routing_moves_on_failure_and_round_robin_cycles() {
-        let mut sticky = Rotation::new(3, Pick::Favourite, true);
+        let mut sticky = Rotation::new(3, EndpointPolicy::Favourite, true);
         sticky.prefer(n(2));
         assert_eq!([0, 1].map(|k| sticky.choose(Instant(k)).0), [n(2), n(2)]);
         sticky.leave(n(2));
         sticky.leave(n(2));
         assert_eq!(sticky.choose(Instant(2)).0, n(3));
-        let mut round_robin = Rotation::new(3, Pick::InTurn, true);
+        let mut round_robin = Rotation::new(3, EndpointPolicy::InTurn, true);
         round_robin.prefer(n(2));
         assert_eq!(
             [0, 1, 2, 3].map(|k| round_robin.choose(Instant(k)).0),
@@ -155,7 +158,7 @@ mod tests {
 
     #[test]
     fn node_that_redirects_to_an_unresponsive_node_is_skipped() {
-        let mut sticky = Rotation::new(5, Pick::Favourite, false);
+        let mut sticky = Rotation::new(5, EndpointPolicy::Favourite, false);
         let asked = [2, 3, 4].map(|next| {
             sticky.leave(n(1));
             let asked = sticky.choose(Instant(next)).0;
@@ -170,7 +173,7 @@ mod tests {
 
     #[test]
     fn unhealthy_node_is_ejected_until_the_report_expires() {
-        let mut round_robin = Rotation::new(3, Pick::InTurn, true);
+        let mut round_robin = Rotation::new(3, EndpointPolicy::InTurn, true);
         round_robin.hear(HealthMessage::Ill(n(1), Span(10)), Instant(0));
         assert_eq!(round_robin.choose(Instant(1)), (n(2), Some(n(1))));
         round_robin.begin(n(1));
@@ -182,7 +185,7 @@ mod tests {
 
     #[test]
     fn no_node_is_ejected_if_most_are_unhealthy() {
-        let mut round_robin = Rotation::new(3, Pick::InTurn, true);
+        let mut round_robin = Rotation::new(3, EndpointPolicy::InTurn, true);
         round_robin.hear(HealthMessage::Ill(n(1), Span(10)), Instant(0));
         round_robin.hear(HealthMessage::Ill(n(2), Span(10)), Instant(0));
         round_robin.hear(HealthMessage::Ill(n(9), Span(10)), Instant(0));

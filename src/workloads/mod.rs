@@ -15,15 +15,17 @@ pub mod service_users;
 
 pub use any_client::Actor;
 pub use breaker::BreakerSpec;
-pub use endpoint_selection::Pick;
+pub use endpoint_selection::EndpointPolicy;
 pub use health_monitor::{Monitor, MonitorSpec, Probe};
 pub use register::{RegisterClient, RegisterSpec, With};
 pub use retry::{Jitter, RetrySpec};
 use serde::{Deserialize, Serialize};
-pub use service_users::{Asked, Users};
+pub use service_users::{CalledService, Users};
 
 #[doc(hidden)]
 pub use crate::compat::modules::workloads::*;
+#[doc(hidden)]
+pub use crate::compat::types::workloads::*;
 pub use crate::mechanisms::{circuit_breaker as breaker, retry};
 use crate::sim::{Calls, Span};
 

@@ -11,6 +11,8 @@
 use std::collections::BTreeMap;
 
 use super::register::EXTRA_SERIALS;
+#[doc(hidden)]
+pub use crate::compat::types::workloads_service_users::*;
 use crate::mechanisms::circuit_breaker::Breaker;
 use crate::mechanisms::load_balancer::LoadBalancer;
 use crate::mechanisms::retry::Retry;
@@ -33,7 +35,7 @@ const DEFAULT_OP: Op = Op::Read { key: 1 };
 
 /// Configuration and state for calling one service that users depend on.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Asked {
+pub struct CalledService {
     /// Load balancer over the service's instances.
     pub copies: LoadBalancer,
     /// Time without a passed health check after which an instance is taken out of rotation.
@@ -79,7 +81,7 @@ pub struct Users {
     gap: Span,
     /// Mean time between the extra requests of a traffic surge, or `None` if no surge is active.
     surge_gap: Option<Span>,
-    dependencies: Vec<Asked>,
+    dependencies: Vec<CalledService>,
     /// The request mix: each non-default request type, encoded as an operation, with its share in
     /// parts per million.
     request_mix: Vec<(Op, u32)>,
@@ -89,12 +91,12 @@ pub struct Users {
 }
 
 impl Users {
-    /// Creates client `number`, with a mean time of `gap` between requests. `request_mix` lists operations
-    /// other than the default, each with its share in parts per million.
+    /// Creates client `number`, with a mean time of `gap` between requests. `request_mix` lists
+    /// operations other than the default, each with its share in parts per million.
     pub fn new(
         number: u16,
         gap: Span,
-        dependencies: Vec<Asked>,
+        dependencies: Vec<CalledService>,
         request_mix: Vec<(Op, u32)>,
     ) -> Users {
         let me = Address::Client(number);
@@ -353,8 +355,9 @@ impl Client for Users {
                 self.on_check_passed(from, out);
             }
             ClientEvent::Heard { from, aside: HealthMessage::Ill(..) } => {
-                let has_it =
-                    |dependency: &&mut Asked| dependency.copies.all().any(|one| one == from);
+                let has_it = |dependency: &&mut CalledService| {
+                    dependency.copies.all().any(|one| one == from)
+                };
                 self.dependencies
                     .iter_mut()
                     .filter(has_it)

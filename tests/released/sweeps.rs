@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 
 use faultlab::experiments::lattice::{ARROWS, Claim};
-use faultlab::experiments::matrix::{Demand, cells, judge, sweep};
+use faultlab::experiments::matrix::{ExpectedOutcome, cells, judge, sweep};
 use faultlab::experiments::{self, Cell, EXPERIMENTS, Trials};
 use faultlab::lab::{Trial, read_scenario};
 use faultlab::oracles::{ORACLES, Signal, State};
@@ -70,7 +70,7 @@ fn a_cell_of_the_table_is_played_and_varied() {
     let cells = cells().expect("they come with the program");
     let named = |name: &str| cells.iter().find(|cell| cell.name == name).expect("it is a cell");
     let survives = named("paxos-s1-acceptor-restarts");
-    assert_eq!((survives.protocol, survives.demand()), ("paxos", Demand::Survive));
+    assert_eq!((survives.protocol, survives.demand()), ("paxos", ExpectedOutcome::Survive));
     let found = survives.play();
     assert!(found.state == State::Held && found.as_expected);
     assert_eq!(judge(&survives.scenario, 1), found);

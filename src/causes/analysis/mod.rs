@@ -24,10 +24,10 @@ use super::containment::LOOK_AHEAD;
 use super::counterfactual::incremental_run::IncrementalRun;
 use super::counterfactual::necessary_faults::{self, Causes, Suspect, Unknown};
 use super::counterfactual::pin_fault_targets;
-use super::counterfactual::rerun::{Answer, Question, Retrial, Shows, Sought};
+use super::counterfactual::rerun::{Answer, FindingCriteria, Question, Retrial, Shows};
 use super::episodes::Episode;
 use super::trace::backward_slice::Strength;
-use super::trace::index::{Memory, Recalled, evidence};
+use super::trace::index::{Memory, RegeneratedTrace, evidence};
 use crate::lab::{CustomProtocol, Scenario, Session, Trial};
 use crate::oracles::client_harm::Harm;
 use crate::oracles::{Finding, Severity};
@@ -73,7 +73,7 @@ enum Verdict {
 #[derive(Debug)]
 struct TraceReplay {
     run: IncrementalRun,
-    records: Recalled,
+    records: RegeneratedTrace,
     /// The measurements of the second replay pass. `None` during the first pass, whose records
     /// determine which requests and nodes to measure.
     measurements: Option<Measurements>,
@@ -91,7 +91,7 @@ pub struct CauseAnalysis {
     failures: Vec<Finding>,
     target: FailureWindow,
     focus: Focus,
-    sought: Sought,
+    sought: FindingCriteria,
     /// If any of these faults turns out to be a cause, the explanation names only causes from this
     /// set.
     preferred_faults: BTreeSet<FaultId>,
@@ -148,7 +148,7 @@ impl CauseAnalysis {
             end,
             finding: finding.clone(),
             failures,
-            sought: Sought::new(finding, session.signals()),
+            sought: FindingCriteria::new(finding, session.signals()),
             target,
             focus: Focus::of(&session.evidence(finding)),
             preferred_faults: BTreeSet::new(),
@@ -165,7 +165,7 @@ impl CauseAnalysis {
             analysis.read_original(session, measurements);
         } else {
             let run = IncrementalRun::new(analysis.replay(), end.min(finding.at + LOOK_AHEAD));
-            let records = Recalled::default();
+            let records = RegeneratedTrace::default();
             analysis.trace_replay =
                 Some(Box::new(TraceReplay { run, records, measurements: None }));
         }

@@ -1,8 +1,8 @@
 //! Conditions: typed, abnormal states of the cluster, such as a lost quorum or an expired lease.
 //!
-//! A [`ConditionDetector`] passes each trace record to the [`rules`], which write conditions to a log. A rule
-//! states only what it observed. Whether a condition explains a failure is decided by [`select_relevant`],
-//! which compares the log with that of a rerun without the faults.
+//! A [`ConditionDetector`] passes each trace record to the [`rules`], which write conditions to a
+//! log. A rule states only what it observed. Whether a condition explains a failure is decided by
+//! [`select_relevant`], which compares the log with that of a rerun without the faults.
 
 pub(crate) mod cluster_state;
 pub(crate) mod condition_kind;

@@ -5,7 +5,7 @@
 //! probability at that time. A rise marks an event that mattered, and the last rise is the point of
 //! no return.
 
-use super::rerun::{GRACE, Question, Retrial, Shows, Sought};
+use super::rerun::{FindingCriteria, GRACE, Question, Retrial, Shows};
 use crate::causes::analysis::Progress;
 use crate::causes::chain::Chain;
 use crate::causes::trace::shorten_causal_path::weight;
@@ -33,7 +33,7 @@ const INTERVAL_MIN: Span = Span::millis(1);
 
 /// The failure probability at one sample time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Odds {
+pub struct ProbabilitySample {
     /// The simulated time from which the run was continued with other seeds.
     pub at: Instant,
     /// Number of reruns made from this sample time, each with a different seed.
@@ -46,7 +46,7 @@ pub struct Odds {
 #[derive(Debug)]
 struct Sample {
     run: Retrial,
-    odds: Odds,
+    odds: ProbabilitySample,
 }
 
 /// An incremental estimate of a failure's probability over time.
@@ -68,7 +68,7 @@ impl FailureProbability {
         let first = targets.map(|(fault, _)| fault.at).min().unwrap_or(found);
         let before = |at: Instant, span: Span| Instant(at.0.saturating_sub(span.0));
         let begin = before(first, LEAD_TIME).max(before(found, LOOKBACK_MAX));
-        let sought = Sought::new(&chain.finding, session.signals());
+        let sought = FindingCriteria::new(&chain.finding, session.signals());
         let journal = session.journal();
         let again = Question::Without(std::collections::BTreeSet::new());
         let looked_for = (&sought, Instant::ZERO, found + GRACE);
@@ -78,7 +78,7 @@ impl FailureProbability {
         let samples = (0..INITIAL_SAMPLES).map(|k| {
             let at = begin + Span(step * k);
             run.play(at);
-            Sample { run: run.clone(), odds: Odds { at, of: 0, failed: 0 } }
+            Sample { run: run.clone(), odds: ProbabilitySample { at, of: 0, failed: 0 } }
         });
         FailureProbability { samples: samples.collect(), running: None, refinements: 0 }
     }
@@ -132,7 +132,8 @@ impl FailureProbability {
             let at = before + Span(after.since(before).0 / 2);
             let mut run = self.samples[index - 1].run.clone();
             run.play(at);
-            self.samples.insert(index, Sample { run, odds: Odds { at, of: 0, failed: 0 } });
+            self.samples
+                .insert(index, Sample { run, odds: ProbabilitySample { at, of: 0, failed: 0 } });
             Some(index)
         })?;
         let sample = &self.samples[index];
@@ -161,7 +162,7 @@ impl FailureProbability {
     }
 
     /// Returns the failure probability at each sample time, in time order.
-    pub fn odds(&self) -> Vec<Odds> {
+    pub fn odds(&self) -> Vec<ProbabilitySample> {
         self.samples.iter().map(|sample| sample.odds).collect()
     }
 
@@ -175,7 +176,7 @@ impl FailureProbability {
     /// Renders the probabilities as a sparkline with one bar per sample.
     pub fn bars(&self) -> String {
         const BARS: [char; 9] = ['▁', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
-        let bar = |odds: Odds| BARS[(odds.failed * 8 / odds.of.max(1)) as usize];
+        let bar = |odds: ProbabilitySample| BARS[(odds.failed * 8 / odds.of.max(1)) as usize];
         self.odds().into_iter().map(bar).collect()
     }
 

@@ -169,7 +169,7 @@ fn pin_plan(plan: &Plan, at: Instant, applied: &[(Instant, FaultPrimitive)]) -> 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sim::{Fate, ProcessState};
+    use crate::sim::{LinkImpairment, ProcessState};
 
     fn power(target: NodeSelector) -> FaultPrimitive {
         FaultPrimitive::Power { node: target, to: ProcessState::Down }
@@ -201,8 +201,9 @@ mod tests {
     fn widening_a_partition_isolates_a_majority_from_the_rest() {
         let only =
             |these: &[u16]| NodeSelector::Only(these.iter().copied().map(Address::Node).collect());
-        let cut =
-            |from, to| (StartCondition::NOW, FaultPrimitive::Link { from, to, fate: Fate::CUT });
+        let cut = |from, to| {
+            (StartCondition::NOW, FaultPrimitive::Link { from, to, fate: LinkImpairment::CUT })
+        };
         let plan = |inside: &[u16], outside: &[u16]| {
             let steps = vec![cut(only(inside), only(outside)), cut(only(outside), only(inside))];
             let input = Input::Inject(FaultId(1), Plan { steps, ..Plan::default() });

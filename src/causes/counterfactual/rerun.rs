@@ -9,6 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::incremental_run::IncrementalRun;
 use super::pin_fault_targets;
 use crate::causes::containment::QUORUM;
+#[doc(hidden)]
+pub use crate::compat::types::causes_counterfactual_rerun::*;
 use crate::lab::{CustomProtocol, Scenario, Trial};
 use crate::oracles;
 use crate::oracles::{Finding, Severity, Signal, Subject};
@@ -69,7 +71,7 @@ pub struct Answer {
 
 /// The criteria for recognising a finding in a rerun.
 #[derive(Clone, Debug)]
-pub struct Sought {
+pub struct FindingCriteria {
     property: &'static str,
     /// Whether `property` names a mechanism that contained an error, as opposed to a property that
     /// an oracle checks. The name alone is ambiguous, because some mechanisms are named after the
@@ -88,10 +90,13 @@ pub struct Sought {
     until: Instant,
 }
 
-impl Sought {
+impl FindingCriteria {
     /// Creates the criteria for recognising `finding` in a rerun. `signals` are the oracle signals
     /// of the original run.
-    pub fn new<'a>(finding: &Finding, signals: impl Iterator<Item = &'a Signal>) -> Sought {
+    pub fn new<'a>(
+        finding: &Finding,
+        signals: impl Iterator<Item = &'a Signal>,
+    ) -> FindingCriteria {
         let (property, subject) = (finding.property, finding.subject);
         let mut since = Instant(finding.at.0.saturating_sub(GRACE.0));
         for signal in signals.take_while(|signal| signal.event() < finding.event) {
@@ -105,7 +110,7 @@ impl Sought {
         let is_mechanism = finding.grade == Severity::Deviation
             && oracles::find(property).is_none_or(|kind| kind.grade != Severity::Deviation);
         let (at, until) = (finding.at, finding.at + GRACE);
-        Sought {
+        FindingCriteria {
             property,
             is_mechanism,
             subject,
@@ -119,20 +124,20 @@ impl Sought {
 
     /// Makes the rerun trace every message, if `wanted`.
     #[must_use]
-    pub(crate) fn with_messages(self, wanted: bool) -> Sought {
-        Sought { with_messages: wanted, ..self }
+    pub(crate) fn with_messages(self, wanted: bool) -> FindingCriteria {
+        FindingCriteria { with_messages: wanted, ..self }
     }
 
     /// Restricts matches to requests that started at about the time `requested_at`, or later.
     #[must_use]
-    pub fn requested_at(self, requested_at: Option<Instant>) -> Sought {
-        Sought { requested_at, ..self }
+    pub fn requested_at(self, requested_at: Option<Instant>) -> FindingCriteria {
+        FindingCriteria { requested_at, ..self }
     }
 
     /// Sets the latest time at which a finding in the rerun counts as a match.
     #[must_use]
-    pub fn until(self, until: Instant) -> Sought {
-        Sought { until, ..self }
+    pub fn until(self, until: Instant) -> FindingCriteria {
+        FindingCriteria { until, ..self }
     }
 
     /// Returns the trace level that a rerun needs to detect the finding.
@@ -183,7 +188,7 @@ impl RequestTimes {
 #[derive(Clone, Debug)]
 pub struct Retrial {
     pub(crate) run: IncrementalRun,
-    sought: Sought,
+    sought: FindingCriteria,
     /// Time at which the first fault was applied in the original run.
     begun: Instant,
     active: BTreeSet<Subject>,
@@ -198,7 +203,7 @@ impl Retrial {
     pub fn new(
         (scenario, seed): (&Scenario, u64),
         journal: &[TimedInput],
-        looked_for: (&Sought, Instant, Instant),
+        looked_for: (&FindingCriteria, Instant, Instant),
         question: &Question,
     ) -> Retrial {
         Retrial::with_protocol((scenario, None, seed), journal, looked_for, question)
@@ -208,7 +213,7 @@ impl Retrial {
     pub(crate) fn with_protocol(
         (scenario, custom, seed): (&Scenario, Option<&CustomProtocol>, u64),
         journal: &[TimedInput],
-        (sought, begun, end): (&Sought, Instant, Instant),
+        (sought, begun, end): (&FindingCriteria, Instant, Instant),
         question: &Question,
     ) -> Retrial {
         let (journal, until) = match question {
@@ -338,7 +343,7 @@ fn collect_errors(signals: &[Signal], answer: &mut Answer) {
 
 /// If the finding to reproduce is that a mechanism contained an error, checks whether `record`
 /// reproduces it and updates `answer`.
-fn match_containment(sought: &Sought, record: &Record, answer: &mut Answer) {
+fn match_containment(sought: &FindingCriteria, record: &Record, answer: &mut Answer) {
     let by = match record.what {
         EventKind::Noted(ProtocolEvent::Contained { by, .. }) => by,
         // Count a dropped message as masked by the quorum if it has a cause besides the send, which
@@ -368,7 +373,7 @@ fn count_failure(finding: &Finding, calls: &RequestTimes, answer: &mut Answer) {
 /// Checks whether an oracle signal from the rerun reproduces the original finding, and updates
 /// `answer`.
 fn match_signal(
-    sought: &Sought,
+    sought: &FindingCriteria,
     signal: &Signal,
     active: &mut BTreeSet<Subject>,
     answer: &mut Answer,

@@ -9,9 +9,9 @@ use crate::cli::output::markdown;
 use crate::cli::output::talk_handout::{Handout, screen_file};
 use crate::cli::{Result, print, print_error};
 use crate::talks::Phase;
-use crate::tui::app::talk_rehearsal::Pace;
+use crate::tui::app::talk_rehearsal::KeyTiming;
 use crate::tui::app::{question_sheet_diagram, talk_rehearsal};
-use crate::tui::export::svg::{Paper, svg};
+use crate::tui::export::svg::{ExportPalette, svg};
 
 /// HTML that starts a new printed page, since Markdown has no page break syntax.
 const PAGE_BREAK: &str =
@@ -46,12 +46,12 @@ pub struct Args {
 pub fn run(args: &Args) -> Result<ExitCode> {
     let (_, talk) = present::talk(&args.talk)?;
     let needs_screens = !args.questions || args.pictures.is_some();
-    let screens = needs_screens.then(|| talk_rehearsal::give(&talk, Pace::Hurried, |_, _| {}));
+    let screens = needs_screens.then(|| talk_rehearsal::give(&talk, KeyTiming::Hurried, |_, _| {}));
     let mut screens = screens.unwrap_or_default();
     // Skip the title screen, since the handout has its own title.
     screens.retain(|shown| shown.stop.phase != Phase::Opens);
     let system = question_sheet_diagram::draw(&talk);
-    let picture = svg(&system, &Paper::LIGHT);
+    let picture = svg(&system, &ExportPalette::LIGHT);
     let links_screens = args.pictures.is_some();
     let diagram = match (args.html, links_screens) {
         // Strip newlines from the SVG, because a blank line ends an HTML block in Markdown.
@@ -79,7 +79,10 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     };
     files::write_out(&folder.join(DIAGRAM_FILE), &picture)?;
     for (index, shown) in screens.iter().enumerate() {
-        files::write_out(&folder.join(screen_file(index)), &svg(&shown.screen, &Paper::LIGHT))?;
+        files::write_out(
+            &folder.join(screen_file(index)),
+            &svg(&shown.screen, &ExportPalette::LIGHT),
+        )?;
     }
     let path = |name: &str| folder.join(name).with_extension(if args.html { "html" } else { "md" });
     for (name, sheet) in &sheets {

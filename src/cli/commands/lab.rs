@@ -18,7 +18,7 @@ pub struct Args {
     #[arg(long, value_name = "SETTING=VALUE")]
     set: Vec<String>,
     #[command(flatten)]
-    pub look: launch_tui::Look,
+    pub look: launch_tui::DisplayOptions,
 }
 
 /// Resolves the arguments to the run that the lab opens.

@@ -26,7 +26,7 @@ pub struct Args {
     #[arg(long, value_name = "FOLDER")]
     lessons: Option<PathBuf>,
     #[command(flatten)]
-    pub look: launch_tui::Look,
+    pub look: launch_tui::DisplayOptions,
 }
 
 /// Returns the user's lesson directory as a list of zero or one paths. Fails if the directory

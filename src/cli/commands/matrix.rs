@@ -10,8 +10,8 @@ use crate::cli::output::progress_line::progress;
 use crate::cli::output::text_layout::{count, fit};
 use crate::cli::{NOT_AS_EXPECTED, Result, print, print_json_line, resolve_run_argument};
 use crate::experiments::Trials;
-use crate::experiments::matrix::results::{Line, in_words};
-use crate::experiments::matrix::{Cell, Demand, cells, compute};
+use crate::experiments::matrix::results::{CellResult, in_words};
+use crate::experiments::matrix::{Cell, ExpectedOutcome, cells, compute};
 use crate::faults::{CATALOGUE_CAPTION, FAULTS};
 use crate::lab::parse::name_lookup;
 use crate::protocols::PROTOCOLS;
@@ -50,8 +50,8 @@ const SEEDS_MAX: u64 = 1_000_000;
 pub fn run(args: &Args) -> Result<ExitCode> {
     let demand = match args.demand.as_deref() {
         None => None,
-        Some("survive") => Some(Demand::Survive),
-        Some("break") => Some(Demand::Break),
+        Some("survive") => Some(ExpectedOutcome::Survive),
+        Some("break") => Some(ExpectedOutcome::Break),
         Some(other) => {
             let wrong = format!("--demand: found `{other}`, expected survive or break");
             return Err(wrong.into());
@@ -87,7 +87,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
 }
 
 /// Renders the table, with one symbol per protocol and failure class.
-fn grid(lines: &[Line]) -> String {
+fn grid(lines: &[CellResult]) -> String {
     let protocols = PROTOCOLS.iter().map(|entry| entry.name);
     let protocols: Vec<&str> =
         protocols.filter(|name| lines.iter().any(|line| line.protocol == *name)).collect();
@@ -107,9 +107,9 @@ fn grid(lines: &[Line]) -> String {
             · not tested  ! unexpected result\n"
 }
 
-fn mark(lines: &[&Line]) -> &'static str {
+fn mark(lines: &[&CellResult]) -> &'static str {
     let any = |demand| lines.iter().any(|line| line.demand == demand);
-    match (any(Demand::Survive), any(Demand::Break)) {
+    match (any(ExpectedOutcome::Survive), any(ExpectedOutcome::Break)) {
         _ if lines.iter().any(|line| !line.is_right()) => "!",
         (true, false) => "●",
         (true, true) => "◐",

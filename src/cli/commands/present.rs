@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use std::time::UNIX_EPOCH;
 
 use crate::cli::files;
-use crate::cli::files::Kept as Read;
+use crate::cli::files::ReadResult as Read;
 use crate::cli::output::text_layout::{count, fit, hanging, paragraph};
 use crate::cli::resolve_run_argument::is_file;
 use crate::cli::{CliError, NOT_AS_EXPECTED, Result, launch_tui, print};
@@ -15,7 +15,7 @@ use crate::lab::run_source::{is_incident, is_lesson};
 use crate::lab::{Replay, decode, incidents, read_ron, write_ron};
 use crate::lessons::{LESSONS, read_lesson};
 use crate::sim::Span;
-use crate::talks::{Kept, Phase, TALKS, Talk, from_replay_or_lesson, read_talk};
+use crate::talks::{Phase, SavedTalk, TALKS, Talk, from_replay_or_lesson, read_talk};
 use crate::tui::app::talk_rehearsal;
 use crate::tui::screen::startup_options::Start;
 use crate::tui::talk::presenter::Presenter;
@@ -40,7 +40,7 @@ pub struct Args {
     #[arg(long)]
     check: bool,
     #[command(flatten)]
-    pub look: launch_tui::Look,
+    pub look: launch_tui::DisplayOptions,
 }
 
 /// Loads a talk and returns it with a name that can be used to load it again.
@@ -97,7 +97,7 @@ fn require_steps(name: String, talk: Talk) -> Result<(String, Talk)> {
 }
 
 /// Presents a talk, does a dry run of it, or lists the built-in talks.
-pub fn run(args: &Args, own: Vec<PathBuf>, look: launch_tui::Look) -> Result<ExitCode> {
+pub fn run(args: &Args, own: Vec<PathBuf>, look: launch_tui::DisplayOptions) -> Result<ExitCode> {
     match &args.talk {
         Some(wanted) if args.check => check(wanted),
         Some(wanted) => launch_tui::open(start(wanted)?, own, look.for_projector()),
@@ -120,8 +120,9 @@ fn start(wanted: &str) -> Result<Start> {
     // Discard any command left over from an earlier talk.
     let _ = asked();
     let mut show = Presenter::new(name, talk);
-    let is_recent = |kept: &Kept| now().saturating_sub(kept.reached) < RESUMED_WITHIN;
-    let was_interrupted = |kept: &Kept| kept.talk == show.name && !kept.is_over && is_recent(kept);
+    let is_recent = |kept: &SavedTalk| now().saturating_sub(kept.reached) < RESUMED_WITHIN;
+    let was_interrupted =
+        |kept: &SavedTalk| kept.talk == show.name && !kept.is_over && is_recent(kept);
     match kept().filter(was_interrupted) {
         Some(kept) => show.resume(&kept),
         None => path().iter().for_each(|path| files::remove(path)),
@@ -134,7 +135,7 @@ fn path() -> Option<PathBuf> {
 }
 
 /// Reads the saved position of the last talk, if any.
-pub fn kept() -> Option<Kept> {
+pub fn kept() -> Option<SavedTalk> {
     let path = path()?;
     match files::read_kept(&path, |text| read_ron(&path.display().to_string(), text)) {
         Read::Read(kept) => Some(kept),
@@ -143,14 +144,14 @@ pub fn kept() -> Option<Kept> {
 }
 
 /// Saves a talk's position.
-pub fn keep(kept: &Kept) -> std::result::Result<(), String> {
+pub fn keep(kept: &SavedTalk) -> std::result::Result<(), String> {
     // Without a data directory, skip saving. The talk still works, but `faultlab notes` cannot
     // follow it.
     let Some(path) = path() else { return Ok(()) };
     let before = self::kept().filter(|before| before.talk == kept.talk && !before.is_over);
     let now = now();
     let began = before.map_or(now, |before| before.began);
-    let text = write_ron(&Kept { began, reached: now, ..kept.clone() });
+    let text = write_ron(&SavedTalk { began, reached: now, ..kept.clone() });
     let text = text.expect("where a talk stands is plain data");
     files::write(&path, &text).map_err(|error| error.to_string())
 }

@@ -8,7 +8,9 @@ use serde_json::{Value, json};
 use crate::cli::output::text_layout::{count, hanging, paragraph, thousands};
 use crate::cli::{Result, print, print_json_line, resolve_run_argument};
 use crate::experiments::Trials;
-use crate::experiments::remedies::{Comparison, Difference, Line, Metric, Played, Runs, Trend};
+use crate::experiments::remedies::{
+    Comparison, Difference, MechanismRow, Metric, Played, Runs, Trend,
+};
 use crate::faults::{CATALOGUE_CAPTION, FAULTS};
 use crate::lab::parse::name_lookup;
 use crate::mechanisms::switch_title;
@@ -56,7 +58,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
 struct Results {
     runs: Runs,
     played: Vec<Played>,
-    lines: Vec<Line>,
+    lines: Vec<MechanismRow>,
 }
 
 impl Results {
@@ -97,7 +99,7 @@ impl Results {
         }
         let _ = writeln!(text, "\nCost without faults\n  {:width$}  events  mean latency", "");
         for (index, line) in self.lines.iter().enumerate() {
-            let Line { events_percent, time_percent, .. } = line;
+            let MechanismRow { events_percent, time_percent, .. } = line;
             let mechanism = switch_title(line.switch);
             let cost = if self.runs.has_cost(&self.played, index) {
                 format!("{events_percent:>+5}%  {time_percent:>+11}%")

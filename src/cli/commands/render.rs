@@ -10,7 +10,7 @@ use super::run;
 use crate::cli::files;
 use crate::cli::{CliError, Result, explain_run, resolve_run_argument};
 use crate::lab::{Names, Session};
-use crate::tui::export::svg::{Paper, svg};
+use crate::tui::export::svg::{ExportPalette, svg};
 use crate::tui::input::keymap::Keymap;
 use crate::tui::lab::overview_controls;
 use crate::tui::overview::{Controls, Picture};
@@ -77,7 +77,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
         }
         None => screen(&session, &theme, args),
     };
-    let picture = svg(&screen, &Paper::under(&theme));
+    let picture = svg(&screen, &ExportPalette::under(&theme));
     files::write_out(&args.svg, &picture)?;
     Ok(ExitCode::SUCCESS)
 }

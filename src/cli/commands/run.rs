@@ -25,7 +25,7 @@ use crate::lab::scenario::warnings::warnings;
 use crate::lab::service_levels::Judgement;
 use crate::lab::text::service_levels;
 use crate::lab::{
-    Names, Parted, Reopened, Replay, ScenarioFile, Seek, Session, WhatIf, read_scenario,
+    Names, Reopened, Replay, ReplayDivergence, ScenarioFile, Seek, Session, WhatIf, read_scenario,
 };
 use crate::sim::{Instant, Span};
 
@@ -230,7 +230,7 @@ fn shell_quote(text: &str) -> String {
 fn print_json(
     args: &Args,
     Source { name, session, what_if, .. }: &Source,
-    parted: Option<Parted>,
+    parted: Option<ReplayDivergence>,
     incident: Option<&'static Incident>,
 ) -> Result<()> {
     let mut chains = if args.no_explain { Vec::new() } else { explain_run::chains(session) };
@@ -341,7 +341,7 @@ pub(crate) struct FinishedRun {
     pub name: String,
     pub session: Session,
     /// The point at which a replay diverged from the recorded run, if it did.
-    pub divergence: Option<Parted>,
+    pub divergence: Option<ReplayDivergence>,
     pub what_if: Vec<WhatIf>,
     /// An error message, if the run stopped at the event limit.
     pub limit_error: Option<String>,
@@ -380,7 +380,10 @@ pub(super) fn play(
 }
 
 /// Replays a saved run to its recorded position, or to `until`.
-fn run_replay(replay: &Replay, until: Option<Instant>) -> Result<(Session, Option<Parted>)> {
+fn run_replay(
+    replay: &Replay,
+    until: Option<Instant>,
+) -> Result<(Session, Option<ReplayDivergence>)> {
     let Reopened { mut session, parted } = replay.reopen()?;
     // A replay token saved at time zero, such as the one printed for a remedy, stands for the whole
     // run, so play it to the scenario's end.

@@ -11,7 +11,7 @@ use crate::cli::output::text_layout::{hanging, list, paragraph};
 use crate::cli::resolve_run_argument::RunSource;
 use crate::cli::{CliError, Result, print, print_json_line, resolve_run_argument};
 use crate::experiments::Trials;
-use crate::experiments::sweep::{Point, Sweep, Swept};
+use crate::experiments::sweep::{Point, Sweep, SweepResults};
 use crate::oracles::display_names;
 use crate::oracles::finding::exact;
 use crate::sim::Span;
@@ -54,7 +54,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     let swept = sweep.run(&Trials { count: args.seeds, seed: args.seed, threads });
     if args.json {
-        let Swept { setting, seeds, points, cliff } = &swept;
+        let SweepResults { setting, seeds, points, cliff } = &swept;
         print_json_line(&json!({
             "scenario": name, "setting": setting, "seed": args.seed, "seeds": seeds,
             "points": points, "cliff": cliff,
@@ -65,7 +65,7 @@ pub fn run(args: &Args) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn as_text(title: &str, Swept { setting, seeds, points, cliff }: &Swept) -> String {
+fn as_text(title: &str, SweepResults { setting, seeds, points, cliff }: &SweepResults) -> String {
     let widths = points.iter().map(|point| point.value.width());
     let wide = widths.max().unwrap_or(0).max(setting.width());
     let right = |cell: &str| " ".repeat(wide - cell.width()) + cell;

@@ -170,7 +170,7 @@ pub fn remove(path: &Path) {
 
 /// The result of reading a data file.
 #[derive(Debug)]
-pub enum Kept<T> {
+pub enum ReadResult<T> {
     /// The file was read and parsed.
     Read(T),
     /// The file does not exist.
@@ -185,13 +185,13 @@ pub enum Kept<T> {
 pub fn read_kept<T, E: fmt::Display>(
     path: &Path,
     parse: impl FnOnce(&str) -> Result<T, E>,
-) -> Kept<T> {
+) -> ReadResult<T> {
     let shown = path.display();
     let found = match bytes(path, FILE_MAX_BYTES) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Kept::Nothing,
+        Err(error) if error.kind() == ErrorKind::NotFound => return ReadResult::Nothing,
         Err(error) => {
             let why = describe_io_error(&error);
-            return Kept::Damaged(format!(
+            return ReadResult::Damaged(format!(
                 "cannot read {shown}: {why}; the file was left unchanged"
             ));
         }
@@ -199,10 +199,10 @@ pub fn read_kept<T, E: fmt::Display>(
     };
     let read = text(&found, FILE_MAX_BYTES);
     let why = match read.and_then(|text| parse(&text).map_err(|error| error.to_string())) {
-        Ok(value) => return Kept::Read(value),
+        Ok(value) => return ReadResult::Read(value),
         Err(why) => why,
     };
-    Kept::Damaged(match set_aside(path) {
+    ReadResult::Damaged(match set_aside(path) {
         Ok(to) => format!("{shown} is damaged ({why}); it was moved to {}", to.display()),
         Err(error) => format!("{shown} is damaged ({why}); {error}"),
     })
@@ -239,7 +239,7 @@ mod tests {
         let error = write(&path, "text").expect_err("a folder is in the way");
         assert!(error.to_string().starts_with("cannot write"), "{error}");
         let read = read_kept(&path, str::parse::<u32>);
-        assert!(matches!(read, Kept::Damaged(line) if line.contains("left unchanged")));
+        assert!(matches!(read, ReadResult::Damaged(line) if line.contains("left unchanged")));
         assert_eq!(fs::read_to_string(path.join("inside")).expect("read"), "kept");
         assert_eq!(names(folder.path()), ["progress.ron"]);
     }
@@ -276,20 +276,22 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder for the test");
         let path = folder.path().join("progress.ron");
         let parse = |text: &str| text.parse::<u32>();
-        assert!(matches!(read_kept(&path, parse), Kept::Nothing));
+        assert!(matches!(read_kept(&path, parse), ReadResult::Nothing));
         for number in 1..=NUMBERED_FILES_MAX {
             fs::write(&path, b"7\xfe").expect("written");
-            let Kept::Damaged(line) = read_kept(&path, parse) else { panic!("it is damaged") };
+            let ReadResult::Damaged(line) = read_kept(&path, parse) else {
+                panic!("it is damaged")
+            };
             assert!(line.contains("isn't UTF-8 text at line 1, column 2"), "{line}");
             assert!(line.contains(&format!("progress.ron.damaged-{number}")), "{line}");
             assert!(!path.exists());
         }
         fs::write(&path, "one more").expect("written");
-        let Kept::Damaged(line) = read_kept(&path, parse) else { panic!("it is damaged") };
+        let ReadResult::Damaged(line) = read_kept(&path, parse) else { panic!("it is damaged") };
         assert!(line.contains("100 damaged copies already"), "{line}");
         assert_eq!(fs::read_to_string(&path).expect("read"), "one more");
         fs::write(&path, "7").expect("written");
-        assert!(matches!(read_kept(&path, parse), Kept::Read(7)));
+        assert!(matches!(read_kept(&path, parse), ReadResult::Read(7)));
     }
 
     #[test]

@@ -14,10 +14,12 @@ use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-pub use app_data::{Kept, lock, read_kept, remove, set_aside, write, write_new};
+pub use app_data::{ReadResult, lock, read_kept, remove, set_aside, write, write_new};
 use etcetera::{BaseStrategy, choose_base_strategy};
 pub use output::write_out;
 
+#[doc(hidden)]
+pub use crate::compat::types::cli_files::*;
 use crate::lab::Report;
 use crate::lab::parse::encoding::{SAVE_AS_UTF8, decode_any_size};
 

@@ -4,8 +4,8 @@
 //! The stages are:
 //!
 //! 1. `charset` decodes the bytes.
-//! 2. `replay_tokens` replaces each replay token in the text with a placeholder. A token has a length and
-//!    a checksum, so it can be reassembled without knowing the layout of the file.
+//! 2. `replay_tokens` replaces each replay token in the text with a placeholder. A token has a
+//!    length and a checksum, so it can be reassembled without knowing the layout of the file.
 //! 3. `split_rows` splits the rest into rows and cells.
 //! 4. `students_in_table` or `students_in_text` finds the student's name for each row.
 //!

@@ -8,7 +8,7 @@ use crate::cli::explain_run;
 use crate::cli::explain_run::Explained;
 use crate::lab::replay::Digest;
 use crate::lab::service_levels::Recovery;
-use crate::lab::{Names, Origin, Parted, Replay, Session, WhatIf};
+use crate::lab::{Names, Origin, Replay, ReplayDivergence, Session, WhatIf};
 use crate::oracles::state::observed_health::Cell;
 use crate::oracles::{Severity, Verdict};
 use crate::sim::{Address, Input};
@@ -107,7 +107,7 @@ impl Outcome {
     pub fn of(
         name: &str,
         session: &Session,
-        parted: Option<Parted>,
+        parted: Option<ReplayDivergence>,
         (chains, remedies): (&[Explained], Option<&Remedies>),
     ) -> Outcome {
         let verdicts = session.panel().verdicts(session.clock());

@@ -7,8 +7,8 @@ use super::text_layout::{capitalised, count};
 use crate::lab::incidents::Incident;
 use crate::lab::incidents::scenario_reference::World;
 use crate::lessons::glossary;
-use crate::talks::{Beat, Phase, Question, Talk};
-use crate::tui::app::talk_rehearsal::Shown;
+use crate::talks::{Phase, Question, Talk, TalkStep};
+use crate::tui::app::talk_rehearsal::RehearsedScreen;
 use crate::tui::overview::slide::Page;
 
 /// Total number of blank answer lines, divided among the questions. They fill about half a page.
@@ -26,7 +26,7 @@ const GLOSSARY_TERMS_MAX: usize = 8;
 pub(crate) struct Handout<'a> {
     pub(crate) talk: &'a Talk,
     /// The screens at which the talk pauses, without the title slide.
-    pub(crate) screens: &'a [Shown],
+    pub(crate) screens: &'a [RehearsedScreen],
     /// The diagram of the system, as Markdown.
     pub(crate) diagram: String,
     /// Whether the Markdown will be converted to HTML with the handout style sheet.
@@ -119,7 +119,7 @@ impl Handout<'_> {
     }
 
     /// Lists the steps of the talk that ask the audience a question, each with its index.
-    fn question_steps(&self) -> Vec<(usize, &Beat, &Question)> {
+    fn question_steps(&self) -> Vec<(usize, &TalkStep, &Question)> {
         let steps = self.talk.beats.iter().enumerate().filter(|_| !self.is_generated());
         steps
             .filter_map(|(step_index, step)| Some((step_index, step, step.asks.as_ref()?)))
@@ -141,8 +141,9 @@ impl Handout<'_> {
     /// table and caption.
     fn result(&self, step_index: usize) -> String {
         let step = &self.talk.beats[step_index];
-        let ends =
-            |shown: &Shown| shown.stop.beat == step_index && shown.stop.phase == Phase::Stands;
+        let ends = |shown: &RehearsedScreen| {
+            shown.stop.beat == step_index && shown.stop.phase == Phase::Stands
+        };
         let Some(index) = self.screens.iter().position(ends) else { return String::new() };
         let shown = &self.screens[index];
         let link = self.links_screens.then(|| format!(" [Screen]({})", screen_file(index)));

@@ -262,7 +262,7 @@ fn of_probe_failure(why: ProbeFailure) -> Map<String, Value> {
     fields([("why", json!(why)), ("service", json!(service))])
 }
 
-fn of_held(held: &crate::sim::Held) -> Map<String, Value> {
+fn of_held(held: &crate::sim::StoredVersion) -> Map<String, Value> {
     let (stamp, by) = held.version;
     let version = json!({ "stamp": stamp, "by": by.to_string() });
     fields([("key", json!(held.key)), ("value", json!(held.value)), ("version", version)])

@@ -7,7 +7,7 @@ use super::call_latency::{Latencies, Latency};
 use super::faults::{Fault, FaultKind};
 use super::fix_settings::{CallValue, Edge, ServiceValue, Setting};
 use super::round_up;
-use crate::protocols::mesh::{Kind, Layout, NeedSpec, Part};
+use crate::protocols::mesh::{Kind, Layout, NeedSpec, ResolvedService};
 use crate::sim::{Rate, Span};
 
 /// A candidate fix: the settings that are changed together.
@@ -257,11 +257,11 @@ impl Candidates<'_> {
         })
     }
 
-    fn service(&self) -> &Part {
+    fn service(&self) -> &ResolvedService {
         &self.layout.parts[self.fault.service]
     }
 
-    fn caller(&self, edge: Edge) -> &Part {
+    fn caller(&self, edge: Edge) -> &ResolvedService {
         &self.layout.parts[edge.caller]
     }
 
@@ -310,10 +310,10 @@ impl Candidates<'_> {
 
     /// Applies `value` to each service whose load the fault may change: the faulty service, its
     /// direct and indirect callers, its dependencies, and fallbacks.
-    fn on_affected(&self, value: impl Fn(&Part) -> Option<ServiceValue>) -> Change {
+    fn on_affected(&self, value: impl Fn(&ResolvedService) -> Option<ServiceValue>) -> Change {
         let fallbacks: Vec<&String> =
             self.paths().filter_map(|edge| self.dependency(edge).fallback.as_ref()).collect();
-        let is_affected = |(index, part): &(usize, &Part)| {
+        let is_affected = |(index, part): &(usize, &ResolvedService)| {
             let is_near = self.leads_to_fault(*index)
                 || self.service().needs.contains(index)
                 || fallbacks.contains(&&part.name);

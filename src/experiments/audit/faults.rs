@@ -1,7 +1,7 @@
 //! The faults that an audit injects.
 
 use crate::faults::{FaultSpec, Target};
-use crate::protocols::mesh::{Kind, Layout, Part};
+use crate::protocols::mesh::{Kind, Layout, ResolvedService};
 use crate::sim::{Rate, Span};
 
 /// Lower bound of the default delay that a slowdown adds to each request.
@@ -96,6 +96,6 @@ impl Fault {
 }
 
 /// Returns the default slowdown for a service: a delay that at least doubles its service time.
-fn slowdown(part: &Part) -> Span {
+fn slowdown(part: &ResolvedService) -> Span {
     super::round_up(part.takes(Kind::default())).max(SLOWDOWN_MIN)
 }

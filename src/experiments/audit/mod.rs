@@ -8,11 +8,11 @@ mod call_latency;
 mod candidate_fixes;
 mod fault_timing;
 mod faults;
+mod find_optional_edges;
 mod fix_search;
 mod fix_settings;
 mod harm;
 mod objectives;
-mod optional_dependencies;
 mod request_rates;
 mod service_level_run;
 #[cfg(test)]
@@ -189,7 +189,7 @@ impl Audit {
         let pairs = levels.levels.iter().zip(&self.healthy.levels);
         let losers = pairs.filter(|(level, healthy)| loses_requests(level, healthy));
         let barriers = |level: &Level| {
-            optional_dependencies::optional_edges_to(&self.layout, level.group, fault.service)
+            find_optional_edges::optional_edges_to(&self.layout, level.group, fault.service)
         };
         Row {
             fault,

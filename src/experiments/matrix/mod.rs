@@ -13,7 +13,7 @@ mod shrink;
 mod variations;
 pub mod verdict;
 
-use results::Line;
+use results::CellResult;
 use seed_sweep::variation;
 pub use seed_sweep::{Sweep, sweep};
 use serde::Serialize;
@@ -24,6 +24,8 @@ use super::Trials;
 use super::harness::trials::parallel_map;
 #[doc(hidden)]
 pub use crate::compat::modules::experiments_matrix::*;
+#[doc(hidden)]
+pub use crate::compat::types::experiments_matrix::*;
 use crate::lab::scenario::builtin;
 use crate::lab::{Report, Scenario, read_scenario};
 use crate::oracles::State;
@@ -54,7 +56,7 @@ pub struct Cell {
 /// The expected outcome of a cell.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Demand {
+pub enum ExpectedOutcome {
     /// The protocol must tolerate the faults.
     Survive,
     /// The protocol must violate a property or stall.
@@ -71,8 +73,8 @@ impl Cell {
 
     /// Returns whether the protocol must tolerate the cell's faults or must fail, according to the
     /// cell's ID.
-    pub fn demand(&self) -> Demand {
-        if self.id.starts_with('S') { Demand::Survive } else { Demand::Break }
+    pub fn demand(&self) -> ExpectedOutcome {
+        if self.id.starts_with('S') { ExpectedOutcome::Survive } else { ExpectedOutcome::Break }
     }
 
     /// Runs the cell's scenario as written, with the fixed seed, and returns its verdict.
@@ -120,7 +122,7 @@ pub fn token(scenario: &Scenario, seed: u64) -> String {
 
 /// Computes the result of each matrix cell by running its scenario as written and in `trials.count`
 /// random variations. To report progress, calls `begins` with the index of each cell as it starts.
-pub fn compute(cells: &[Cell], trials: &Trials, begins: impl Fn(usize) + Sync) -> Vec<Line> {
+pub fn compute(cells: &[Cell], trials: &Trials, begins: impl Fn(usize) + Sync) -> Vec<CellResult> {
     let seeds = trials.count as usize;
     let mut lines = Vec::new();
     while lines.len() < cells.len() {
@@ -140,7 +142,7 @@ pub fn compute(cells: &[Cell], trials: &Trials, begins: impl Fn(usize) + Sync) -
                 begins(first + place);
             }
             let swept = (seeds > 0).then(|| Sweep::of(cell, &found[place * seeds..][..seeds]));
-            Line::played(cell, &play(&cell.scenario, SEED), swept.as_ref())
+            CellResult::played(cell, &play(&cell.scenario, SEED), swept.as_ref())
         }));
     }
     lines

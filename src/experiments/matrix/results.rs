@@ -7,13 +7,15 @@ use serde::Serialize;
 
 use super::seed_sweep::best_token;
 use super::verdict::Played;
-use super::{Cell, Demand, Judgement, Sweep, glyph};
+use super::{Cell, ExpectedOutcome, Judgement, Sweep, glyph};
+#[doc(hidden)]
+pub use crate::compat::types::experiments_matrix_results::*;
 use crate::faults::FAULTS;
 use crate::oracles::{State, display_names};
 
 /// The result of one cell of the matrix: one protocol under one fault scenario.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Line {
+pub struct CellResult {
     /// Name of the protocol.
     pub protocol: &'static str,
     /// Name of the failure class.
@@ -25,7 +27,7 @@ pub struct Line {
     /// Title of the scenario.
     pub title: String,
     /// Whether the protocol is expected to tolerate the faults or to fail.
-    pub demand: Demand,
+    pub demand: ExpectedOutcome,
     /// The verdict of the scripted run, which is the scenario as written, with a fixed seed.
     pub verdict: &'static str,
     /// The property that did not hold in the scripted run, if any.
@@ -33,7 +35,7 @@ pub struct Line {
     /// Whether the scripted run met all of the scenario's expectations.
     pub as_expected: bool,
     /// Results of rerunning the scenario with other seeds, if that was requested.
-    pub sweep: Option<Swept>,
+    pub sweep: Option<SweepSummary>,
     /// Replay token of the scenario as written, or of a failing randomised run if those had an
     /// unexpected outcome.
     pub token: String,
@@ -41,7 +43,7 @@ pub struct Line {
 
 /// Aggregate results of running a matrix cell with many seeds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Swept {
+pub struct SweepSummary {
     /// Number of seeds tried.
     pub seeds: u64,
     /// Number of runs in which every property held.
@@ -66,24 +68,24 @@ pub struct Swept {
     pub token: Option<String>,
 }
 
-impl Line {
+impl CellResult {
     /// Builds the result of a matrix cell from the verdict of its scenario as written and from its
     /// randomised runs, if any.
-    pub fn of(cell: &Cell, scripted: &Judgement, sweep: Option<&Sweep>) -> Line {
-        Line::new(cell, scripted, sweep, best_token(cell, sweep))
+    pub fn of(cell: &Cell, scripted: &Judgement, sweep: Option<&Sweep>) -> CellResult {
+        CellResult::new(cell, scripted, sweep, best_token(cell, sweep))
     }
 
-    /// Builds the result of a cell like `Line::of`, but takes the replay token from the finished
-    /// run instead of running the scenario again.
-    pub(super) fn played(cell: &Cell, scripted: &Played, sweep: Option<&Sweep>) -> Line {
+    /// Builds the result of a cell like `CellResult::of`, but takes the replay token from the
+    /// finished run instead of running the scenario again.
+    pub(super) fn played(cell: &Cell, scripted: &Played, sweep: Option<&Sweep>) -> CellResult {
         let telling = sweep.and_then(|sweep| sweep.unexpected_example(cell));
         let token = telling.map(|telling| telling.token.clone());
         let token = token.unwrap_or_else(|| scripted.token(&cell.scenario));
-        Line::new(cell, &scripted.judgement, sweep, token)
+        CellResult::new(cell, &scripted.judgement, sweep, token)
     }
 
-    fn new(cell: &Cell, scripted: &Judgement, sweep: Option<&Sweep>, token: String) -> Line {
-        Line {
+    fn new(cell: &Cell, scripted: &Judgement, sweep: Option<&Sweep>, token: String) -> CellResult {
+        CellResult {
             protocol: cell.protocol,
             class: cell.class.clone(),
             id: cell.id.clone(),
@@ -93,7 +95,7 @@ impl Line {
             verdict: scripted.state.word(),
             property: scripted.property,
             as_expected: scripted.as_expected,
-            sweep: sweep.map(|sweep| Swept::of(sweep, cell)),
+            sweep: sweep.map(|sweep| SweepSummary::of(sweep, cell)),
             token,
         }
     }
@@ -112,10 +114,10 @@ impl Line {
     }
 }
 
-impl Swept {
-    fn of(sweep: &Sweep, cell: &Cell) -> Swept {
+impl SweepSummary {
+    fn of(sweep: &Sweep, cell: &Cell) -> SweepSummary {
         let telling = sweep.telling.as_ref();
-        Swept {
+        SweepSummary {
             seeds: sweep.seeds,
             held: sweep.held,
             violated: sweep.violated,
@@ -131,7 +133,7 @@ impl Swept {
 }
 
 /// Lists the scenarios by protocol, each with its result.
-pub fn in_words(lines: &[Line]) -> String {
+pub fn in_words(lines: &[CellResult]) -> String {
     let mut text = String::new();
     let mut protocol = "";
     for line in lines {
@@ -144,7 +146,7 @@ pub fn in_words(lines: &[Line]) -> String {
             None => "tolerated".to_owned(),
         };
         let seeds =
-            line.sweep.as_ref().map_or_else(String::new, |Swept { seeds, held, .. }| {
+            line.sweep.as_ref().map_or_else(String::new, |SweepSummary { seeds, held, .. }| {
                 format!("; variations tolerated: {held} of {seeds}")
             });
         let flag = if line.is_right() { "" } else { "UNEXPECTED  " };

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use super::shrink::shrink;
 use super::variations::vary;
 use super::verdict::{Judgement, expects_failure, judge_soon, play};
-use super::{Cell, Demand, SEED, token};
+use super::{Cell, ExpectedOutcome, SEED, token};
+#[doc(hidden)]
+pub use crate::compat::types::experiments_matrix_seed_sweep::*;
 use crate::experiments::Trials;
 use crate::oracles::State;
 
@@ -28,12 +30,12 @@ pub struct Sweep {
     pub properties: BTreeMap<&'static str, u64>,
     /// A representative failing run: an unexpected failure if there is one, otherwise the earliest
     /// expected one.
-    pub telling: Option<Telling>,
+    pub telling: Option<Counterexample>,
 }
 
 /// A representative failing run of a sweep.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Telling {
+pub struct Counterexample {
     pub seed: u64,
     /// The verdict of the run.
     pub state: State,
@@ -60,12 +62,12 @@ pub(super) fn variation(cell: &Cell, seed: u64) -> (u64, Judgement) {
 /// Picks one failing run to report as an example, and shrinks it. Prefers the earliest unexpected
 /// failure; if the protocol must tolerate the faults, every failure is unexpected. Otherwise picks
 /// the earliest failure that meets all of the scenario's expectations.
-fn representative_failure(cell: &Cell, found: &[(u64, Judgement)]) -> Option<Telling> {
+fn representative_failure(cell: &Cell, found: &[(u64, Judgement)]) -> Option<Counterexample> {
     let mut failures: Vec<_> =
         found.iter().filter(|(_, found)| found.state != State::Held).collect();
     let is_expected = |found: &Judgement| {
         let named = found.property.is_some_and(|name| expects_failure(&cell.scenario, name));
-        cell.demand() == Demand::Break && named
+        cell.demand() == ExpectedOutcome::Break && named
     };
     failures.sort_by_key(|(_, found)| (is_expected(found), found.at));
     let mut best = None;
@@ -82,7 +84,7 @@ fn representative_failure(cell: &Cell, found: &[(u64, Judgement)]) -> Option<Tel
     }
     let (seed, varied, run) = best?;
     let (least, shortest) = shrink(&varied, seed, &run);
-    Some(Telling {
+    Some(Counterexample {
         seed,
         state: run.judgement.state,
         property: run.judgement.property,
@@ -114,8 +116,8 @@ impl Sweep {
     /// expects to fail.
     pub fn is_as_demanded(&self, cell: &Cell) -> bool {
         match cell.demand() {
-            Demand::Survive => self.held == self.seeds,
-            Demand::Break => {
+            ExpectedOutcome::Survive => self.held == self.seeds,
+            ExpectedOutcome::Break => {
                 let is_expected = |property: &&str| expects_failure(&cell.scenario, property);
                 self.held < self.seeds && self.properties.keys().all(is_expected)
             }
@@ -124,7 +126,7 @@ impl Sweep {
 
     /// Returns the example of a failing run, but only if the sweep did not have the outcome that
     /// the cell expects.
-    pub(super) fn unexpected_example(&self, cell: &Cell) -> Option<&Telling> {
+    pub(super) fn unexpected_example(&self, cell: &Cell) -> Option<&Counterexample> {
         self.telling.as_ref().filter(|_| !self.is_as_demanded(cell))
     }
 }

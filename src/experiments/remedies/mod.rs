@@ -17,6 +17,8 @@ use serde::Serialize;
 use super::Trials;
 use super::harness::request_counts::Losses;
 use super::harness::trials::parallel_map;
+#[doc(hidden)]
+pub use crate::compat::types::experiments_remedies::*;
 use crate::faults::classes::overload;
 use crate::faults::{Class, FAULTS, Target, Variant};
 use crate::lab::scenario::{PlannedFault, ServiceSpec, builtin};
@@ -69,7 +71,7 @@ pub struct Cell {
 
 /// The table row for one mechanism.
 #[derive(Clone, Debug, Serialize)]
-pub struct Line {
+pub struct MechanismRow {
     /// Display name of the mechanism.
     pub mechanism: String,
     /// Name of the switch that turns the mechanism on or off.
@@ -314,7 +316,7 @@ impl Runs {
 
     /// Builds the table of mechanisms from the runs finished so far. For each failure class, only
     /// seeds whose runs have all finished are included.
-    pub fn lines(&self, runs: &[Played]) -> Vec<Line> {
+    pub fn lines(&self, runs: &[Played]) -> Vec<MechanismRow> {
         let sums = |pairs: &[Pair], of: fn(&Run) -> u64| {
             let sum =
                 |(with, without), pair: &Pair| (with + of(&pair.with), without + of(&pair.without));
@@ -327,7 +329,7 @@ impl Runs {
                 Cell { class: class.name, with, without, effect: Comparison::of(&pairs).effect() }
             });
             let fault_free = self.pairs(runs, place, 0);
-            Line {
+            MechanismRow {
                 mechanism: name_of(switch),
                 switch,
                 on: *on,
@@ -388,7 +390,7 @@ impl Playing {
 }
 
 /// Computes the table of each mechanism's effect on each failure class, for one protocol.
-pub fn compute(protocol: &Entry, trials: &Trials) -> Result<Vec<Line>, Report> {
+pub fn compute(protocol: &Entry, trials: &Trials) -> Result<Vec<MechanismRow>, Report> {
     let runs = Runs::new(protocol, *trials)?;
     Ok(runs.lines(&runs.play_all()))
 }

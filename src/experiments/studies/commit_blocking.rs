@@ -65,7 +65,7 @@ const RUN_AFTER_RESTART: Span = Span::millis(700);
 
 /// The period for which a participant held a lock.
 #[derive(Clone, Copy, Debug)]
-struct Hold {
+struct LockPeriod {
     from: Instant,
     until: Option<Instant>,
 }
@@ -156,7 +156,7 @@ fn run(scenario: &Scenario, seed: u64, participants: u16) -> Tally {
 /// Records lock hold periods and the coordinator's crash and restart times.
 #[derive(Debug, Default)]
 struct LockObserver {
-    holds: BTreeMap<(CallId, Address), Hold>,
+    holds: BTreeMap<(CallId, Address), LockPeriod>,
     crashed_at: Option<Instant>,
     restarted_at: Option<Instant>,
 }
@@ -166,7 +166,7 @@ impl LockObserver {
         let Some(who) = record.who else { return };
         match record.what {
             EventKind::Noted(ProtocolEvent::TransactionVoted { transaction, yes: true }) => {
-                let hold = Hold { from: record.at, until: None };
+                let hold = LockPeriod { from: record.at, until: None };
                 self.holds.entry((transaction, who)).or_insert(hold);
             }
             EventKind::Noted(ProtocolEvent::TransactionEnded { transaction, .. }) => {
@@ -185,8 +185,9 @@ impl LockObserver {
         let (Some(crashed_at), Some(restarted_at)) = (self.crashed_at, self.restarted_at) else {
             return tally;
         };
-        let held_at =
-            |hold: &Hold, at: Instant| hold.from <= at && hold.until.is_none_or(|until| until > at);
+        let held_at = |hold: &LockPeriod, at: Instant| {
+            hold.from <= at && hold.until.is_none_or(|until| until > at)
+        };
         let mut transactions: BTreeMap<CallId, (bool, usize)> = BTreeMap::new();
         for ((transaction, _), hold) in &self.holds {
             let entry = transactions.entry(*transaction).or_default();

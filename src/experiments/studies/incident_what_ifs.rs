@@ -1,6 +1,8 @@
 //! Runs an incident and each of its what-ifs over many seeds, and tabulates the figures that the
 //! incident file defines.
 
+#[doc(hidden)]
+pub use crate::compat::types::experiments_studies_incident_what_ifs::*;
 use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::harness::trials::parallel_map;
 use crate::experiments::{Experiment, Measured, Trials};
@@ -24,21 +26,22 @@ const UNCHANGED: &str = "as it happened";
 
 /// The statistics that an incident file defines, measured in one run of that incident.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Course {
+pub struct RunStatistics {
     figures: Vec<u64>,
 }
 
-impl Course {
+impl RunStatistics {
     /// Runs a scenario and collects the statistics of the built-in incident that it models. The
     /// result is empty if it models none.
-    pub fn of(scenario: &Scenario, seed: u64) -> Course {
-        let run = |incident| Course::read(&Rerun::new(incident, scenario.clone(), seed).finish());
+    pub fn of(scenario: &Scenario, seed: u64) -> RunStatistics {
+        let run =
+            |incident| RunStatistics::read(&Rerun::new(incident, scenario.clone(), seed).finish());
         incidents::of(scenario).map(run).unwrap_or_default()
     }
 
-    fn read(day: &Day) -> Course {
+    fn read(day: &Day) -> RunStatistics {
         let figures = day.incident.figures.iter().map(|(_, figure)| day.figure(&figure.is) as u64);
-        Course { figures: figures.collect() }
+        RunStatistics { figures: figures.collect() }
     }
 }
 
@@ -52,14 +55,14 @@ pub(crate) fn measure(incident: &'static Incident, trials: &Trials) -> Result<Me
     let count = trials.count as usize;
     let runs = parallel_map(count * scenarios.len(), trials.threads, |piece| {
         let seed = trials.seed_of((piece % count) as u64);
-        Course::read(&Rerun::new(incident, scenarios[piece / count].clone(), seed).finish())
+        RunStatistics::read(&Rerun::new(incident, scenarios[piece / count].clone(), seed).finish())
     });
     let rows = variations.into_iter().zip(runs.chunks(count));
     let rows = rows.map(|((name, _), runs)| row(incident, name, runs));
     Ok(Measured { rows: rows.collect(), published: None })
 }
 
-fn row(incident: &'static Incident, name: String, runs: &[Course]) -> Row {
+fn row(incident: &'static Incident, name: String, runs: &[RunStatistics]) -> Row {
     let mut cells = vec![("change", Cell::Text(name))];
     for (index, (name, figure)) in incident.figures.iter().enumerate() {
         let mut values: Vec<f64> = runs.iter().map(|run| run.figures[index] as f64).collect();

@@ -18,7 +18,7 @@ use crate::experiments::published::{Published, raft_election as published};
 use crate::experiments::{Experiment, Measured, Trials};
 use crate::protocols::raft::{Raft, RaftSpec};
 use crate::sim::model::disk::DiskSpec;
-use crate::sim::model::network::Fate;
+use crate::sim::model::network::LinkImpairment;
 use crate::sim::rng::{Identity, KeyedRng, Purpose};
 use crate::sim::{
     Address, CrashDurability, FaultId, FaultPrimitive, Input, Instant, Latency, Network,
@@ -287,7 +287,11 @@ impl Trial<'_> {
             self.nodes().skip(usize::from(self.cluster.electable) + 1).collect();
         if !short.is_empty() {
             let to = NodeSelector::Only(vec![leader]);
-            let cut = FaultPrimitive::Link { from: NodeSelector::Only(short), to, fate: Fate::CUT };
+            let cut = FaultPrimitive::Link {
+                from: NodeSelector::Only(short),
+                to,
+                fate: LinkImpairment::CUT,
+            };
             self.inject(self.now(), SHORT_LOGS, cut);
         }
         let round_trip = Span(2 * self.cluster.latency.longest().0) + self.cluster.write;

@@ -11,7 +11,7 @@ use crate::experiments::harness::parameter::{Kind, Parameter, Settings};
 use crate::experiments::harness::table::{Cell, Row};
 use crate::experiments::published::{Published, rumour as published};
 use crate::experiments::{Experiment, Measured, Trials};
-use crate::protocols::gossip::{Gossip, GossipSpec, Way};
+use crate::protocols::gossip::{ExchangeDirection, Gossip, GossipSpec};
 use crate::sim::model::disk::DiskSpec;
 use crate::sim::{
     Address, CallId, Client, ClientEvent, ClientOutbox, CrashDurability, Instant, Latency, Network,
@@ -108,7 +108,8 @@ struct Tally {
 fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
     let word = |name, words: &[&'static str]| one_of(settings, name, words);
     let rumours = word("by", &["rumour", "anti-entropy"])? == 0;
-    let way = [Way::Push, Way::Pull, Way::PushPull][word("way", &["push", "pull", "push-pull"])?];
+    let way = [ExchangeDirection::Push, ExchangeDirection::Pull, ExchangeDirection::PushPull]
+        [word("way", &["push", "pull", "push-pull"])?];
     let feedback = word("counts", &["feedback", "blind"])? == 0;
     let counter = word("interest", &["counter", "coin"])? == 0;
     let cycle = word("knows", &["cycle", "now"])? == 0;
@@ -133,11 +134,12 @@ fn measure(settings: &Settings, trials: &Trials) -> Result<Measured, String> {
             let epidemic = Epidemic { sites: sites as u16, spec: spec(*k as u16) };
             let tallies = trials.run(|seed| epidemic.spread(seed));
             rows.push(if rumours {
-                rumour_row(sites, *k, &tallies, way == Way::Push, feedback)
+                rumour_row(sites, *k, &tallies, way == ExchangeDirection::Push, feedback)
             } else {
                 exchange_row(sites, &tallies, way)
             });
-            let of_the_tables = rumours && way == Way::Push && sites == 1_000 && cycle;
+            let of_the_tables =
+                rumours && way == ExchangeDirection::Push && sites == 1_000 && cycle;
             lines.extend(of_the_tables.then(|| published::line(feedback, counter, *k)).flatten());
         }
     }
@@ -182,8 +184,8 @@ fn rumour_row(sites: u64, k: u64, tallies: &[Tally], pushed: bool, feedback: boo
     ])
 }
 
-fn exchange_row(sites: u64, tallies: &[Tally], way: Way) -> Row {
-    let push = (way == Way::Push).then(|| published::push_cycles(sites));
+fn exchange_row(sites: u64, tallies: &[Tally], way: ExchangeDirection) -> Row {
+    let push = (way == ExchangeDirection::Push).then(|| published::push_cycles(sites));
     Row(vec![
         ("sites", Cell::Whole(sites)),
         ("trials", Cell::Whole(tallies.len() as u64)),

@@ -8,7 +8,7 @@ use crate::faults::spec::{Change, FaultSpec, Target};
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
 use crate::faults::to_primitives::{node_selector, start_condition};
 use crate::sim::{
-    Address, Fate, FaultPrimitive, NodeSelector, Plan, Setting, Span, StartCondition,
+    Address, FaultPrimitive, LinkImpairment, NodeSelector, Plan, Setting, Span, StartCondition,
 };
 
 /// Default factor by which the slow-timers fault lengthens timers.
@@ -178,7 +178,7 @@ fn primitives(change: Change, node: &NodeSelector) -> Vec<FaultPrimitive> {
     let set = |setting| FaultPrimitive::Setting { node: own(), setting };
     match change {
         Change::DropPeers => {
-            let cut = |from, to| FaultPrimitive::Link { from, to, fate: Fate::CUT };
+            let cut = |from, to| FaultPrimitive::Link { from, to, fate: LinkImpairment::CUT };
             vec![cut(own(), NodeSelector::Nodes), cut(NodeSelector::Nodes, own())]
         }
         Change::NoSync => {

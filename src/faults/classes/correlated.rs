@@ -8,8 +8,8 @@ use crate::faults::spec::{Effect, FaultSpec, Target};
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
 use crate::faults::to_primitives::{listed_addresses, start_condition};
 use crate::sim::{
-    Address, CrashDurability, Domain, Fate, FaultPrimitive, NodeSelector, Of, Plan, ProcessState,
-    Setting,
+    Address, CrashDurability, Domain, FaultPrimitive, LinkImpairment, NodeSelector, Of, Plan,
+    ProcessState, Setting,
 };
 
 const SOURCE: &str = "A. Avižienis et al., Basic concepts and taxonomy, IEEE TDSC 1(1), 2004, on \
@@ -132,7 +132,7 @@ pub(crate) fn plan(
         }
         Effect::CutOff => {
             let outside = || NodeSelector::Outside(domain, of.clone());
-            let cut = |from, to| FaultPrimitive::Link { from, to, fate: Fate::CUT };
+            let cut = |from, to| FaultPrimitive::Link { from, to, fate: LinkImpairment::CUT };
             vec![cut(peer(), outside()), cut(outside(), peer())]
         }
         Effect::Slow(time) => vec![FaultPrimitive::Service { node: peer(), time }],

@@ -8,7 +8,9 @@
 use crate::faults::spec::{FaultSpec, Target};
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
 use crate::faults::to_primitives::{node_selector, start_condition};
-use crate::sim::{Content, Fate, FaultPrimitive, NodeSelector, Plan, ProcessState, Rate, Span};
+use crate::sim::{
+    Content, FaultPrimitive, LinkImpairment, NodeSelector, Plan, ProcessState, Rate, Span,
+};
 
 /// Default fraction of client requests that a gray node drops.
 pub const RATE: Rate = Rate::ppm(500_000);
@@ -96,8 +98,8 @@ pub const LINK: Variant = Variant {
 };
 
 /// Describes what the stale-read and wrong-read faults leave intact.
-const CONTENT_INTACT: &str = "Its log and its disk, its messages to other nodes, all other keys, and \
-    its health check, which keeps passing.";
+const CONTENT_INTACT: &str = "Its log and its disk, its messages to other nodes, all other keys, \
+    and its health check, which keeps passing.";
 /// Describes the symptoms of the stale-read and wrong-read faults.
 const CONTENT_OBSERVED: &str = "Nothing, unless a client compares responses: each is on time and \
                       well-formed. The health check reads other keys.";
@@ -179,7 +181,7 @@ pub(crate) fn leak(node: &Target, latent: Span, lasts: Span, delay: Span) -> Pla
 }
 
 pub(crate) fn link(node: &Target, loss: Rate) -> Plan {
-    let impairment = Fate { loss, ..Fate::default() };
+    let impairment = LinkImpairment { loss, ..LinkImpairment::default() };
     let there = FaultPrimitive::Link {
         from: NodeSelector::Clients,
         to: node_selector(node),

@@ -6,7 +6,7 @@
 use crate::faults::spec::{FaultSpec, Target};
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
 use crate::faults::to_primitives::{link_start_condition, node_selector, start_condition};
-use crate::sim::{Address, Direction, Fate, FaultPrimitive, Plan, Rate};
+use crate::sim::{Address, Direction, FaultPrimitive, LinkImpairment, Plan, Rate};
 
 /// Default drop rate. High enough to be visible, but too low to look like a crash.
 pub const RATE: Rate = Rate::ppm(500_000);
@@ -87,7 +87,7 @@ pub(crate) fn plan(node: &Target, way: Direction, rate: Rate) -> Plan {
 }
 
 pub(crate) fn channel(from: &Target, to: &Target, loss: Rate) -> Plan {
-    let impairment = Fate { loss, ..Fate::default() };
+    let impairment = LinkImpairment { loss, ..LinkImpairment::default() };
     let primitive =
         FaultPrimitive::Link { from: node_selector(from), to: node_selector(to), fate: impairment };
     Plan { steps: vec![(link_start_condition(from, to), primitive)], ..Plan::default() }

@@ -6,7 +6,7 @@
 use crate::faults::spec::{Cut, FaultSpec, Target};
 use crate::faults::taxonomy_types::{Class, TargetKind, Variant};
 use crate::faults::to_primitives::{listed_addresses, node_selector, start_condition};
-use crate::sim::{Address, Fate, FaultPrimitive, NodeSelector, Plan};
+use crate::sim::{Address, FaultPrimitive, LinkImpairment, NodeSelector, Plan};
 
 const INTACT: &str = "Every node with its state, and the links within each side.";
 const HEALS: &str = "When you heal it. Messages dropped in the meantime are not recovered.";
@@ -115,7 +115,7 @@ fn sides(kind: Cut, isolate: &Target, nodes: u16) -> (NodeSelector, NodeSelector
 }
 
 fn cut(from: &NodeSelector, to: &NodeSelector) -> FaultPrimitive {
-    FaultPrimitive::Link { from: from.clone(), to: to.clone(), fate: Fate::CUT }
+    FaultPrimitive::Link { from: from.clone(), to: to.clone(), fate: LinkImpairment::CUT }
 }
 
 #[cfg(test)]

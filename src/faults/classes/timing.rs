@@ -7,7 +7,7 @@ use super::omission::default_receiver;
 use crate::faults::spec::{FaultSpec, Shift, Target};
 use crate::faults::taxonomy_types::{CRISTIAN, Class, TargetKind, Variant};
 use crate::faults::to_primitives::{link_start_condition, node_selector, start_condition};
-use crate::sim::{DiskFault, Fate, FaultPrimitive, Latency, Plan, ProcessState, Span};
+use crate::sim::{DiskFault, FaultPrimitive, Latency, LinkImpairment, Plan, ProcessState, Span};
 
 /// Default processing time per event on a slow node.
 pub const SLOW_BY: Span = Span::millis(20);
@@ -125,8 +125,8 @@ pub const EARLY: Variant = Variant {
 };
 
 /// Describes what the slow-disk and disk-stall faults leave intact.
-const DISK_FAULT_INTACT: &str = "Its process, its memory, its links, and its heartbeats: they don't \
-                              wait for the disk.";
+const DISK_FAULT_INTACT: &str = "Its process, its memory, its links, and its heartbeats: they \
+    don't wait for the disk.";
 /// Describes the symptoms of the slow-disk and disk-stall faults.
 const DISK_OBSERVED: &str = "A node that sends heartbeats but completes no writes. A leader stays \
     leader, so every write waits for it.";
@@ -198,7 +198,10 @@ pub(crate) fn clock(node: &Target, step_us: i64, drift_ppm: i32) -> Plan {
 }
 
 pub(crate) fn slow_link(from: &Target, to: &Target, by: Span, jitter: Span) -> Plan {
-    let impairment = Fate { delay: Some(Latency::Uniform(by, by + jitter)), ..Fate::default() };
+    let impairment = LinkImpairment {
+        delay: Some(Latency::Uniform(by, by + jitter)),
+        ..LinkImpairment::default()
+    };
     let primitive =
         FaultPrimitive::Link { from: node_selector(from), to: node_selector(to), fate: impairment };
     Plan { steps: vec![(link_start_condition(from, to), primitive)], ..Plan::default() }

@@ -7,6 +7,8 @@ use std::sync::OnceLock;
 use serde::Deserialize;
 
 use super::clock::Time;
+#[doc(hidden)]
+pub use crate::compat::types::lab_incidents_builtin_summaries::*;
 use crate::lab::incidents;
 use crate::lab::scenario::Scenario;
 use crate::sim::Instant;
@@ -26,7 +28,7 @@ pub struct Incident {
     /// The documents that describe the outage.
     pub sources: Vec<Source>,
     /// What-if variations of the scenario.
-    pub changes: Vec<Otherwise>,
+    pub changes: Vec<WhatIfSummary>,
     /// The timeline, earliest entry first.
     pub entries: Vec<Entry>,
 }
@@ -44,7 +46,8 @@ pub struct Source {
 /// A what-if: a variation of the incident's scenario.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Otherwise {
+#[serde(rename = "Otherwise")]
+pub struct WhatIfSummary {
     /// Display name, such as `audit works`.
     pub name: String,
     /// The setting overrides that produce the variation.
@@ -129,7 +132,7 @@ fn summarise(name: &str) -> Option<Incident> {
     let sources = file.sources.iter().map(|s| Source { by: s.by.clone(), title: s.title.clone() });
     let changes = file.variations().into_iter().map(|(name, indices)| {
         let settings: Vec<&str> = indices.iter().map(|k| file.what_ifs[*k].set.as_str()).collect();
-        Otherwise { name, set: settings.join(", ") }
+        WhatIfSummary { name, set: settings.join(", ") }
     });
     Some(Incident {
         scenario: name.to_owned(),

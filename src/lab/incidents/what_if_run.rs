@@ -8,7 +8,7 @@ use super::scenario_reference::unknown;
 use super::{Day, Incident};
 use crate::lab::parse::source_map::Step;
 use crate::lab::scenario::overrides;
-use crate::lab::scenario::overrides::Unsettable;
+use crate::lab::scenario::overrides::OverrideError;
 use crate::lab::session::service_samples::{Meter, PERIOD, Samples};
 use crate::lab::{Problem, Scenario, Session, Trial};
 use crate::sim::{Instant, TraceLevel};
@@ -76,7 +76,7 @@ impl Incident {
     }
 
     /// Applies the what-ifs with the given indices to the scenario.
-    pub fn scenario_with(&self, what_ifs: &[usize]) -> Result<Scenario, Unsettable> {
+    pub fn scenario_with(&self, what_ifs: &[usize]) -> Result<Scenario, OverrideError> {
         let apply = |scenario, index: &usize| overrides::set(&scenario, &self.what_ifs[*index].set);
         what_ifs.iter().try_fold(self.scenario().clone(), apply)
     }

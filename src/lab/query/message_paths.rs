@@ -62,13 +62,13 @@ pub enum End {
         /// Reason for the drop, including the fault that caused it, if any.
         why: DropReason,
         /// Location of the drop.
-        place: Spot,
+        place: DropPoint,
     },
 }
 
 /// The point on its path at which a message was dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Spot {
+pub enum DropPoint {
     /// At the sender, before transmission.
     Sender,
     /// In the network.
@@ -250,24 +250,24 @@ fn end<'a>(
 
 /// Returns whether a message was dropped at the sender, in the network or at the recipient, given
 /// the drop reason and the record of the fault that caused it.
-fn drop_location(why: DropReason, primitive: Option<&Record>) -> Spot {
+fn drop_location(why: DropReason, primitive: Option<&Record>) -> DropPoint {
     match why {
-        DropReason::Unsent => Spot::Sender,
-        DropReason::Network | DropReason::Congested | DropReason::LinkDown => Spot::Link,
+        DropReason::Unsent => DropPoint::Sender,
+        DropReason::Network | DropReason::Congested | DropReason::LinkDown => DropPoint::Link,
         DropReason::Down
         | DropReason::Overflow
         | DropReason::Shed
         | DropReason::Expired
-        | DropReason::Checksum => Spot::Receiver,
+        | DropReason::Checksum => DropPoint::Receiver,
         DropReason::Fault(_) => match primitive.map(|record| &record.what) {
             Some(EventKind::Pulled { lever: primitive, .. }) => match **primitive {
-                FaultPrimitive::Omit { way: Direction::Send, .. } => Spot::Sender,
-                FaultPrimitive::Lie { lie: Lie::Withhold { .. }, .. } => Spot::Sender,
+                FaultPrimitive::Omit { way: Direction::Send, .. } => DropPoint::Sender,
+                FaultPrimitive::Lie { lie: Lie::Withhold { .. }, .. } => DropPoint::Sender,
                 FaultPrimitive::Omit { way: Direction::Receive, .. }
-                | FaultPrimitive::Gray { .. } => Spot::Receiver,
-                _ => Spot::Link,
+                | FaultPrimitive::Gray { .. } => DropPoint::Receiver,
+                _ => DropPoint::Link,
             },
-            _ => Spot::Link,
+            _ => DropPoint::Link,
         },
     }
 }
@@ -326,7 +326,7 @@ mod tests {
         session.advance_to(Instant(from.0 + 400_000), u64::MAX);
         let paths = between(&session, &(from..=session.clock()));
         let lost = |path: &&MessagePath| {
-            matches!(path.end, End::Lost { why: DropReason::Down, place: Spot::Receiver, .. })
+            matches!(path.end, End::Lost { why: DropReason::Down, place: DropPoint::Receiver, .. })
         };
         assert!(paths.iter().any(|path| lost(&path)), "{paths:?}");
         assert!(paths.is_sorted_by_key(|path| path.sent));

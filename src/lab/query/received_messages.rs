@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+#[doc(hidden)]
+pub use crate::compat::types::lab_query_received_messages::*;
 use crate::lab::session::Session;
 use crate::lab::text::message_label;
 use crate::sim::{Address, ClientReport, EventId, EventKind, Instant};
@@ -14,7 +16,7 @@ const RECORDS_MAX: usize = 50_000;
 
 /// The latest message received from a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Word {
+pub struct LatestMessage {
     /// The receiving node.
     pub by: Address,
     /// Short label of the message.
@@ -25,10 +27,10 @@ pub struct Word {
 
 /// Returns, for each node outside `members`, the latest message that any of `members` received from
 /// it.
-pub fn last_words(session: &Session, members: &[Address]) -> BTreeMap<Address, Word> {
+pub fn last_words(session: &Session, members: &[Address]) -> BTreeMap<Address, LatestMessage> {
     let others = session.scene().nodes.into_iter().map(|node| node.address);
     let others = others.filter(|node| !members.contains(node)).count();
-    let mut latest: BTreeMap<Address, Word> = BTreeMap::new();
+    let mut latest: BTreeMap<Address, LatestMessage> = BTreeMap::new();
     for record in session.newest_records().take(RECORDS_MAX) {
         if latest.len() >= others {
             break;
@@ -37,7 +39,11 @@ pub fn last_words(session: &Session, members: &[Address]) -> BTreeMap<Address, W
         let Some(by) = record.who.filter(|who| members.contains(who)) else { continue };
         if from.is_node() && !members.contains(from) {
             let label = || message_label::without_value(detail, None);
-            latest.entry(*from).or_insert_with(|| Word { by, says: label(), at: record.at });
+            latest.entry(*from).or_insert_with(|| LatestMessage {
+                by,
+                says: label(),
+                at: record.at,
+            });
         }
     }
     latest

@@ -2,14 +2,16 @@
 
 use std::collections::BTreeMap;
 
+#[doc(hidden)]
+pub use crate::compat::types::lab_query_service_traffic::*;
 use crate::lab::session::Session;
 use crate::lab::session::recent_calls::{Calls, Instance};
-use crate::protocols::mesh::{Layout, Part};
+use crate::protocols::mesh::{Layout, ResolvedService};
 use crate::sim::{Address, CallFailure};
 
 /// Traffic on one edge of the service graph, as rates per second.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct Way {
+pub struct EdgeTraffic {
     /// Attempts sent.
     pub calls: f64,
     /// Attempts that timed out.
@@ -18,7 +20,7 @@ pub struct Way {
     pub errors: f64,
 }
 
-impl Way {
+impl EdgeTraffic {
     /// Returns the percentage of attempts that timed out or failed.
     pub fn bad_percent(&self) -> f64 {
         let bad = self.timeouts + self.errors;
@@ -50,7 +52,7 @@ pub struct Flow {
     /// The services and the addresses of their instances.
     pub layout: Layout,
     /// Traffic per edge, keyed by the service indices of the caller and the callee.
-    pub ways: BTreeMap<(usize, usize), Way>,
+    pub ways: BTreeMap<(usize, usize), EdgeTraffic>,
     /// Traffic per group of external clients, keyed by service index.
     pub visits: BTreeMap<usize, Visits>,
     /// Counts of attempts by outcome for each caller and callee, from which the rates in `ways` are
@@ -83,14 +85,14 @@ impl Flow {
             let timeouts = count(CallFailure::Timeout) + count(CallFailure::Deadline);
             let counts = [calls.counts.sent, timeouts, calls.counts.failures() - timeouts];
             let [calls, timeouts, errors] = counts.map(|count| calls.per_second(count));
-            Way { calls, timeouts, errors }
+            EdgeTraffic { calls, timeouts, errors }
         };
         let visits = |calls: &Calls| {
             let counts = [calls.counts.sent, calls.counts.succeeded, calls.counts.failures()];
             let [begun, served, lost] = counts.map(|count| calls.per_second(count));
             Visits { begun, served, lost }
         };
-        let members = layout.parts.iter().flat_map(Part::copies);
+        let members = layout.parts.iter().flat_map(ResolvedService::copies);
         Some(Flow {
             ways: calls.iter().map(|(edge, calls)| (*edge, way(calls))).collect(),
             visits: requests.iter().map(|(source, calls)| (*source, visits(calls))).collect(),
@@ -145,7 +147,8 @@ mod tests {
         session.advance_to(Instant(19_000_000), u64::MAX);
         let flow = Flow::of(&session).expect("it is a system");
         assert_eq!(flow.layers(), [[0], [1], [2], [3]]);
-        let calm = |way: &Way| (70.0..130.0).contains(&way.calls) && way.bad_percent() < 1.0;
+        let calm =
+            |way: &EdgeTraffic| (70.0..130.0).contains(&way.calls) && way.bad_percent() < 1.0;
         assert!(flow.ways.len() == 3 && flow.ways.values().all(calm), "{:?}", flow.ways);
         assert!(flow.visits[&0].bad_percent() < 1.0, "{:?}", flow.visits);
         session.advance_to(Instant(28_000_000), u64::MAX);

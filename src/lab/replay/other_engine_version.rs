@@ -13,18 +13,18 @@ pub struct Reopened {
     /// The run, at its saved position.
     pub session: Session,
     /// The divergence from the recorded run, if any.
-    pub parted: Option<Parted>,
+    pub parted: Option<ReplayDivergence>,
 }
 
 /// Indicates that a replayed run differs from the recorded one. A replay stores only one digest,
 /// taken at its saved position, so the exact time at which they diverged is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Parted {
+pub struct ReplayDivergence {
     /// The runs diverged at or before this time.
     pub by: Instant,
 }
 
-impl fmt::Display for Parted {
+impl fmt::Display for ReplayDivergence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let by = self.by;
         write!(
@@ -44,7 +44,7 @@ impl Replay {
         match self.open() {
             Ok(session) => Ok(Reopened { session, parted: None }),
             Err(ReplayError::NotDeterministic { .. } | ReplayError::Ended { .. }) => {
-                let parted = Some(Parted { by: self.clock });
+                let parted = Some(ReplayDivergence { by: self.clock });
                 Ok(Reopened { session: self.by_time()?, parted })
             }
             Err(error) => Err(error),
@@ -96,7 +96,7 @@ mod tests {
                 let (moves, reached) = (saved.moves * share / 100, saved.reached * share / 100);
                 let Reopened { session: opened, parted } =
                     Replay { reached, moves, ..saved.clone() }.reopen().expect("it opens");
-                assert_eq!(parted, Some(Parted { by: session.clock() }));
+                assert_eq!(parted, Some(ReplayDivergence { by: session.clock() }));
                 assert_eq!((opened.clock(), opened.in_past()), (session.clock(), in_past));
                 assert_eq!((opened.acts(), opened.digest()), (session.acts(), session.digest()));
             }

@@ -31,8 +31,8 @@ use crate::sim::kernel::faults::misconfiguration::STAGED_ROLLOUT;
 use crate::sim::model::disk::DiskSpec as SimDisk;
 use crate::sim::model::work_queue::{BULKHEAD, CAPACITY_LIMIT, DEADLINES, INBOX_FIRST, SHEDDING};
 use crate::sim::{
-    Address, FaultId, FaultPrimitive, Input, Instant, Latency, Network, Place, Plan, Protocol,
-    Service, Setup, Sim, Span, TimedInput, Topology, TraceLevel, TraceSink, World,
+    Address, FaultId, FaultPrimitive, Input, Instant, Latency, Network, NodeLocation, Plan,
+    Protocol, Service, Setup, Sim, Span, TimedInput, Topology, TraceLevel, TraceSink, World,
 };
 use crate::workloads::{Actor, Monitor, Probe, RegisterClient, With};
 
@@ -351,7 +351,7 @@ fn network(spec: &NetworkSpec) -> Network {
 }
 
 /// Returns each node's location and software version.
-pub(crate) fn places(scenario: &Scenario) -> Vec<Place> {
+pub(crate) fn places(scenario: &Scenario) -> Vec<NodeLocation> {
     let mut places = node_locations(scenario);
     if let Some(versions) = &scenario.versions {
         for (k, place) in places.iter_mut().enumerate() {
@@ -372,11 +372,11 @@ fn version(spec: &VersionsSpec, k: usize) -> &str {
 
 /// Returns each node's location. `Spread` gives each node its own rack; `Packed` uses one rack per
 /// zone.
-fn node_locations(scenario: &Scenario) -> Vec<Place> {
+fn node_locations(scenario: &Scenario) -> Vec<NodeLocation> {
     let count = usize::from(scenario.nodes);
     match &scenario.topology {
         TopologySpec::Together => {
-            let mut places = vec![Place::default(); count];
+            let mut places = vec![NodeLocation::default(); count];
             // In a service graph, each service gets its own zone.
             let names = Names::of(scenario);
             for (who, name) in names.iter().filter(|(who, _)| who.is_node()) {
@@ -386,21 +386,22 @@ fn node_locations(scenario: &Scenario) -> Vec<Place> {
             places
         }
         TopologySpec::Spread { zones } => (0..count)
-            .map(|k| Place {
+            .map(|k| NodeLocation {
                 zone: zones[k % zones.len()].clone(),
                 rack: (k / zones.len() + 1).to_string(),
-                ..Place::default()
+                ..NodeLocation::default()
             })
             .collect(),
         TopologySpec::Packed { zones, per_zone } => {
             let each = usize::from(per_zone.unwrap_or(scenario.nodes / 2 + 1)).max(1);
             let zone = |k: usize| zones[(k / each).min(zones.len() - 1)].clone();
-            let place = |k| Place { zone: zone(k), rack: "1".to_owned(), ..Place::default() };
+            let place =
+                |k| NodeLocation { zone: zone(k), rack: "1".to_owned(), ..NodeLocation::default() };
             (0..count).map(place).collect()
         }
         TopologySpec::Places(places) => (0..count)
             .map(|k| {
-                places.get(k).map_or_else(Place::default, |place| Place {
+                places.get(k).map_or_else(NodeLocation::default, |place| NodeLocation {
                     region: place.region.clone(),
                     zone: place.zone.clone(),
                     rack: place.rack.clone(),

@@ -9,6 +9,8 @@ use std::fmt;
 use std::ops::Range;
 
 use super::Scenario;
+#[doc(hidden)]
+pub use crate::compat::types::lab_scenario_overrides::*;
 use crate::lab::parse;
 use crate::lab::parse::diagnostics::{EXPECTED_STRING, Wording, did_you_mean, one_of, same_name};
 use crate::lab::parse::source_map;
@@ -26,14 +28,14 @@ const SERVICE_TIME: &str = "service_time";
 
 /// An error from applying an override.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Unsettable {
+pub struct OverrideError {
     /// The override, as it was written.
     pub setting: String,
     /// The error message, the expected values and a suggested fix.
     pub wording: Wording,
 }
 
-impl fmt::Display for Unsettable {
+impl fmt::Display for OverrideError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Wording { message, expected, help } = &self.wording;
         write!(f, "`{}`: {message}; expected {expected}", self.setting)?;
@@ -45,8 +47,8 @@ impl fmt::Display for Unsettable {
 ///
 /// # Errors
 /// Fails if a setting is unknown or a value is invalid.
-pub fn set(scenario: &Scenario, text: &str) -> Result<Scenario, Unsettable> {
-    let wrong = |setting: &str, wording| Unsettable { setting: setting.trim().into(), wording };
+pub fn set(scenario: &Scenario, text: &str) -> Result<Scenario, OverrideError> {
+    let wrong = |setting: &str, wording| OverrideError { setting: setting.trim().into(), wording };
     let mut changed = scenario.clone();
     for setting in settings(text) {
         let (path, value) = parts(setting).map_err(|wording| wrong(setting, wording))?;

@@ -12,10 +12,10 @@ use crate::lab::parse::{Problem, Report, source_map};
 use crate::mechanisms::load_balancer::Balancer;
 use crate::protocols::ProtocolSpec;
 use crate::protocols::mesh::{
-    Kind, Layout, MeshSpec, Misfit, NeedSpec, Part, PartSpec, Place, Stale,
+    InvalidGraph, Kind, Layout, MeshSpec, NeedSpec, PartSpec, PathSegment, ResolvedService, Stale,
 };
 use crate::sim::{Address, Op, Span};
-use crate::workloads::{Asked, Users};
+use crate::workloads::{CalledService, Users};
 
 /// The names of a service graph's instances and clients: `db`, `web.2`, `users`. Empty for other
 /// protocols.
@@ -204,11 +204,11 @@ pub(super) fn unknown_target(
 /// scenario file.
 pub(crate) fn validate_graph(spec: &MeshSpec) -> Checked {
     spec.fits().map_err(|misfit| {
-        let Misfit { path, message, expected, unknown } = misfit;
-        let step = |place: &Place| match *place {
-            Place::Entry(number) => Entry(number),
-            Place::Item(number) => Item(number),
-            Place::Field(name) => Field(name),
+        let InvalidGraph { path, message, expected, unknown } = misfit;
+        let step = |place: &PathSegment| match *place {
+            PathSegment::Entry(number) => Entry(number),
+            PathSegment::Item(number) => Item(number),
+            PathSegment::Field(name) => Field(name),
         };
         let inside: Vec<Step> = path.iter().map(step).collect();
         let path = [&[Field("protocol"), Item(0)], &inside[..]].concat();
@@ -298,7 +298,7 @@ fn amplifiers(spec: &MeshSpec, name: &str, part: &PartSpec) -> Vec<String> {
 /// Creates one client for each entry of the service graph that represents external users.
 pub(crate) fn users(layout: &Layout) -> Vec<Users> {
     let outside = layout.parts.iter().filter(|part| part.is_outside());
-    let client = |part: &Part| {
+    let client = |part: &ResolvedService| {
         let gap = part
             .spec
             .calls
@@ -314,9 +314,9 @@ pub(crate) fn users(layout: &Layout) -> Vec<Users> {
     outside.map(client).collect()
 }
 
-fn client_dependency(who: &Part, at: usize, target: &Part) -> Asked {
+fn client_dependency(who: &ResolvedService, at: usize, target: &ResolvedService) -> CalledService {
     let need = who.need(at);
-    Asked {
+    CalledService {
         copies: target.load_balancer(),
         within: target.spec.check.within(),
         timeout: need.timeout,

@@ -3,7 +3,7 @@
 
 use super::Scenario;
 use crate::protocols::ProtocolSpec;
-use crate::protocols::mesh::{Kind, Layout, Part};
+use crate::protocols::mesh::{Kind, Layout, ResolvedService};
 use crate::sim::{Address, Span, SpanRange};
 use crate::workloads::WorkloadSpec;
 
@@ -82,7 +82,7 @@ fn of_protocol(protocol: &ProtocolSpec) -> Vec<String> {
 
 fn of_services(layout: &Layout, faulty: &[Address]) -> Vec<String> {
     // Compute, for each service, the number of dependency hops to the nearest faulty service.
-    let is_faulty = |part: &Part| part.copies().any(|node| faulty.contains(&node));
+    let is_faulty = |part: &ResolvedService| part.copies().any(|node| faulty.contains(&node));
     let far = layout.parts.len();
     let mut hops: Vec<usize> =
         layout.parts.iter().map(|part| if is_faulty(part) { 0 } else { far }).collect();
@@ -104,7 +104,7 @@ fn of_services(layout: &Layout, faulty: &[Address]) -> Vec<String> {
     settings.into_iter().map(|(_, setting)| setting).collect()
 }
 
-fn of_dependency(caller: &Part, place: usize, callee: &Part) -> Vec<String> {
+fn of_dependency(caller: &ResolvedService, place: usize, callee: &ResolvedService) -> Vec<String> {
     let (need, path) = (caller.need(place), format!("{}.{}", caller.name, callee.name));
     // Suggest no new timeout for external clients, because an operator cannot control how long
     // users wait.
@@ -134,7 +134,7 @@ fn of_dependency(caller: &Part, place: usize, callee: &Part) -> Vec<String> {
     settings
 }
 
-fn of_service(part: &Part) -> Vec<String> {
+fn of_service(part: &ResolvedService) -> Vec<String> {
     if part.is_outside() {
         return Vec::new();
     }

@@ -3,15 +3,15 @@
 use super::fault_descriptions::group;
 use crate::oracles::finding::counted;
 use crate::sim::{
-    Content, DiskFault, Fate, FaultPrimitive, Lie, NodeSelector, ProcessState, Rate, Rejection,
-    Setting, Span,
+    Content, DiskFault, FaultPrimitive, Lie, LinkImpairment, NodeSelector, ProcessState, Rate,
+    Rejection, Setting, Span,
 };
 
 /// Describes the effect of a fault primitive, as a phrase that follows the fault's id.
 pub(super) fn effect(primitive: &FaultPrimitive) -> String {
     match primitive {
         FaultPrimitive::Link { from, to, fate } => {
-            let verb = if *fate == Fate::CUT { "blocks" } else { "degrades" };
+            let verb = if *fate == LinkImpairment::CUT { "blocks" } else { "degrades" };
             format!("{verb} the link {} → {}", describe_targets(from), describe_targets(to))
         }
         FaultPrimitive::Omit { node, rate, .. } => {

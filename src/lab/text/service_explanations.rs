@@ -5,7 +5,7 @@
 
 use crate::oracles::finding::{exact, in_millis};
 use crate::protocols::mesh::value_types::ServiceTime;
-use crate::protocols::mesh::{Kind, Layout, Part};
+use crate::protocols::mesh::{Kind, Layout, ResolvedService};
 use crate::sim::display_names::{list, thousands};
 use crate::sim::{Address, CallFailure, InstanceEvent, ProbeFailure, Span};
 
@@ -13,8 +13,8 @@ use crate::sim::{Address, CallFailure, InstanceEvent, ProbeFailure, Span};
 #[derive(Clone, Copy)]
 pub(crate) struct Edge<'a> {
     layout: &'a Layout,
-    caller: &'a Part,
-    callee: &'a Part,
+    caller: &'a ResolvedService,
+    callee: &'a ResolvedService,
     /// The position of the callee among the caller's dependencies.
     need: usize,
 }
@@ -170,7 +170,7 @@ pub(crate) fn why_probe_fails(layout: &Layout, why: ProbeFailure) -> String {
 /// is the number of instances after the additions.
 pub(crate) fn instances(
     layout: &Layout,
-    service: &Part,
+    service: &ResolvedService,
     event: InstanceEvent,
     (count, replicas): (u64, u64),
 ) -> String {

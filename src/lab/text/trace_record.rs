@@ -7,8 +7,8 @@ use crate::mechanisms;
 use crate::oracles::finding::counted;
 use crate::sim::display_names::{note_text, timer_title};
 use crate::sim::{
-    Address, CallId, ClientReport, DropReason, EventKind, Held, MessageClass, MessageSummary,
-    ProcessState, ProtocolEvent, Record, Span, Terminology,
+    Address, CallId, ClientReport, DropReason, EventKind, MessageClass, MessageSummary,
+    ProcessState, ProtocolEvent, Record, Span, StoredVersion, Terminology,
 };
 
 /// The grammatical tense of a description: present for live event lists, past for lessons and
@@ -204,7 +204,7 @@ fn data_change(event: &ProtocolEvent, terms: &Terminology, tense: Tense) -> Stri
             format!("learned that entry {slot} is committed")
         }
         ProtocolEvent::Decided { slot, .. } => terms.settles.replace('#', &slot.to_string()),
-        ProtocolEvent::Holds(Held { key, value, .. }) => {
+        ProtocolEvent::Holds(StoredVersion { key, value, .. }) => {
             format!("{} k{key} = {value}", tense.pick("now holds", "stored"))
         }
         ProtocolEvent::Found(keys) => {

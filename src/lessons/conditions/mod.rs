@@ -39,12 +39,12 @@ pub struct Match {
 
 /// The events that lesson steps have named, keyed by name, so that later predicates and
 /// placeholders can refer to them.
-pub type Marks = BTreeMap<String, Match>;
+pub type NamedEvents = BTreeMap<String, Match>;
 
 /// A run other than the lesson's current one, kept so that later steps can query or continue it. It
 /// comes from an earlier lesson step or from a side-by-side comparison.
 #[derive(Clone, Debug)]
-pub struct Aside {
+pub struct SideRun {
     /// The state of the run when the lesson step that used it ended.
     pub stood: Session,
     /// The run as far as it was simulated. Runs in a side-by-side comparison are simulated past the
@@ -53,45 +53,45 @@ pub struct Aside {
     /// The trace record and the time at which this run branched off from its parent run.
     pub since: (EventId, Instant),
     /// The events of this run that lesson steps have named.
-    pub marks: Marks,
+    pub marks: NamedEvents,
 }
 
 /// The context for evaluating predicates: a run, the point from which its events count, and the
 /// named events and other runs that a predicate may refer to.
 #[derive(Clone, Copy, Debug)]
-pub struct Look<'a> {
+pub struct PredicateContext<'a> {
     session: &'a Session,
-    marks: Option<&'a Marks>,
-    side_runs: Option<&'a BTreeMap<String, Aside>>,
+    marks: Option<&'a NamedEvents>,
+    side_runs: Option<&'a BTreeMap<String, SideRun>>,
     since: EventId,
     since_at: Instant,
 }
 
-impl<'a> Look<'a> {
+impl<'a> PredicateContext<'a> {
     /// Creates a context that evaluates predicates over the whole run, with no named events to
     /// refer to.
-    pub fn new(session: &'a Session) -> Look<'a> {
+    pub fn new(session: &'a Session) -> PredicateContext<'a> {
         let (since, since_at) = (EventId(0), Instant::ZERO);
-        Look { session, marks: None, side_runs: None, since, since_at }
+        PredicateContext { session, marks: None, side_runs: None, since, since_at }
     }
 
     /// Lets predicates refer to the events in `marks` by name.
     #[must_use]
-    pub fn with(mut self, marks: &'a Marks) -> Look<'a> {
+    pub fn with(mut self, marks: &'a NamedEvents) -> PredicateContext<'a> {
         self.marks = Some(marks);
         self
     }
 
     /// Lets predicates refer to the runs in `side_runs` by name.
     #[must_use]
-    pub fn beside(mut self, side_runs: &'a BTreeMap<String, Aside>) -> Look<'a> {
+    pub fn beside(mut self, side_runs: &'a BTreeMap<String, SideRun>) -> PredicateContext<'a> {
         self.side_runs = Some(side_runs);
         self
     }
 
     /// Restricts evaluation to the events from `record` onward.
     #[must_use]
-    pub fn since(mut self, record: EventId, at: Instant) -> Look<'a> {
+    pub fn since(mut self, record: EventId, at: Instant) -> PredicateContext<'a> {
         (self.since, self.since_at) = (record, at);
         self
     }
@@ -101,12 +101,12 @@ impl<'a> Look<'a> {
     }
 
     /// Returns a context for evaluating predicates in the run called `name`.
-    fn in_side_run(&self, name: &str) -> Option<Look<'a>> {
+    fn in_side_run(&self, name: &str) -> Option<PredicateContext<'a>> {
         let side_run = self.side_runs?.get(name)?;
-        let look = Look::new(&side_run.session)
+        let look = PredicateContext::new(&side_run.session)
             .with(&side_run.marks)
             .since(side_run.since.0, side_run.since.1);
-        Some(Look { side_runs: self.side_runs, ..look })
+        Some(PredicateContext { side_runs: self.side_runs, ..look })
     }
 
     fn records(&self) -> impl Iterator<Item = &'a Record> {
@@ -225,7 +225,7 @@ impl<'a> Look<'a> {
 
 impl Predicate {
     /// Returns the event that made the predicate true, or `None` if it is false.
-    pub fn holds(&self, look: &Look<'_>) -> Option<Match> {
+    pub fn holds(&self, look: &PredicateContext<'_>) -> Option<Match> {
         match self {
             Predicate::Found(name) => raised(look, |finding| finding.property == name),
             Predicate::Fails => {
@@ -297,12 +297,12 @@ impl Predicate {
     }
 
     /// Like `holds`, but also counts the matching events.
-    pub fn counted(&self, look: &Look<'_>) -> Option<Match> {
+    pub fn counted(&self, look: &PredicateContext<'_>) -> Option<Match> {
         let found = self.holds(look)?;
         Some(Match { count: self.count(look), ..found })
     }
 
-    fn count(&self, look: &Look<'_>) -> u32 {
+    fn count(&self, look: &PredicateContext<'_>) -> u32 {
         let count = match self {
             Predicate::Answered { what, slower, .. } => look.slower(*what, *slower).count(),
             Predicate::Found(name) => {
@@ -323,7 +323,7 @@ impl Predicate {
     }
 
     /// Returns whether a single record satisfies the predicate.
-    fn fits(&self, record: &Record, look: &Look<'_>) -> bool {
+    fn fits(&self, record: &Record, look: &PredicateContext<'_>) -> bool {
         match (self, &record.what) {
             // A node's initial boot is not a restart.
             (Predicate::Returned(who), EventKind::Booted) => {
@@ -362,7 +362,7 @@ fn completes_request(record: &Record, what: Calls) -> bool {
     asked && !matches!(outcome, Outcome::Redirect(_))
 }
 
-fn raised(look: &Look<'_>, fits: impl Fn(&Finding) -> bool) -> Option<Match> {
+fn raised(look: &PredicateContext<'_>, fits: impl Fn(&Finding) -> bool) -> Option<Match> {
     look.session.signals().find_map(|signal| match signal {
         Signal::Raised(finding) if finding.event >= look.since && fits(finding) => {
             Some(match_from_finding(look.session, finding))
@@ -371,7 +371,7 @@ fn raised(look: &Look<'_>, fits: impl Fn(&Finding) -> bool) -> Option<Match> {
     })
 }
 
-fn cleared(look: &Look<'_>, name: &str) -> Option<Match> {
+fn cleared(look: &PredicateContext<'_>, name: &str) -> Option<Match> {
     look.session.signals().find_map(|signal| match signal {
         Signal::Cleared { property, subject, at, event }
             if *property == name && *event >= look.since =>
@@ -387,7 +387,10 @@ fn cleared(look: &Look<'_>, name: &str) -> Option<Match> {
     })
 }
 
-fn fault_of(look: &Look<'_>, fits: impl Fn(&Fault, FaultStatus) -> bool) -> Option<Match> {
+fn fault_of(
+    look: &PredicateContext<'_>,
+    fits: impl Fn(&Fault, FaultStatus) -> bool,
+) -> Option<Match> {
     let faults = look.session.faults();
     let (fault, stage) = faults.into_iter().find(|(fault, stage)| fits(fault, *stage))?;
     let injected = injection(look.session, fault.id)?;
@@ -433,7 +436,11 @@ fn first_target(primitive: &FaultPrimitive) -> Option<Address> {
     primitive.groups().0.members().first().copied()
 }
 
-fn match_process_state(look: &Look<'_>, who: &Who, wanted: ProcessState) -> Option<Match> {
+fn match_process_state(
+    look: &PredicateContext<'_>,
+    who: &Who,
+    wanted: ProcessState,
+) -> Option<Match> {
     let scene = look.session.scene();
     let found = scene.nodes.iter().find(|n| n.life == wanted && look.is(who, Some(n.address)))?;
     let changed = |record: &&Record| {
@@ -445,7 +452,7 @@ fn match_process_state(look: &Look<'_>, who: &Who, wanted: ProcessState) -> Opti
     Some(record.map_or_else(unchanged, |record| look.match_from_record(record)))
 }
 
-fn match_leader(look: &Look<'_>, who: &Who) -> Option<Match> {
+fn match_leader(look: &PredicateContext<'_>, who: &Who) -> Option<Match> {
     let scene = look.session.scene();
     let leading = scene.nodes.iter().filter(|node| look.is_leader(node.address));
     let found = leading.map(|node| node.address).find(|node| look.is(who, Some(*node)))?;

@@ -2,13 +2,15 @@
 
 use super::comparison::{Compare, Scene};
 use super::{Choice, Key, Lesson, LessonStep, Question};
+#[doc(hidden)]
+pub use crate::compat::types::lessons_format_accessors::*;
 use crate::faults::Target;
 use crate::lab::{RunCommand, Scenario};
 use crate::lessons::conditions::predicate::Predicate;
 
 /// A borrowed view of a step's multiple-choice question.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Asked<'a> {
+pub struct QuestionRef<'a> {
     /// Name of the lesson step that asks the question.
     pub name: &'a str,
     /// Text of the question.
@@ -142,7 +144,7 @@ impl LessonStep {
     }
 
     /// Returns the step's multiple-choice question, if it has one.
-    pub fn asked(&self) -> Option<Asked<'_>> {
+    pub fn asked(&self) -> Option<QuestionRef<'_>> {
         match self {
             LessonStep::Predict(question) | LessonStep::Quiz(question) => Some(question.asked()),
             LessonStep::Compare(compare) => compare.asked(),
@@ -153,8 +155,8 @@ impl LessonStep {
 
 impl Question {
     /// Returns the question in the borrowed form that all kinds of lesson step share.
-    pub fn asked(&self) -> Asked<'_> {
-        Asked {
+    pub fn asked(&self) -> QuestionRef<'_> {
+        QuestionRef {
             name: &self.name,
             question: &self.question,
             options: &self.options,
@@ -166,8 +168,8 @@ impl Question {
 
 impl Compare {
     /// Returns the question that this step asks about its side-by-side runs, if it has one.
-    pub fn asked(&self) -> Option<Asked<'_>> {
-        Some(Asked {
+    pub fn asked(&self) -> Option<QuestionRef<'_>> {
+        Some(QuestionRef {
             name: &self.name,
             question: self.question.as_deref()?,
             options: &self.options,

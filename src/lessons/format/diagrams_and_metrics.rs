@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::LessonStep;
+#[doc(hidden)]
+pub use crate::compat::types::lessons_format_diagrams_and_metrics::*;
 use crate::lessons::conditions::predicate::{Predicate, Who};
 
 /// The diagram that is shown during a lesson step.
@@ -95,7 +97,8 @@ impl LessonStep {
 /// Live data from the run to show on a lesson page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub enum Shown {
+#[serde(rename = "Shown")]
+pub enum LiveData {
     /// The values written to one key of the store since a given event, in log order, and the result
     /// of the latest read.
     Values {

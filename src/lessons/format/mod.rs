@@ -10,7 +10,7 @@ pub(crate) mod step_start_state;
 pub mod template;
 
 use comparison::{Compare, Scene};
-use diagrams_and_metrics::{Measure, Picture, Shown};
+use diagrams_and_metrics::{LiveData, Measure, Picture};
 use incident_steps::{Choose, Classify};
 use learner_experiment::Probe;
 use serde::{Deserialize, Serialize};
@@ -282,7 +282,7 @@ pub struct Watch {
     pub limit: Span,
     /// Data from the run to show below the text.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub shows: Vec<Shown>,
+    pub shows: Vec<LiveData>,
     /// The diagram shown during this step. Defaults to the lesson's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub picture: Option<Picture>,
@@ -364,7 +364,7 @@ pub struct Explain {
     pub events: Vec<Named>,
     /// Data from the run to show below the text.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub shows: Vec<Shown>,
+    pub shows: Vec<LiveData>,
     /// Runs to draw as parallel timelines. Each entry names a run and the event at which its
     /// timeline ends. If the event does not occur in a run, the timeline says so.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -6,7 +6,7 @@
 
 use crate::lab::Scenario;
 use crate::lab::text::durations::instant;
-use crate::lessons::conditions::{Marks, Match};
+use crate::lessons::conditions::{Match, NamedEvents};
 use crate::sim::Span;
 use crate::sim::display_names::thousands;
 
@@ -112,7 +112,7 @@ pub fn field(name: &str) -> Option<Field> {
 #[derive(Clone, Copy, Debug)]
 pub struct Filling<'a> {
     /// The events that lesson steps have recorded, keyed by the name that placeholders use.
-    pub marks: &'a Marks,
+    pub marks: &'a NamedEvents,
     /// The event that confirms or refutes the learner's answer, which `{seen.…}` placeholders refer
     /// to.
     pub seen: Option<&'a Match>,

@@ -1,7 +1,9 @@
 //! Plays a lesson automatically with predetermined choices, for the linter and for tests.
 
+#[doc(hidden)]
+pub use crate::compat::types::lessons_lint_autoplay::*;
 use crate::lab::Session;
-use crate::lessons::format::accessors::Asked;
+use crate::lessons::format::accessors::QuestionRef;
 use crate::lessons::format::{Lesson, LessonStep, Question, Tag};
 use crate::lessons::page::{Input, Page};
 use crate::lessons::progress::checkpoint::Start;
@@ -33,7 +35,7 @@ pub struct Choices {
 
 /// A problem found while playing a lesson.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Trouble {
+pub struct PlaybackProblem {
     /// Index of the lesson step at which the problem occurred.
     pub beat: usize,
     pub what: TroubleKind,
@@ -62,7 +64,7 @@ pub struct Transcript {
     /// Every page of the lesson, as it appeared just before the player moved on.
     pub pages: Vec<Page>,
     /// The problems found while playing the lesson.
-    pub troubles: Vec<Trouble>,
+    pub troubles: Vec<PlaybackProblem>,
     /// Whether the lesson reached its end.
     pub over: bool,
     /// The learner progress that this playthrough would save.
@@ -89,7 +91,7 @@ pub fn play(lesson: &Lesson, choices: Choices) -> Transcript {
     let mut transcript = Transcript::default();
     while !tutor.is_over() {
         let at = tutor.at();
-        let problem = |what| Trouble { beat: at, what };
+        let problem = |what| PlaybackProblem { beat: at, what };
         if !play_step(&mut tutor, &mut session, choices, &mut transcript) {
             break;
         }
@@ -130,7 +132,7 @@ pub(super) fn play_step(
     transcript: &mut Transcript,
 ) -> bool {
     let (at, step) = (tutor.at(), tutor.current_step().clone());
-    let problem = |what| Trouble { beat: at, what };
+    let problem = |what| PlaybackProblem { beat: at, what };
     match &step {
         LessonStep::Say(_) | LessonStep::Explain(_) | LessonStep::End(_) => {}
         LessonStep::Predict(_) | LessonStep::Quiz(_) | LessonStep::Compare(_) => {
@@ -230,7 +232,7 @@ fn check_wrong_answer_feedback(tutor: &Tutor, session: &Session) -> Vec<TroubleK
     troubles.map(TroubleKind::Missing).collect()
 }
 
-fn answer(question: Asked<'_>, answers: Answers) -> Vec<Input> {
+fn answer(question: QuestionRef<'_>, answers: Answers) -> Vec<Input> {
     let right = question.options.iter().position(crate::lessons::format::Choice::is_right);
     let mut wrong = (0..question.options.len()).filter(|k| Some(*k) != right);
     let choice = match answers {

@@ -8,7 +8,7 @@ pub(crate) mod hard_coded_values;
 pub mod text_style;
 pub(crate) mod visit_pages;
 
-use autoplay::{Answers, Choices, Trouble, TroubleKind, play};
+use autoplay::{Answers, Choices, PlaybackProblem, TroubleKind, play};
 
 use super::format::{Lesson, LessonStep};
 use super::read::read_with_problems;
@@ -129,7 +129,7 @@ fn check_playthroughs(lesson: &Lesson, problems: &mut Vec<Problem>) {
     }
 }
 
-fn to_problem(lesson: &Lesson, choices: Choices, problem: &Trouble) -> Problem {
+fn to_problem(lesson: &Lesson, choices: Choices, problem: &PlaybackProblem) -> Problem {
     let step = [Field("beats"), Item(problem.beat)];
     let at = |inside: &[Step]| [&step[..], inside].concat();
     let solution = choices.solution + 1;

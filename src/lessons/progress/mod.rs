@@ -14,6 +14,8 @@ use review_schedule::Due;
 use serde::{Deserialize, Serialize};
 
 use super::conditions::Match;
+#[doc(hidden)]
+pub use crate::compat::types::lessons_progress::*;
 use crate::sim::{Address, EventId, Instant, Span};
 
 /// The newest supported version of the progress file format. Progress that uses no version 2 fields
@@ -53,7 +55,7 @@ pub struct LessonProgress {
     /// The learner's first answer to each question, by step name.
     pub answers: BTreeMap<String, Answer>,
     /// Where to resume, or `None` if the lesson was completed.
-    pub place: Option<Place>,
+    pub place: Option<ResumePoint>,
     /// When each question is due for review, by step name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub due: BTreeMap<String, Due>,
@@ -78,7 +80,8 @@ pub struct Answer {
 /// The resume point of a lesson.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Place {
+#[serde(rename = "Place")]
+pub struct ResumePoint {
     /// Position of the simulation at the start of each lesson step, up to and including the step at
     /// which the lesson resumes.
     pub starts: Vec<Start>,
@@ -94,7 +97,7 @@ pub struct Place {
     pub steps: Vec<Step>,
 }
 
-impl Place {
+impl ResumePoint {
     /// Creates a resume point. If every lesson step continued where the previous one ended, it is
     /// stored in format version 1 (`starts` and `acts`, without `steps`), which older releases can
     /// read.
@@ -102,13 +105,13 @@ impl Place {
         starts: Vec<Start>,
         steps: Vec<Step>,
         marks: BTreeMap<String, KeptMatch>,
-    ) -> Place {
+    ) -> ResumePoint {
         let goes_on = steps.iter().zip(starts.iter().skip(1)).all(|(step, next)| step.end == *next);
         if goes_on {
             let commands = steps.into_iter().flat_map(|step| step.acts).collect();
-            return Place { starts, acts: commands, marks, steps: Vec::new() };
+            return ResumePoint { starts, acts: commands, marks, steps: Vec::new() };
         }
-        Place { starts, acts: Vec::new(), marks, steps }
+        ResumePoint { starts, acts: Vec::new(), marks, steps }
     }
 
     /// Returns the user commands and final simulation position of each finished lesson step.
@@ -328,7 +331,7 @@ mod tests {
         let mut written = progress(3, &[("when", answer(2, false))]);
         let start = Start { moves: 7, at_us: 9, record: 3 };
         written.lessons.get_mut("l").expect("it is there").place =
-            Some(Place { starts: vec![start], ..Place::default() });
+            Some(ResumePoint { starts: vec![start], ..ResumePoint::default() });
         assert_eq!(Progress::read(&written.write()), Ok(written));
     }
 
@@ -356,8 +359,10 @@ mod tests {
 
     #[test]
     fn earlier_progress_does_not_overwrite_later_progress() {
-        let left_at =
-            |steps: usize| Place { starts: vec![Start::default(); steps], ..Place::default() };
+        let left_at = |steps: usize| ResumePoint {
+            starts: vec![Start::default(); steps],
+            ..ResumePoint::default()
+        };
         let at = |reached: usize, steps: usize| LessonProgress {
             reached,
             place: Some(left_at(steps)),

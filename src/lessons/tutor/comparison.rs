@@ -8,7 +8,7 @@ use crate::lab::session::comparison_run::{Divergence, Shared, is_lived};
 use crate::lab::session::scenario_variant::as_written;
 use crate::lab::{ComparisonRun, Session};
 use crate::lessons::conditions::predicate::{Predicate, Who};
-use crate::lessons::conditions::{Aside, Look, Match};
+use crate::lessons::conditions::{Match, PredicateContext, SideRun};
 use crate::lessons::format::comparison::{Compare, Run};
 use crate::lessons::format::{LessonStep, Move};
 use crate::sim::{Address, EventId, EventKind, Instant, ProcessState, Record};
@@ -176,7 +176,7 @@ impl Tutor {
                 },
             );
             let side_run =
-                Aside { stood, session: ahead, since, marks: self.current_run_marks.clone() };
+                SideRun { stood, session: ahead, since, marks: self.current_run_marks.clone() };
             self.side_runs.insert(run.name.clone(), side_run);
         }
         *session = runs.remove(0);
@@ -262,7 +262,9 @@ impl Tutor {
             Predicate::Passed(span) => Some(since + *span),
             until => {
                 let found = runs.iter().zip(begun).filter_map(|(run, from)| {
-                    let look = Look::new(run).with(&self.current_run_marks).beside(&self.side_runs);
+                    let look = PredicateContext::new(run)
+                        .with(&self.current_run_marks)
+                        .beside(&self.side_runs);
                     until.holds(&look.since(*from, since))
                 });
                 found.map(|found| found.at).min()

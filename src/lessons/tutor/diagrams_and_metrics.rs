@@ -3,7 +3,7 @@
 use super::Tutor;
 use crate::lab::session::request_log::Status;
 use crate::lab::{MilestoneEvent, Session};
-use crate::lessons::conditions::Look;
+use crate::lessons::conditions::PredicateContext;
 use crate::lessons::conditions::predicate::{Predicate, Who};
 use crate::lessons::format::LessonStep;
 use crate::lessons::format::diagrams_and_metrics::{Measure, Picture};
@@ -37,7 +37,12 @@ impl Value {
     }
 }
 
-fn read(measure: &Measure, session: &Session, look: Look<'_>, since: Instant) -> Reading {
+fn read(
+    measure: &Measure,
+    session: &Session,
+    look: PredicateContext<'_>,
+    since: Instant,
+) -> Reading {
     let next = session.next_record();
     let counts = session.requests().counts(since, next);
     let milestones = |is_counted: fn(&MilestoneEvent) -> bool| {
@@ -100,7 +105,7 @@ fn inflect(label: &str, value: Value) -> String {
     label.replace("(s)", if value == Value::Count(1) { "" } else { "s" })
 }
 
-fn queue(session: &Session, look: &Look<'_>, who: &Who) -> Reading {
+fn queue(session: &Session, look: &PredicateContext<'_>, who: &Who) -> Reading {
     let nodes = session.scene().nodes;
     match nodes.iter().find(|node| look.is(who, Some(node.address))) {
         Some(node) => Reading {

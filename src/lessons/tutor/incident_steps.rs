@@ -235,9 +235,9 @@ impl PageWriter<'_> {
         for (offer, what_if) in offers.into_iter().map(|k| &incident.what_ifs[k]).enumerate() {
             let is_chosen = tutor.tried.contains_key(&offer);
             let mark = if is_chosen {
-                crate::lessons::page::Mark::Chosen
+                crate::lessons::page::OptionState::Chosen
             } else {
-                crate::lessons::page::Mark::Open
+                crate::lessons::page::OptionState::Open
             };
             self.blocks.push(Block::Choice {
                 digit: offer as u8 + 1,

@@ -6,7 +6,7 @@
 use super::page_writer::PageWriter;
 use super::{StepState, Tutor, comparison};
 use crate::lab::Session;
-use crate::lessons::conditions::{Look, Match};
+use crate::lessons::conditions::{Match, PredicateContext};
 use crate::lessons::format::comparison::Run;
 use crate::lessons::format::learner_experiment::Probe;
 use crate::lessons::page::Block;
@@ -24,7 +24,7 @@ fn run_probe(probe: &Probe, run: &Session) -> (Session, Option<Match>) {
     let mut run = comparison::begin(&Run { name: String::new(), with, change }, run);
     let (since, from) = (run.next_record(), run.clock());
     last.into_iter().for_each(|change| comparison::apply_move(&mut run, change));
-    let found = probe.finds.counted(&Look::new(&run).since(since, from));
+    let found = probe.finds.counted(&PredicateContext::new(&run).since(since, from));
     (run, found)
 }
 

@@ -21,7 +21,7 @@ use std::collections::BTreeMap;
 use comparison::Beside;
 
 use super::conditions::predicate::Predicate;
-use super::conditions::{Aside, Look, Marks, Match};
+use super::conditions::{Match, NamedEvents, PredicateContext, SideRun};
 use super::format::{Lesson, LessonStep, Tag};
 pub use super::page::Input;
 use super::progress::checkpoint::Step;
@@ -57,10 +57,10 @@ pub struct Tutor {
     pub(super) at: usize,
     pub(super) stage: StepState,
     /// The events that lesson steps have recorded by name, across all of the lesson's runs.
-    pub(super) marks: Marks,
+    pub(super) marks: NamedEvents,
     /// The subset of `marks` (events that lesson steps have recorded by name) that occurred in the
     /// current run.
-    pub(super) current_run_marks: Marks,
+    pub(super) current_run_marks: NamedEvents,
     /// Snapshot of the run at the start of the lesson.
     pub(super) beginning: Session,
     /// Snapshots of the run at the start of each lesson step, up to and including the current step.
@@ -69,7 +69,7 @@ pub struct Tutor {
     pub(super) steps: Vec<Step>,
     /// Other runs that steps can refer to by name: the final states of earlier steps, and the runs
     /// of `Compare` steps.
-    pub(super) side_runs: BTreeMap<String, Aside>,
+    pub(super) side_runs: BTreeMap<String, SideRun>,
     /// The runs that are shown side by side in the current step, if any.
     pub(super) beside: Option<Beside>,
     /// The answers given in this attempt, by step name.
@@ -115,8 +115,8 @@ impl Tutor {
         let mut tutor = Tutor {
             at: 0,
             stage: StepState::Open,
-            marks: Marks::new(),
-            current_run_marks: Marks::new(),
+            marks: NamedEvents::new(),
+            current_run_marks: NamedEvents::new(),
             beginning: session.clone(),
             starts: Vec::new(),
             steps: Vec::new(),
@@ -164,7 +164,7 @@ impl Tutor {
     }
 
     /// Returns the events that lesson steps have recorded so far, keyed by name.
-    pub fn marks(&self) -> &Marks {
+    pub fn marks(&self) -> &NamedEvents {
         &self.marks
     }
 
@@ -179,8 +179,8 @@ impl Tutor {
 
     /// Returns a context for evaluating predicates over the whole of `session`, in which they can
     /// refer to named events and other runs.
-    pub(super) fn predicate_context<'a>(&'a self, session: &'a Session) -> Look<'a> {
-        Look::new(session).with(&self.current_run_marks).beside(&self.side_runs)
+    pub(super) fn predicate_context<'a>(&'a self, session: &'a Session) -> PredicateContext<'a> {
+        PredicateContext::new(session).with(&self.current_run_marks).beside(&self.side_runs)
     }
 
     /// Records the event `found` under `name`, so that later predicates and placeholders can refer

@@ -7,7 +7,7 @@ use crate::lab::Session;
 use crate::lessons::format::{Lesson, LessonStep};
 use crate::lessons::page::Input;
 use crate::lessons::progress::checkpoint::{Done, Start};
-use crate::lessons::progress::{LessonProgress, Place};
+use crate::lessons::progress::{LessonProgress, ResumePoint};
 use crate::sim::rng::mix;
 use crate::sim::{Instant, Span};
 
@@ -40,7 +40,10 @@ impl Tutor {
 
     /// Lists the indices of the lesson steps for which the saved progress has an answer or a
     /// recorded event.
-    fn saved_step_indices<'a>(&'a self, place: &'a Place) -> impl Iterator<Item = usize> + 'a {
+    fn saved_step_indices<'a>(
+        &'a self,
+        place: &'a ResumePoint,
+    ) -> impl Iterator<Item = usize> + 'a {
         // Once a lesson has been finished, its stored answers may come from an earlier attempt, so
         // they do not show how far this attempt got.
         let is_answered = |step: &LessonStep| {
@@ -55,7 +58,7 @@ impl Tutor {
 
     /// Returns whether the lesson steps before the resume point still match the answers and events
     /// in the saved progress.
-    fn has_steps_of(&self, place: &Place) -> bool {
+    fn has_steps_of(&self, place: &ResumePoint) -> bool {
         let left = place.starts.len() - 1;
         let known: Vec<usize> = self.saved_step_indices(place).collect();
         let leaves_trace = |at: &usize| {
@@ -70,14 +73,14 @@ impl Tutor {
 
     /// Returns the index of the lesson step after the last one named in the saved progress. It is
     /// capped so that the lesson never resumes on its final page.
-    fn step_after(&self, place: &Place) -> usize {
+    fn step_after(&self, place: &ResumePoint) -> usize {
         let next = self.saved_step_indices(place).max().map_or(0, |last| last + 1);
         next.min(self.lesson.beats.len().saturating_sub(2))
     }
 
     /// Replays the saved lesson steps exactly. Returns whether the simulation reached the same
     /// positions as when they were saved.
-    fn replay_exactly(&mut self, session: &mut Session, place: &Place) -> bool {
+    fn replay_exactly(&mut self, session: &mut Session, place: &ResumePoint) -> bool {
         for (step, began) in place.steps().iter().zip(&place.starts) {
             if self.lesson.uses_side_runs(self.at) {
                 self.advance(session, Instant(u64::MAX), u64::MAX);
@@ -102,7 +105,7 @@ impl Tutor {
 
     /// Plays the lesson from its first step to the resume point, without requiring the run to match
     /// the saved one. Stops early at a task that cannot be completed.
-    fn replay_loosely(&mut self, session: &mut Session, place: &Place) {
+    fn replay_loosely(&mut self, session: &mut Session, place: &ResumePoint) {
         for (step, began) in place.steps().iter().zip(&place.starts) {
             match self.current_step() {
                 LessonStep::Do(_) => self.replay_task(session, *began, &step.acts),
@@ -187,7 +190,7 @@ impl Tutor {
     pub fn progress(&self, _run: &Session) -> LessonProgress {
         let marks = self.marks.iter().map(|(name, found)| (name.clone(), found.into())).collect();
         let starts = self.starts.iter().map(Start::of).collect();
-        let place = Place::new(starts, self.steps.clone(), marks);
+        let place = ResumePoint::new(starts, self.steps.clone(), marks);
         LessonProgress { place: (!self.over).then_some(place), ..self.saved_progress.clone() }
     }
 }

@@ -4,7 +4,7 @@
 use super::Tutor;
 use crate::lab::Session;
 use crate::lessons::conditions::predicate::Predicate;
-use crate::lessons::conditions::{Aside, Marks};
+use crate::lessons::conditions::{NamedEvents, SideRun};
 use crate::lessons::format::LessonStep;
 use crate::lessons::format::step_start_state::Origin;
 use crate::lessons::progress::checkpoint::Step;
@@ -46,9 +46,9 @@ impl Tutor {
 
     /// Returns the named events that the lesson step at index `at` can refer to: those recorded
     /// earlier in the same run.
-    pub(super) fn marks_here(&self, at: usize) -> Marks {
+    pub(super) fn marks_here(&self, at: usize) -> NamedEvents {
         if self.lesson.beats[at].scene().is_some() {
-            return Marks::new();
+            return NamedEvents::new();
         }
         let events = self.lesson.events(self.lesson.origin(at));
         let known = self.marks.iter().filter(|(name, _)| events.contains(name.as_str()));
@@ -66,7 +66,7 @@ impl Tutor {
         let name = self.current_step().name().to_owned();
         let since = (self.start().next_record(), self.start().clock());
         let (session, marks) = (session.clone(), self.current_run_marks.clone());
-        self.side_runs.insert(name, Aside { stood: session.clone(), session, since, marks });
+        self.side_runs.insert(name, SideRun { stood: session.clone(), session, since, marks });
     }
 
     /// Returns to the start of the lesson step at index `at`, discarding what later steps recorded.

@@ -4,7 +4,7 @@ use super::{Validator, predicates};
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lessons::conditions::predicate::Predicate;
-use crate::lessons::format::diagrams_and_metrics::{Measure, Shown};
+use crate::lessons::format::diagrams_and_metrics::{LiveData, Measure};
 
 /// Maximum number of metrics that one step may display. More would not fit side by side in 80
 /// columns.
@@ -43,15 +43,15 @@ impl Validator<'_> {
 
     /// Validates the live data, such as a queue length, that a lesson step displays (its `shows`
     /// field).
-    pub fn live_data(&mut self, all: &[Shown], path: &[Step]) {
+    pub fn live_data(&mut self, all: &[LiveData], path: &[Step]) {
         for (k, shown) in all.iter().enumerate() {
             let path = [path, &[Field("shows"), Item(k)]].concat();
             match shown {
-                Shown::Values { since, .. } => {
+                LiveData::Values { since, .. } => {
                     let path = [&path[..], &[Field("since")]].concat();
                     predicates::event(since, &path, &self.scope, &mut self.problems);
                 }
-                Shown::Queue(who) => {
+                LiveData::Queue(who) => {
                     predicates::node_selector(
                         who,
                         &[&path[..], &[Item(0)]].concat(),

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use predicates::Scope;
 
-use super::format::accessors::Asked;
+use super::format::accessors::QuestionRef;
 use super::format::template::{FIELDS, Piece, RUN, SEEN, SETTINGS, SINCE, pieces};
 use super::format::{Choice, Explain, Key, Label, Lesson, LessonStep, Move, Question, Task, Watch};
 use crate::faults;
@@ -260,7 +260,7 @@ impl<'a> Validator<'a> {
         }
     }
 
-    pub fn question(&mut self, question: Asked<'_>, path: &[Step], predicts: bool) {
+    pub fn question(&mut self, question: QuestionRef<'_>, path: &[Step], predicts: bool) {
         self.text(question.question, path, "question", false);
         let count = question.options.len();
         if !(2..=OPTIONS_MAX).contains(&count) {

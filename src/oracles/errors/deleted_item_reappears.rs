@@ -10,7 +10,7 @@ use imbl::OrdMap;
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::client::DELETED;
-use crate::sim::{Address, EventId, EventKind, Held, ProtocolEvent, Record};
+use crate::sim::{Address, EventId, EventKind, ProtocolEvent, Record, StoredVersion};
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
 /// events that it reads.
@@ -39,8 +39,8 @@ struct Resurrection {
 }
 
 impl Resurrection {
-    fn held(&mut self, record: &Record, who: Address, held: &Held, out: &mut Vec<Signal>) {
-        let Held { key, version, value } = *held;
+    fn held(&mut self, record: &Record, who: Address, held: &StoredVersion, out: &mut Vec<Signal>) {
+        let StoredVersion { key, version, value } = *held;
         let before = self.deleted.get(&(who, key)).copied();
         if value == DELETED {
             if before.is_none_or(|(deleted, _)| deleted < version) {

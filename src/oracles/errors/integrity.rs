@@ -12,7 +12,7 @@ use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::client::DELETED;
 use crate::sim::{
-    ClientReport, EventKind, FaultPrimitive, Held, Op, Outcome, ProtocolEvent, Record,
+    ClientReport, EventKind, FaultPrimitive, Op, Outcome, ProtocolEvent, Record, StoredVersion,
 };
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
@@ -65,8 +65,8 @@ impl Integrity {
         }
     }
 
-    fn held(&mut self, record: &Record, held: &Held, out: &mut Vec<Signal>) {
-        let Held { key, value, .. } = *held;
+    fn held(&mut self, record: &Record, held: &StoredVersion, out: &mut Vec<Signal>) {
+        let StoredVersion { key, value, .. } = *held;
         let Some(who) = record.who else { return };
         if self.was_written(key, value) || !self.broken.insert(key) {
             return;

@@ -11,7 +11,7 @@ use crate::oracles::{
     GroundTruth, Kind, Operation, Oracle, Severity, Signal, Subject, Subscriptions,
 };
 use crate::sim::{
-    Address, ClientReport, EventId, EventKind, Held, Op, Outcome, ProtocolEvent, Record,
+    Address, ClientReport, EventId, EventKind, Op, Outcome, ProtocolEvent, Record, StoredVersion,
 };
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
@@ -48,7 +48,7 @@ impl NoLostWrite {
     /// Removes and returns the acknowledged writes that are missing from `stored`, a new primary's
     /// state. A write counts as lost only if it began after the write that the primary stores had
     /// completed, since a concurrent write may legitimately have been overwritten.
-    fn take_lost_writes(&mut self, stored: &[Held]) -> Vec<Operation> {
+    fn take_lost_writes(&mut self, stored: &[StoredVersion]) -> Vec<Operation> {
         let mut lost = Vec::new();
         let keys: Vec<u64> = self.acked.keys().copied().collect();
         for key in keys {

@@ -15,7 +15,7 @@ use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::oracle_set::newly_byzantine;
 use crate::oracles::{Bounds, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::{
-    Address, EventId, EventKind, Held, Instant, ProcessState, ProtocolEvent, Record, Span,
+    Address, EventId, EventKind, Instant, ProcessState, ProtocolEvent, Record, Span, StoredVersion,
 };
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
@@ -188,7 +188,7 @@ impl Converges {
         }
     }
 
-    fn hold(&mut self, record: &Record, who: Address, held: &Held, out: &mut Vec<Signal>) {
+    fn hold(&mut self, record: &Record, who: Address, held: &StoredVersion, out: &mut Vec<Signal>) {
         let nodes = self.honest.len();
         self.keys.entry(held.key).or_default().hold(record, who, held.version, nodes);
         self.update_lagging(record, held.key, out);
@@ -199,7 +199,7 @@ impl Converges {
         &mut self,
         record: &Record,
         who: Address,
-        copies: &[Held],
+        copies: &[StoredVersion],
         out: &mut Vec<Signal>,
     ) {
         let keys: Vec<u64> = self.keys.keys().copied().collect();

@@ -17,8 +17,8 @@ use super::partition_sides::Sides;
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{Bounds, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
 use crate::sim::{
-    Address, EventId, EventKind, FaultPrimitive, Held, Instant, NodeSelector, ProcessState,
-    ProtocolEvent, Record, Span,
+    Address, EventId, EventKind, FaultPrimitive, Instant, NodeSelector, ProcessState,
+    ProtocolEvent, Record, Span, StoredVersion,
 };
 
 /// Describes this oracle: the property that it checks, the severity of a violation, and the trace
@@ -149,8 +149,8 @@ impl EventualDelivery {
         self.sides.longest_divergence(unlike, up.map(|(who, _)| who), now)
     }
 
-    fn holds(&mut self, record: &Record, index: usize, held: &Held) {
-        let Held { key, version, .. } = *held;
+    fn holds(&mut self, record: &Record, index: usize, held: &StoredVersion) {
+        let StoredVersion { key, version, .. } = *held;
         if index >= self.up.len() {
             return;
         }

@@ -246,8 +246,8 @@ impl Metastable {
         (sum, Span(self.within.0 / BUCKETS as u64 * (BUCKETS as u64 - 1)))
     }
 
-    /// Compares recent load and goodput with those of the earlier period `baselines`. Returns `None`
-    /// if that period has zero duration.
+    /// Compares recent load and goodput with those of the earlier period `baselines`. Returns
+    /// `None` if that period has zero duration.
     fn assess(&self, before: &Period, truth: &GroundTruth) -> Option<Assessment> {
         let span = Some(before.span).filter(|span| *span > Span::ZERO)?;
         let (now, window) = self.window();

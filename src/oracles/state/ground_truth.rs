@@ -62,7 +62,7 @@ impl Member {
 
 /// The first leader of an epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Led {
+pub struct EpochLeader {
     /// The leader's address.
     pub by: Address,
     /// The trace record at which the node became leader.
@@ -84,7 +84,7 @@ pub struct GroundTruth {
     epoch: &'static str,
     members: Vec<Member>,
     leading: Vec<Address>,
-    led: OrdMap<u64, Led>,
+    led: OrdMap<u64, EpochLeader>,
     active: BTreeMap<FaultId, EventId>,
     not_up: u32,
     stable_since: Option<Instant>,
@@ -165,12 +165,12 @@ impl GroundTruth {
     }
 
     /// Returns the first leader of `epoch`.
-    pub fn led(&self, epoch: u64) -> Option<Led> {
+    pub fn led(&self, epoch: u64) -> Option<EpochLeader> {
         self.led.get(&epoch).copied()
     }
 
     /// Returns the highest epoch that has had a leader, and its first leader.
-    pub fn last_led(&self) -> Option<(u64, Led)> {
+    pub fn last_led(&self) -> Option<(u64, EpochLeader)> {
         self.led.get_max().map(|(epoch, led)| (*epoch, *led))
     }
 
@@ -375,7 +375,7 @@ impl GroundTruth {
                 self.leading.retain(|leader| *leader != who);
                 if role.is_alone() {
                     self.leading.push(who);
-                    let led = Led { by: who, event: record.id };
+                    let led = EpochLeader { by: who, event: record.id };
                     self.led.entry(*epoch).or_insert(led);
                 }
             }

@@ -88,7 +88,7 @@ pub fn is_bad(sample: &Sample, on_time: Span) -> bool {
 
 /// A health monitor's configuration, as the monitor reports it in the trace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Eye {
+pub struct MonitorConfig {
     /// The monitor's address.
     pub monitor: Address,
     /// The type of health probe that the monitor sends.
@@ -99,7 +99,7 @@ pub struct Eye {
 
 /// The observed health of one node with respect to one monitor.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Standing {
+pub struct NodeHealth {
     /// The node's current health state, which combines the users' view and the monitor's.
     pub cell: Cell,
     /// Time at which the node entered the current state.
@@ -112,7 +112,7 @@ pub struct Standing {
     spent: [Span; 4],
 }
 
-impl Standing {
+impl NodeHealth {
     /// Returns the total time spent in `cell` up to `now`.
     pub fn time_in(&self, cell: Cell, now: Instant) -> Span {
         let here = if cell == self.cell { now.since(self.since) } else { Span::ZERO };
@@ -137,13 +137,13 @@ pub struct Change {
 pub struct ObservedHealth {
     on_time: Span,
     nodes: u16,
-    monitors: Vec<Eye>,
+    monitors: Vec<MonitorConfig>,
     /// Recent request attempts, oldest first, as (time, node index, whether the response was late
     /// or missing).
     window: VecDeque<(Instant, u16, bool)>,
     users: Vec<Users>,
     /// One entry per monitor and node, at index `monitor * nodes + node`.
-    health_records: Vec<Standing>,
+    health_records: Vec<NodeHealth>,
     changes: Vec<Change>,
     /// The latency baselines of a service graph, in which the clients also act as monitors. `None`
     /// for other protocols.
@@ -229,8 +229,8 @@ impl ObservedHealth {
             let usual = vec![UsualLatency::default(); count];
             self.services = Some(ServiceBaselines { usual, ..ServiceBaselines::default() });
         }
-        self.monitors.push(Eye { monitor, probe, within });
-        self.health_records.extend(std::iter::repeat_n(Standing::default(), count));
+        self.monitors.push(MonitorConfig { monitor, probe, within });
+        self.health_records.extend(std::iter::repeat_n(NodeHealth::default(), count));
     }
 
     fn node_index(&self, node: Address) -> Option<usize> {
@@ -278,7 +278,7 @@ impl ObservedHealth {
     }
 
     /// Returns the monitors in registration order.
-    pub fn monitors(&self) -> &[Eye] {
+    pub fn monitors(&self) -> &[MonitorConfig] {
         &self.monitors
     }
 
@@ -294,7 +294,7 @@ impl ObservedHealth {
     }
 
     /// Iterates over the monitors, each with the health of `node` as observed by it and by users.
-    pub fn of(&self, node: Address) -> impl Iterator<Item = (&Eye, &Standing)> {
+    pub fn of(&self, node: Address) -> impl Iterator<Item = (&MonitorConfig, &NodeHealth)> {
         let nodes = usize::from(self.nodes);
         let index = self.node_index(node);
         self.monitors.iter().enumerate().filter_map(move |(k, observer)| {

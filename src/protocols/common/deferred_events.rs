@@ -5,16 +5,18 @@
 
 use std::collections::VecDeque;
 
+#[doc(hidden)]
+pub use crate::compat::types::protocols_common_deferred_events::*;
 use crate::sim::{Outbox, Protocol, ProtocolEvent, WriteId};
 
 /// A queue of vote and outcome events waiting for their disk writes. A crash discards them
 /// unreported.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Unsaid {
+pub struct DeferredEvents {
     waiting: VecDeque<(WriteId, ProtocolEvent)>,
 }
 
-impl Unsaid {
+impl DeferredEvents {
     /// Defers `note` until the write `write_id` is durable.
     pub fn once(&mut self, write_id: WriteId, note: ProtocolEvent) {
         self.waiting.push_back((write_id, note));

@@ -17,6 +17,8 @@ use std::collections::VecDeque;
 use imbl::OrdMap;
 
 use super::kv_store::{Command, Store};
+#[doc(hidden)]
+pub use crate::compat::types::protocols_common_transactions::*;
 use crate::sim::collections::ChunkedList;
 use crate::sim::{Address, CallId, LogRow, NodeStatus, Op, Outbox, Outcome, Protocol, Role};
 
@@ -81,7 +83,7 @@ pub struct Outcomes {
 
 /// A node's knowledge of a transaction's outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Known {
+pub enum KnownOutcome {
     Committed,
     Aborted,
     /// The transaction is older than the retained outcomes.
@@ -92,14 +94,16 @@ pub enum Known {
 
 impl Outcomes {
     /// Looks up a transaction's outcome.
-    pub fn of(&self, transaction: CallId) -> Known {
-        let Some(kept) = self.clients.get(&transaction.series()) else { return Known::Nothing };
+    pub fn of(&self, transaction: CallId) -> KnownOutcome {
+        let Some(kept) = self.clients.get(&transaction.series()) else {
+            return KnownOutcome::Nothing;
+        };
         let age = (transaction.serial, transaction.attempt);
         match kept.retained.search(age, |(age, _)| *age) {
-            Ok(index) if kept.retained[index].1 => Known::Committed,
-            Ok(_) => Known::Aborted,
-            Err(_) if kept.evicted_up_to.is_some_and(|last| age <= last) => Known::Forgotten,
-            Err(_) => Known::Nothing,
+            Ok(index) if kept.retained[index].1 => KnownOutcome::Committed,
+            Ok(_) => KnownOutcome::Aborted,
+            Err(_) if kept.evicted_up_to.is_some_and(|last| age <= last) => KnownOutcome::Forgotten,
+            Err(_) => KnownOutcome::Nothing,
         }
     }
 
@@ -338,8 +342,8 @@ mod tests {
         let mut outcomes = Outcomes::default();
         outcomes.remember(transaction(3, 1), true);
         outcomes.remember(transaction(3, 1), false);
-        assert_eq!(outcomes.of(transaction(3, 1)), Known::Committed);
-        assert_eq!(outcomes.of(transaction(3, 2)), Known::Nothing);
+        assert_eq!(outcomes.of(transaction(3, 1)), KnownOutcome::Committed);
+        assert_eq!(outcomes.of(transaction(3, 2)), KnownOutcome::Nothing);
     }
 
     #[test]
@@ -350,10 +354,10 @@ mod tests {
         }
         let kept = outcomes.clients.values().map(|kept| kept.retained.len() as u32);
         assert_eq!(kept.sum::<u32>(), OUTCOMES_KEPT);
-        assert_eq!(outcomes.of(transaction(2, 1)), Known::Forgotten);
-        assert_eq!(outcomes.of(transaction(3, 1)), Known::Committed);
+        assert_eq!(outcomes.of(transaction(2, 1)), KnownOutcome::Forgotten);
+        assert_eq!(outcomes.of(transaction(3, 1)), KnownOutcome::Committed);
         let other = CallId { client: Address::Client(2), ..transaction(1, 1) };
-        assert_eq!(outcomes.of(other), Known::Nothing);
+        assert_eq!(outcomes.of(other), KnownOutcome::Nothing);
     }
 
     #[test]

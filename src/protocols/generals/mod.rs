@@ -65,11 +65,13 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use imbl::OrdMap;
 pub use message::{Message, ORDER, Order, Path, REPORT, SIGNED_ORDER, SIGNED_REPORT};
-pub use received_orders::{Hearing, majority};
+pub use received_orders::{ReceivedOrders, majority};
 use serde::{Deserialize, Serialize};
 use step::Step;
 
-use super::{Entry, ProtocolSpec, Wrong};
+use super::{Entry, InvalidSetting, ProtocolSpec};
+#[doc(hidden)]
+pub use crate::compat::types::protocols_generals::*;
 use crate::sim::time::SpanRange;
 use crate::sim::{
     Address, ByzantineSigner, CallId, Enumerable, Event, Flip, LieKind, LogRow, MessageSummary,
@@ -155,12 +157,12 @@ impl GeneralsSpec {
     ///
     /// # Errors
     /// Fails if `round`, `commander` or `depth` is out of range.
-    pub fn check(&self, nodes: u16) -> Result<(), Wrong> {
+    pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         super::timers("round", &self.round)?;
         if self.commander.node().is_none_or(|node| node > nodes) {
             let message = format!("`{}` cannot be the commander", self.commander);
             let expected = format!("a node from n1 to n{nodes}");
-            return Err(Wrong { field: "commander", message, expected });
+            return Err(InvalidSetting { field: "commander", message, expected });
         }
         let depth = self.depth_for(nodes);
         // The depth is limited to n - 2, because after that many relay rounds an order has passed
@@ -179,7 +181,7 @@ impl GeneralsSpec {
         } else {
             format!("at most {most}: an order may use at most {MESSAGES_MAX} messages")
         };
-        Err(Wrong { field: "depth", message, expected })
+        Err(InvalidSetting { field: "depth", message, expected })
     }
 
     /// Returns the number of relay rounds (m in the paper): the configured depth, or else the
@@ -249,7 +251,7 @@ pub enum Delta {
 
 /// An order in progress at the commander.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Given {
+pub struct IssuedOrder {
     call: CallId,
     order: Order,
     round: u16,
@@ -261,11 +263,11 @@ pub struct State {
     me: u16,
     // Commander state.
     begun: u64,
-    in_progress: BTreeMap<u64, Given>,
+    in_progress: BTreeMap<u64, IssuedOrder>,
     waiting: VecDeque<(CallId, Order)>,
     completed_requests: VecDeque<u64>,
     // Lieutenant state.
-    received_orders: BTreeMap<u64, Hearing>,
+    received_orders: BTreeMap<u64, ReceivedOrders>,
     done: BTreeSet<u64>,
     done_up_to: u64,
     /// Whether this lieutenant has just restarted. It then skips the orders that it learns of,
@@ -286,7 +288,7 @@ struct LogLine {
 
 impl State {
     /// Returns the values that this lieutenant has received for an undecided order.
-    pub fn hearing(&self, slot: u64) -> Option<&Hearing> {
+    pub fn hearing(&self, slot: u64) -> Option<&ReceivedOrders> {
         self.received_orders.get(&slot)
     }
 }

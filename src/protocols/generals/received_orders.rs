@@ -11,7 +11,7 @@ const SIGNED_MAX: usize = 2;
 
 /// The values that a lieutenant has received for one order number.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Hearing {
+pub struct ReceivedOrders {
     /// The current round, starting at 1. Messages from earlier rounds are ignored as late.
     pub round: u16,
     /// The unsigned orders received so far, keyed by the path of generals that relayed each one.
@@ -20,9 +20,9 @@ pub struct Hearing {
     signed: Vec<SignedOrder>,
 }
 
-impl Hearing {
-    pub(super) fn new() -> Hearing {
-        Hearing { round: 1, oral: BTreeMap::new(), signed: Vec::new() }
+impl ReceivedOrders {
+    pub(super) fn new() -> ReceivedOrders {
+        ReceivedOrders { round: 1, oral: BTreeMap::new(), signed: Vec::new() }
     }
 
     /// Records an unsigned order, unless one was already received on `path`. Returns whether it was

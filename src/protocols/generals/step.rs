@@ -3,10 +3,10 @@
 use std::ops::RangeInclusive;
 
 use super::message::{Message, Order, Path, SignedOrder};
-use super::received_orders::Hearing;
+use super::received_orders::ReceivedOrders;
 use super::{
-    ANSWERED_MAX, DONE_MAX, Delta, Generals, Given, HEARD_MAX, LogLine, OPEN_MAX, State, Timer,
-    WAITING_MAX,
+    ANSWERED_MAX, DONE_MAX, Delta, Generals, HEARD_MAX, IssuedOrder, LogLine, OPEN_MAX, State,
+    Timer, WAITING_MAX,
 };
 use crate::sim::{Address, CallId, Event, Op, Outbox, Outcome, ProtocolEvent, Span};
 
@@ -132,7 +132,7 @@ impl Step<'_> {
             self.out.send(Address::Node(lieutenant), msg.clone());
         }
         self.report_decision(slot, Some(order));
-        self.s.in_progress.insert(slot, Given { call, order, round: 1 });
+        self.s.in_progress.insert(slot, IssuedOrder { call, order, round: 1 });
         self.out.arm(Timer::Round(slot), self.generals.spec.round.0.clone());
     }
 
@@ -145,7 +145,9 @@ impl Step<'_> {
             given.round += 1;
             return self.out.arm(Timer::Round(slot), self.generals.spec.round.0.clone());
         }
-        let Some(Given { call, order, .. }) = self.s.in_progress.remove(&slot) else { return };
+        let Some(IssuedOrder { call, order, .. }) = self.s.in_progress.remove(&slot) else {
+            return;
+        };
         self.obey(slot, Some(order));
         self.s.completed_requests.push_back(order.call);
         if self.s.completed_requests.len() > ANSWERED_MAX {
@@ -178,7 +180,7 @@ impl Step<'_> {
             if self.s.received_orders.len() >= HEARD_MAX {
                 return;
             }
-            self.s.received_orders.insert(slot, Hearing::new());
+            self.s.received_orders.insert(slot, ReceivedOrders::new());
             self.out.arm(Timer::Round(slot), self.generals.spec.round.0.clone());
         }
         let Some(received) = self.s.received_orders.get_mut(&slot) else { return };

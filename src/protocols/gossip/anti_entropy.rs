@@ -4,7 +4,7 @@ use std::ops::Bound;
 
 use smallvec::SmallVec;
 
-use super::message::{Line, Message, Update};
+use super::message::{DigestEntry, Message, Update};
 use super::step::Step;
 use super::{LINES_MAX, Timer, UPDATES_MAX};
 use crate::sim::Address;
@@ -31,7 +31,7 @@ impl Step<'_> {
     fn next_digest(&mut self) -> Message {
         let first = self.s.cursor;
         let mut pieces = self.s.items.range(first..);
-        let lines: Vec<Line> =
+        let lines: Vec<DigestEntry> =
             pieces.by_ref().take(LINES_MAX).map(|(key, item)| item.line(*key)).collect();
         let rest = pieces.next().map(|(key, _)| *key);
         self.s.cursor = rest.unwrap_or(0);
@@ -46,7 +46,7 @@ impl Step<'_> {
         &mut self,
         from: Address,
         (first, last): (u64, u64),
-        lines: &[Line],
+        lines: &[DigestEntry],
         pulls: bool,
         pushes: bool,
     ) {

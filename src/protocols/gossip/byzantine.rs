@@ -5,7 +5,7 @@
 use smallvec::SmallVec;
 
 use super::Gossip;
-use super::message::{Batch, Claim, Heard, Message, Update, Version};
+use super::message::{Batch, Claim, Message, RumourFeedback, Update, Version};
 use super::state::{Item, State};
 use crate::sim::client::DELETED;
 use crate::sim::{ByzantineSigner, Flip, LieKind, Span};
@@ -65,7 +65,7 @@ fn deny(msg: &Message) -> Option<Message> {
             Some(Message::Rumours { updates: Batch::new(), asks: *asks })
         }
         Message::Feedback { heard } => {
-            let heard = heard.iter().map(|heard| Heard { knew: true, ..*heard }).collect();
+            let heard = heard.iter().map(|heard| RumourFeedback { knew: true, ..*heard }).collect();
             Some(Message::Feedback { heard })
         }
         Message::Updates { .. } => {

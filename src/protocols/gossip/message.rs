@@ -6,7 +6,9 @@ use smallvec::SmallVec;
 
 use crate::protocols::message_labels::Label;
 use crate::sim::client::DELETED;
-use crate::sim::{Address, CallId, Held, MessageClass, MessageKind, MessageSummary, Op, Signed};
+use crate::sim::{
+    Address, CallId, MessageClass, MessageKind, MessageSummary, Op, Signed, StoredVersion,
+};
 
 /// The version of a value. For each key, the highest version wins.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -64,15 +66,15 @@ impl Update {
     }
 
     /// Converts the update to the form that is reported to the oracles.
-    pub fn held(&self) -> Held {
+    pub fn held(&self) -> StoredVersion {
         let Claim { version: Version { stamp, by }, value } = self.claim;
-        Held { key: self.key, version: (stamp, Address::Node(by)), value }
+        StoredVersion { key: self.key, version: (stamp, Address::Node(by)), value }
     }
 }
 
 /// One entry in an anti-entropy digest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Line {
+pub struct DigestEntry {
     pub key: u64,
     /// The version that the sender stores.
     pub version: Version,
@@ -82,7 +84,7 @@ pub struct Line {
 
 /// A receiver's feedback on one rumour: whether it already knew the update.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Heard {
+pub struct RumourFeedback {
     /// The key that the rumour updates.
     pub key: u64,
     /// The version of the update that the rumour carried.
@@ -107,7 +109,7 @@ pub enum Message {
     /// Reports which rumours the sender already knew.
     Feedback {
         /// For each rumour received, whether the sender of this feedback already knew it.
-        heard: SmallVec<[Heard; 1]>,
+        heard: SmallVec<[RumourFeedback; 1]>,
     },
     /// An anti-entropy digest of the sender's keys in `first..=last` (§1.3).
     Compare {
@@ -116,7 +118,7 @@ pub enum Message {
         /// The last key of the range that the digest covers, inclusive.
         last: u64,
         /// The version and checksum of each key that the sender stores in the digest's range.
-        lines: Vec<Line>,
+        lines: Vec<DigestEntry>,
         /// Whether the sender requests the updates that it lacks.
         pulls: bool,
         /// Whether the sender offers the updates that the receiver lacks.

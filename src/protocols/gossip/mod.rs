@@ -75,13 +75,15 @@ mod step;
 mod tests;
 
 pub use message::{
-    ASK, Batch, COMPARE, Claim, FEEDBACK, Line, Message, RUMOURS, UPDATES, Update, Version,
+    ASK, Batch, COMPARE, Claim, DigestEntry, FEEDBACK, Message, RUMOURS, UPDATES, Update, Version,
 };
 use serde::{Deserialize, Serialize};
 pub use state::{Delta, Hot, Item, Stable, State};
 use step::Step;
 
-use super::{Entry as Listed, ProtocolSpec, Wrong};
+use super::{Entry as Listed, InvalidSetting, ProtocolSpec};
+#[doc(hidden)]
+pub use crate::compat::types::protocols_gossip::*;
 use crate::sim::{
     Address, ByzantineSigner, Event, Flip, MessageSummary, NodeStatus, Outbox, Protocol,
     ProtocolEvent, Report, Role, Span, Terminology, TimerKind,
@@ -99,7 +101,8 @@ pub const CERTIFICATE_MAX: Span = Span::secs(3_600);
 
 /// The direction in which updates are exchanged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum Way {
+#[serde(rename = "Way")]
+pub enum ExchangeDirection {
     /// The initiator sends its updates.
     Push,
     /// The initiator requests the peer's updates.
@@ -108,23 +111,23 @@ pub enum Way {
     PushPull,
 }
 
-impl Way {
+impl ExchangeDirection {
     /// Returns whether the initiator sends updates.
     pub const fn pushes(self) -> bool {
-        matches!(self, Way::Push | Way::PushPull)
+        matches!(self, ExchangeDirection::Push | ExchangeDirection::PushPull)
     }
 
     /// Returns whether the initiator requests updates.
     pub const fn pulls(self) -> bool {
-        matches!(self, Way::Pull | Way::PushPull)
+        matches!(self, ExchangeDirection::Pull | ExchangeDirection::PushPull)
     }
 
     /// Returns the display label.
     pub const fn word(self) -> &'static str {
         match self {
-            Way::Push => "push",
-            Way::Pull => "pull",
-            Way::PushPull => "push-pull",
+            ExchangeDirection::Push => "push",
+            ExchangeDirection::Pull => "pull",
+            ExchangeDirection::PushPull => "push-pull",
         }
     }
 }
@@ -137,7 +140,7 @@ pub struct GossipSpec {
     /// Whether rumour mongering is enabled (§1.4).
     pub rumours: bool,
     /// The direction in which rumours spread.
-    pub rumour: Way,
+    pub rumour: ExchangeDirection,
     /// Whether sending a rumour counts as redundant only if the recipient already knew it. If
     /// false, every send counts. A node stops spreading a rumour after about `k` redundant sends.
     pub feedback: bool,
@@ -154,7 +157,7 @@ pub struct GossipSpec {
     /// Whether anti-entropy is enabled (§1.3).
     pub anti_entropy: bool,
     /// The direction of anti-entropy exchanges.
-    pub exchange: Way,
+    pub exchange: ExchangeDirection,
     /// Interval at which a node starts an anti-entropy exchange.
     pub exchange_period: Span,
     /// Whether nodes gossip in synchronous rounds, as the tables in Demers et al. assume. An update
@@ -174,14 +177,14 @@ impl Default for GossipSpec {
     fn default() -> GossipSpec {
         GossipSpec {
             rumours: true,
-            rumour: Way::Push,
+            rumour: ExchangeDirection::Push,
             feedback: true,
             counter: true,
             k: 2,
             period: Span::millis(100),
             reset: true,
             anti_entropy: true,
-            exchange: Way::PushPull,
+            exchange: ExchangeDirection::PushPull,
             exchange_period: Span::millis(500),
             synchronous: false,
             death_certificates: true,
@@ -196,7 +199,7 @@ impl GossipSpec {
     ///
     /// # Errors
     /// Fails if a setting is out of range.
-    pub fn check(&self) -> Result<(), Wrong> {
+    pub fn check(&self) -> Result<(), InvalidSetting> {
         super::within("k", u64::from(self.k), 1..=100)?;
         super::timer("period", self.period)?;
         super::timer("exchange_period", self.exchange_period)?;
@@ -206,7 +209,7 @@ impl GossipSpec {
         }
         let message = format!("`{retention}` is out of range");
         let expected = format!("a duration from {} to {CERTIFICATE_MAX}", super::TIMER_MIN);
-        Err(Wrong { field: "certificate_life", message, expected })
+        Err(InvalidSetting { field: "certificate_life", message, expected })
     }
 }
 

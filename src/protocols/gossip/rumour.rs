@@ -4,7 +4,7 @@
 use smallvec::SmallVec;
 
 use super::Timer;
-use super::message::{Heard, Message, Update};
+use super::message::{Message, RumourFeedback, Update};
 use super::state::Hot;
 use super::step::{Merged, Step};
 use crate::sim::Address;
@@ -84,13 +84,13 @@ impl Step<'_> {
     /// Handles received rumours: merges them and sends feedback. If `asks` is set, also replies
     /// with the rumours that this node is spreading.
     pub fn on_rumours(&mut self, from: Address, updates: &[Update], asks: bool) {
-        let mut heard: SmallVec<[Heard; 1]> = SmallVec::new();
+        let mut heard: SmallVec<[RumourFeedback; 1]> = SmallVec::new();
         let own = if asks { self.own_rumours() } else { None };
         for update in updates {
             let merged = self.merge(from, update);
             if merged != Merged::Rejected {
                 let (key, version) = (update.key, update.claim.version);
-                heard.push(Heard { key, version, knew: merged == Merged::Known });
+                heard.push(RumourFeedback { key, version, knew: merged == Merged::Known });
             }
         }
         if self.gossip.spec.feedback && !heard.is_empty() {
@@ -122,8 +122,8 @@ impl Step<'_> {
     }
 
     /// Handles feedback on rumours that this node sent.
-    pub fn on_feedback(&mut self, heard: &[Heard]) {
-        for Heard { key, version, knew } in heard {
+    pub fn on_feedback(&mut self, heard: &[RumourFeedback]) {
+        for RumourFeedback { key, version, knew } in heard {
             let current = self.s.items.get(key).is_some_and(|i| i.claim.version == *version);
             let Some(hot) = self.s.hot.iter_mut().find(|hot| hot.key == *key && current) else {
                 continue;

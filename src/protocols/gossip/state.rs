@@ -3,9 +3,9 @@
 
 use imbl::OrdMap;
 
-use super::message::{Claim, ClientSignature, Line, Update, Version};
+use super::message::{Claim, ClientSignature, DigestEntry, Update, Version};
 use crate::sim::rng::mix;
-use crate::sim::{Address, Held, Instant};
+use crate::sim::{Address, Instant, StoredVersion};
 
 /// The stored state of one key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -26,12 +26,12 @@ impl Item {
 
     /// Returns the key, version and value checksum that represent this item in an anti-entropy
     /// digest.
-    pub const fn line(&self, key: u64) -> Line {
-        Line { key, version: self.claim.version, print: mix(self.claim.value) as u32 }
+    pub const fn line(&self, key: u64) -> DigestEntry {
+        DigestEntry { key, version: self.claim.version, print: mix(self.claim.value) as u32 }
     }
 
     /// Converts the item to the form that is reported to the oracles.
-    pub fn held(&self, key: u64) -> Held {
+    pub fn held(&self, key: u64) -> StoredVersion {
         self.update(key).held()
     }
 }

@@ -84,7 +84,7 @@ impl<'a> Step<'a> {
             if self.s.items.contains_key(&key) {
                 self.remove(key);
                 let by = Address::Node(version.by);
-                let held = crate::sim::Held { key, version: (version.stamp, by), value };
+                let held = crate::sim::StoredVersion { key, version: (version.stamp, by), value };
                 self.out.note(ProtocolEvent::Holds(held));
             }
             return;

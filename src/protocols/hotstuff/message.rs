@@ -67,7 +67,7 @@ impl Certificate {
 
 /// A timeout vote: a replica's request to leave a view that has timed out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Wish {
+pub struct TimeoutVote {
     /// The view that timed out, which the sender wants to leave.
     pub view: u64,
 }
@@ -79,7 +79,7 @@ pub enum Entry {
     /// the view before it.
     Certified(Arc<Certificate>),
     /// A timeout certificate: `n - f` timeout votes for the previous view.
-    Wished(Arc<[Signed<Wish>]>),
+    Wished(Arc<[Signed<TimeoutVote>]>),
 }
 
 impl Entry {
@@ -94,8 +94,9 @@ impl Entry {
             Entry::Wished(wishes) => {
                 let view = wishes.first()?.value().view;
                 let ordered = wishes.is_sorted_by(|a, b| a.by() < b.by());
-                let good =
-                    |wish: &Signed<Wish>| is_replica(wish.by(), nodes) && wish.value().view == view;
+                let good = |wish: &Signed<TimeoutVote>| {
+                    is_replica(wish.by(), nodes) && wish.value().view == view
+                };
                 let enough = wishes.len() >= usize::from(quorum) && wishes.iter().all(good);
                 (ordered && enough).then(|| view.saturating_add(1))
             }
@@ -145,7 +146,7 @@ pub enum Message {
     /// (section 4.4).
     Timeout {
         /// The signed timeout vote.
-        wish: Signed<Wish>,
+        wish: Signed<TimeoutVote>,
         /// Number of blocks that the sender has decided.
         height: u64,
     },

@@ -69,14 +69,17 @@ mod tests;
 
 pub use message::{
     Branch, COMMIT, COMMIT_VOTE, Certificate, DECIDE, DECIDED, Entry, FETCH, GARBLED, Message,
-    NEW_VIEW, PRE_COMMIT, PRE_COMMIT_VOTE, PREPARE, PREPARE_VOTE, Phase, TIMEOUT, Vote, Wish,
+    NEW_VIEW, PRE_COMMIT, PRE_COMMIT_VOTE, PREPARE, PREPARE_VOTE, Phase, TIMEOUT, TimeoutVote,
+    Vote,
 };
 use serde::{Deserialize, Serialize};
-pub use state::{Decided, Delta, Promise, Stable, State};
+pub use state::{DecidedBlock, Delta, Promise, Stable, State};
 use step::Step;
 
 use super::common::bft_block::bears;
-use super::{Entry as Listed, ProtocolSpec, Wrong};
+use super::{Entry as Listed, InvalidSetting, ProtocolSpec};
+#[doc(hidden)]
+pub use crate::compat::types::protocols_hotstuff::*;
 use crate::protocols::common::leader_rotation;
 use crate::sim::{
     Address, Asks, ByzantineSigner, Calls, Enumerable, Event, Flip, MessageSummary, NodeStatus,
@@ -107,7 +110,7 @@ impl HotStuffSpec {
     ///
     /// # Errors
     /// Fails if `timeout` is out of range.
-    pub fn check(&self) -> Result<(), Wrong> {
+    pub fn check(&self) -> Result<(), InvalidSetting> {
         super::timer("timeout", self.timeout)
     }
 }

@@ -14,8 +14,8 @@
 
 use std::sync::Arc;
 
-use super::message::{Certificate, Entry, Message, Phase, Wish, is_replica};
-use super::state::Decided;
+use super::message::{Certificate, Entry, Message, Phase, TimeoutVote, is_replica};
+use super::state::DecidedBlock;
 use super::step::Step;
 use super::{PATIENCE_DOUBLINGS_MAX, Timer, phases};
 use crate::protocols::common::bft_block::Block;
@@ -54,7 +54,7 @@ impl Step<'_> {
     pub(super) fn send_timeout_vote(&mut self) {
         self.s.wished = true;
         let (view, height) = (self.s.view, self.s.height());
-        let wish = self.out.sign(Wish { view });
+        let wish = self.out.sign(TimeoutVote { view });
         self.s.wishes.insert(self.s.me, wish);
         self.broadcast(&Message::Timeout { wish, height });
         self.arm_retry();
@@ -109,7 +109,7 @@ impl Step<'_> {
     }
 
     /// Handles another replica's timeout vote.
-    pub(super) fn on_timeout_vote(&mut self, from: u16, wish: Signed<Wish>, height: u64) {
+    pub(super) fn on_timeout_vote(&mut self, from: u16, wish: Signed<TimeoutVote>, height: u64) {
         let view = wish.value().view;
         if !is_replica(wish.by(), self.h.nodes) {
             return;
@@ -142,7 +142,7 @@ impl Step<'_> {
     /// Advances to the next view if `n - f` replicas have sent timeout votes for this one.
     fn advance_if_timed_out(&mut self) {
         let view = self.s.view;
-        let wishes: Arc<[Signed<Wish>]> =
+        let wishes: Arc<[Signed<TimeoutVote>]> =
             self.s.wishes.values().filter(|wish| wish.value().view == view).copied().collect();
         if wishes.len() >= usize::from(self.quorum()) {
             self.s.failures = self.s.failures.saturating_add(1);
@@ -275,7 +275,7 @@ impl Step<'_> {
         }
         for block in fresh {
             let proof = (block.id() == proof.block.id()).then(|| Arc::clone(proof));
-            self.execute(Decided { block: Arc::clone(block), proof });
+            self.execute(DecidedBlock { block: Arc::clone(block), proof });
         }
         self.prune_decided();
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use imbl::Vector;
 
-use super::message::{Branch, Certificate, Entry, Message, Phase, Vote, Wish};
+use super::message::{Branch, Certificate, Entry, Message, Phase, TimeoutVote, Vote};
 use crate::protocols::common::bft_block::{Block, BlockId, Pool};
 use crate::protocols::common::kv_store::Store;
 use crate::sim::{Signed, Slot};
@@ -32,7 +32,7 @@ pub struct Stable {
     /// The undecided ancestors of the prepared block.
     pub branch: Branch,
     /// The decided blocks, starting at height 1.
-    pub chain: Vector<Decided>,
+    pub chain: Vector<DecidedBlock>,
 }
 
 /// An update to the durable state.
@@ -41,7 +41,7 @@ pub enum Delta {
     /// Replaces the voting state and the undecided branch.
     Promise(Promise, Branch),
     /// Appends a decided block.
-    Decided(Decided),
+    Decided(DecidedBlock),
 }
 
 impl Delta {
@@ -63,7 +63,7 @@ impl Delta {
 
 /// A decided block.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Decided {
+pub struct DecidedBlock {
     pub block: Arc<Block>,
     /// The block's commit certificate, or `None` if it was decided as the ancestor of a later
     /// block.
@@ -78,7 +78,7 @@ pub struct State {
 
     // The decided chain and the state machine that it drives.
     /// The decided blocks, starting at height 1.
-    pub chain: Vector<Decided>,
+    pub chain: Vector<DecidedBlock>,
     /// Total number of requests in the decided blocks. Each request counts as one log entry.
     pub slots: u64,
     /// The key-value store to which decided requests are applied.
@@ -111,7 +111,7 @@ pub struct State {
     /// The last vote cast, kept for retransmission.
     pub cast: Option<Signed<Vote>>,
     /// The highest timeout vote from each replica.
-    pub wishes: BTreeMap<u16, Signed<Wish>>,
+    pub wishes: BTreeMap<u16, Signed<TimeoutVote>>,
 
     // State that is used only while this replica leads the view.
     /// The view and prepare certificate from each replica's newest `NewView` message.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::message::{Branch, Certificate, Message};
-use super::state::{Decided, Delta, State};
+use super::state::{DecidedBlock, Delta, State};
 use super::{HotStuff, Timer};
 use crate::protocols::common::bft_block::{Block, bears, is_genuine, quorum};
 use crate::protocols::common::kv_store::Applied;
@@ -151,7 +151,7 @@ impl Step<'_> {
         };
         for block in path {
             let proof = (block.id() == certificate.block.id()).then(|| Arc::clone(certificate));
-            self.execute(Decided { block, proof });
+            self.execute(DecidedBlock { block, proof });
         }
         self.s.failures = 0;
         self.prune_decided();
@@ -165,7 +165,7 @@ impl Step<'_> {
     }
 
     /// Executes a block and responds to its clients, which wait for `f + 1` matching responses.
-    pub fn execute(&mut self, decided: Decided) {
+    pub fn execute(&mut self, decided: DecidedBlock) {
         self.out.save(Delta::Decided(decided.clone()));
         let (out, slots) = (&mut *self.out, &mut self.s.slots);
         let block = &decided.block;

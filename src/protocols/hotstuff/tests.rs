@@ -48,7 +48,7 @@ fn certificate(phase: Phase, view: u64, block: &Arc<Block>) -> Arc<Certificate> 
 }
 
 fn timeout_certificate(view: u64) -> Entry {
-    Entry::Wished((1..=3).map(|k| sign(Address::Node(k), Wish { view })).collect())
+    Entry::Wished((1..=3).map(|k| sign(Address::Node(k), TimeoutVote { view })).collect())
 }
 
 impl Node {
@@ -212,15 +212,15 @@ fn a_later_view_is_entered_by_proof_alone() {
     // Three timeout votes for view 4 move the replica to view 5. It still does not vote for the
     // view 5 proposal that it received before entering that view.
     for k in 1..=3 {
-        let wish = sign(Address::Node(k), Wish { view: 4 });
+        let wish = sign(Address::Node(k), TimeoutVote { view: 4 });
         node.deliver(k, Message::Timeout { wish, height: 0 });
     }
     assert_eq!((node.state.view, node.voted()), (5, vec![]));
-    let wrong = Entry::Wished([sign(Address::Node(1), Wish { view: 8 })].into());
+    let wrong = Entry::Wished([sign(Address::Node(1), TimeoutVote { view: 8 })].into());
     node.propose(9, &mine, None, Some(wrong));
     assert_eq!(node.state.view, 5);
     // A single Byzantine timeout vote causes neither a view change nor a timeout.
-    let wish = sign(Address::Node(2), Wish { view: u64::MAX });
+    let wish = sign(Address::Node(2), TimeoutVote { view: u64::MAX });
     node.deliver(2, Message::Timeout { wish, height: u64::MAX });
     assert_eq!((node.state.view, node.state.wished), (5, false));
 }

@@ -10,7 +10,7 @@ use super::Timer;
 use super::instance::Step;
 use super::instance::state::WorkOrigin;
 use super::message::Message;
-use super::service_graph::Part;
+use super::service_graph::ResolvedService;
 use crate::sim::ProtocolEvent;
 use crate::sim::display_names::OUTAGE_NOTICED;
 use crate::sim::protocol::events::LOCKED_OUT;
@@ -71,7 +71,7 @@ impl Step<'_> {
         let commands = parts.iter().filter_map(|part| part.spec.command.as_ref());
         for command in commands {
             let stopped = parts.iter().find(|part| part.name == command.stops);
-            for instance in stopped.into_iter().flat_map(Part::copies) {
+            for instance in stopped.into_iter().flat_map(ResolvedService::copies) {
                 self.out.send(instance, Message::Start);
             }
         }

@@ -43,23 +43,25 @@ pub mod value_types;
 use std::sync::Arc;
 
 pub use instance::disk::{DiskContents, DiskWrite};
+pub use instance::long_outage::{Control, RecoveryTimer};
 pub use instance::message_queue::Queued;
-pub use instance::recovery::{Control, RecoveryTimer};
 pub use instance::state::State;
-use instance::{Step, recovery, status_report};
+use instance::{Step, long_outage, status_report};
 pub use long_outage_spec::{Action, ActionSpec, LeaseSpec, ReleaseSpec, ReplicaSpec, UpdatesSpec};
 pub use message::{Answer, Message};
-pub use service_graph::{Kind, Layout, Part};
+pub use service_graph::{Kind, Layout, ResolvedService};
 pub use spec::{
     AutoscaleSpec, CheckSpec, CommandSpec, KeepsSpec, KindSpec, LivenessSpec, MeshSpec, NeedSpec,
     PartSpec, QueueSpec, RepairsSpec, Stale,
 };
-pub use validate::{Misfit, Place};
+pub use validate::{InvalidGraph, PathSegment};
 use value_types::{Named, PerTime};
 
 use super::{Entry as Listed, ProtocolSpec};
 #[doc(hidden)]
 pub use crate::compat::modules::protocols_mesh::*;
+#[doc(hidden)]
+pub use crate::compat::types::protocols_mesh::*;
 use crate::sim::{
     Address, ByzantineSigner, Event, Exit, HealthMessage, LieKind, MessageSummary, NodeStatus,
     Outbox, ProbeKind, Protocol, Rejection, Report, Span, Terminology, TimerKind, Utilisation,
@@ -107,14 +109,14 @@ pub static ENTRY: Listed = Listed {
         &message::MAY,
         &message::STOP,
         &message::START,
-        &recovery::KINDS[0],
-        &recovery::KINDS[1],
-        &recovery::KINDS[2],
-        &recovery::KINDS[3],
-        &recovery::KINDS[4],
-        &recovery::KINDS[5],
-        &recovery::KINDS[6],
-        &recovery::KINDS[7],
+        &long_outage::KINDS[0],
+        &long_outage::KINDS[1],
+        &long_outage::KINDS[2],
+        &long_outage::KINDS[3],
+        &long_outage::KINDS[4],
+        &long_outage::KINDS[5],
+        &long_outage::KINDS[6],
+        &long_outage::KINDS[7],
     ],
     make: || ProtocolSpec::Mesh(example()),
 };
@@ -209,7 +211,7 @@ impl Mesh {
         Mesh { layout: Arc::new(Layout::new(spec)) }
     }
 
-    fn service_of(&self, me: Address) -> &Part {
+    fn service_of(&self, me: Address) -> &ResolvedService {
         self.layout.of(me).expect("there are as many nodes as the parts have copies")
     }
 }

@@ -5,12 +5,14 @@
 
 use super::spec::{KindSpec, MeshSpec, NeedSpec, PartSpec};
 use super::value_types::{Named, ServiceTime, Times};
+#[doc(hidden)]
+pub use crate::compat::types::protocols_mesh_service_graph::*;
 use crate::mechanisms::load_balancer::LoadBalancer;
 use crate::sim::{Address, Op, Span};
 
 /// A service, with its resolved addresses and dependencies.
 #[derive(Clone, Debug)]
-pub struct Part {
+pub struct ResolvedService {
     pub name: String,
     /// The service's configuration, with `copies` raised to the maximum of its autoscaler.
     pub spec: PartSpec,
@@ -35,7 +37,7 @@ pub struct Part {
     pub(crate) subscribers: Vec<Address>,
 }
 
-impl Part {
+impl ResolvedService {
     /// Returns whether this is an external traffic source.
     pub fn is_outside(&self) -> bool {
         self.spec.calls.is_some()
@@ -100,7 +102,7 @@ impl Part {
 #[derive(Clone, Debug)]
 pub struct Layout {
     /// The services, in file order.
-    pub parts: Vec<Part>,
+    pub parts: Vec<ResolvedService>,
     /// Names of the request types (such as `checkout`) that the service graph declares.
     pub kinds: Vec<String>,
     /// For each node, the index in `parts` of the service that it is an instance of.
@@ -130,7 +132,7 @@ impl Layout {
     /// Builds the layout from a validated `spec`.
     pub fn new(spec: &MeshSpec) -> Layout {
         let (mut nodes, mut clients) = (0, 0);
-        let mut parts: Vec<Part> = Vec::new();
+        let mut parts: Vec<ResolvedService> = Vec::new();
         let (mut service_of_node, mut service_of_client) = (Vec::new(), Vec::new());
         let kinds: Vec<String> = spec.kinds().into_iter().map(str::to_owned).collect();
         for (place, (name, part)) in spec.parts.iter().enumerate() {
@@ -152,7 +154,7 @@ impl Layout {
             } else {
                 part.call_order.iter().filter_map(|name| part.needs.place(name)).collect()
             };
-            parts.push(Part {
+            parts.push(ResolvedService {
                 name: name.to_owned(),
                 spec: PartSpec { copies: part.max_instances(), ..part.clone() },
                 first,
@@ -167,24 +169,29 @@ impl Layout {
         }
         for place in 0..parts.len() {
             let callers = parts.iter().filter(|part| part.needs.contains(&place));
-            parts[place].callers = callers.flat_map(Part::copies).collect();
-            let subscribes = |it: &&Part| {
+            parts[place].callers = callers.flat_map(ResolvedService::copies).collect();
+            let subscribes = |it: &&ResolvedService| {
                 it.spec.updates.as_ref().is_some_and(|it| it.from == parts[place].name)
             };
             parts[place].subscribers =
-                parts.iter().filter(subscribes).flat_map(Part::copies).collect();
+                parts.iter().filter(subscribes).flat_map(ResolvedService::copies).collect();
         }
         Layout { parts, kinds, service_of_node, service_of_client }
     }
 
     /// Returns the service that `node` is an instance of.
-    pub fn of(&self, node: Address) -> Option<&Part> {
+    pub fn of(&self, node: Address) -> Option<&ResolvedService> {
         self.parts.get(*self.service_of_node.get(usize::from(node.node()?.checked_sub(1)?))?)
     }
 
     /// Iterates over the instances of the service called `name`.
     pub(crate) fn instances(&self, name: &str) -> impl Iterator<Item = Address> + use<> {
-        self.parts.iter().find(|part| part.name == name).map(Part::copies).into_iter().flatten()
+        self.parts
+            .iter()
+            .find(|part| part.name == name)
+            .map(ResolvedService::copies)
+            .into_iter()
+            .flatten()
     }
 
     /// Returns the index in `parts` of the service or traffic source that an address belongs to.
@@ -198,7 +205,11 @@ impl Layout {
 
     /// Returns the service that `caller` belongs to, and the index of `callee`'s service in its
     /// dependency list.
-    pub(crate) fn dependency(&self, caller: Address, callee: Address) -> Option<(&Part, usize)> {
+    pub(crate) fn dependency(
+        &self,
+        caller: Address,
+        callee: Address,
+    ) -> Option<(&ResolvedService, usize)> {
         let (from, to) = (&self.parts[self.index_of(caller)?], self.index_of(callee)?);
         Some((from, from.needs.iter().position(|need| *need == to)?))
     }

@@ -5,7 +5,7 @@
 //! ("Flexible Paxos", 2016) make the sizes configurable. Majorities are the special case in which
 //! both are equal.
 
-use crate::protocols::{Wrong, within};
+use crate::protocols::{InvalidSetting, within};
 
 /// The quorum size of each phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -29,7 +29,7 @@ impl Quorums {
     /// # Errors
     /// Fails if a quorum is empty or larger than the cluster, or if the quorums need not intersect
     /// and `disjoint` is `false`.
-    pub fn check(self, nodes: u16, disjoint: bool) -> Result<(), Wrong> {
+    pub fn check(self, nodes: u16, disjoint: bool) -> Result<(), InvalidSetting> {
         let most = u64::from(nodes);
         within("prepare_quorum", u64::from(self.prepare), 1..=most)?;
         within("accept_quorum", u64::from(self.accept), 1..=most)?;
@@ -44,7 +44,7 @@ impl Quorums {
         let expected = format!(
             "sizes that add up to more than {nodes}, or `disjoint_quorums: true` to allow it"
         );
-        Err(Wrong { field: "prepare_quorum", message, expected })
+        Err(InvalidSetting { field: "prepare_quorum", message, expected })
     }
 }
 

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use super::Pbft;
-use super::message::{Digest, Mark, Order, Phase, Request, Statement};
+use super::message::{CheckpointStatement, Digest, Order, Phase, Request, Statement};
 use crate::protocols::common::leader_rotation;
 use crate::sim::{Address, Signed};
 
@@ -15,9 +15,9 @@ use crate::sim::{Address, Signed};
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Proof {
     /// Sequence number and state digest of the checkpoint.
-    pub mark: Mark,
+    pub mark: CheckpointStatement,
     /// Signed checkpoint messages, sorted by signer. Empty for the genesis checkpoint.
-    pub signed: Vec<Signed<Mark>>,
+    pub signed: Vec<Signed<CheckpointStatement>>,
 }
 
 /// A prepared certificate: proof that a request, and no other, has this sequence number in this

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::MARKS_MAX;
 use super::certificates::Proof;
-use super::message::{Mark, Message, Snapshot};
+use super::message::{CheckpointStatement, Message, Snapshot};
 use super::state::{Checkpoint, Delta};
 use super::step::Step;
 use crate::sim::{Address, ProtocolEvent, Signed};
@@ -12,7 +12,7 @@ use crate::sim::{Address, ProtocolEvent, Signed};
 impl Step<'_> {
     /// Takes a checkpoint: snapshots the current state and broadcasts its digest (§4.3).
     pub(super) fn take_checkpoint(&mut self) {
-        let mark = Mark { seq: self.s.executed, digest: self.s.store.digest() };
+        let mark = CheckpointStatement { seq: self.s.executed, digest: self.s.store.digest() };
         if mark.seq < self.s.low() {
             return; // Far behind the quorum's stable checkpoint.
         }
@@ -26,7 +26,7 @@ impl Step<'_> {
     }
 
     /// Handles a checkpoint message from another replica.
-    pub(super) fn on_checkpoint(&mut self, from: Address, signed: Signed<Mark>) {
+    pub(super) fn on_checkpoint(&mut self, from: Address, signed: Signed<CheckpointStatement>) {
         let Some(by) = self.pbft.signer(&signed) else {
             return self.report_containment("signature", from);
         };
@@ -42,7 +42,7 @@ impl Step<'_> {
 
     /// Records a checkpoint message. The checkpoint becomes stable once a quorum has signed the
     /// same digest (§4.3).
-    fn count_checkpoint(&mut self, by: u16, signed: Signed<Mark>) {
+    fn count_checkpoint(&mut self, by: u16, signed: Signed<CheckpointStatement>) {
         let mark = *signed.value();
         let own = self.s.marks.entry(by).or_default();
         let Err(place) = own.binary_search_by_key(&mark.seq, |known| known.value().seq) else {

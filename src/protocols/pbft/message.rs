@@ -66,7 +66,7 @@ pub struct Order {
 
 /// The signed content of a checkpoint message: `⟨CHECKPOINT, n, d⟩` (§4.3).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Mark {
+pub struct CheckpointStatement {
     /// Sequence number of the last request reflected in the state.
     pub seq: u64,
     /// The digest of the state.
@@ -105,7 +105,7 @@ pub enum Message {
     /// A prepare or commit (§4.2).
     Vote(Signed<Statement>),
     /// The sender's state digest at a checkpoint (§4.3).
-    Checkpoint(Signed<Mark>),
+    Checkpoint(Signed<CheckpointStatement>),
     /// Requests a new view and lists the requests that may have committed in earlier ones (§4.4).
     ViewChange(Arc<Signed<ViewChange>>),
     /// Starts a view, with the view changes that justify its initial pre-prepares (§4.4).
@@ -139,7 +139,7 @@ impl Message {
                 of_statement(if commits { &COMMIT } else { &PREPARE }, statement.value())
             }
             Message::Checkpoint(mark) => {
-                let Mark { seq, digest } = *mark.value();
+                let CheckpointStatement { seq, digest } = *mark.value();
                 MessageSummary::new(&CHECKPOINT, [seq, brief(digest), 0, 0])
             }
             Message::ViewChange(change) => {
@@ -163,7 +163,7 @@ impl Message {
                 MessageSummary::new(&DECISION, values)
             }
             Message::State(snapshot) => {
-                let Mark { seq, digest } = snapshot.proof.mark;
+                let CheckpointStatement { seq, digest } = snapshot.proof.mark;
                 let holds = u64::from(snapshot.store.is_some());
                 MessageSummary::new(&STATE, [seq, brief(digest), holds, 0])
             }

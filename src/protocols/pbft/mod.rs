@@ -98,15 +98,18 @@ mod view_change;
 
 pub use certificates::{Decision, NewView, Opening, Prepared, Proof, ViewChange};
 pub use message::{
-    CHECKPOINT, COMMIT, DECISION, Digest, GARBLED, Mark, Message, NEW_VIEW, Order, PRE_PREPARE,
-    PREPARE, Phase, REQUEST, Request, STATE, STATUS, Snapshot, Statement, Status, VIEW_CHANGE,
+    CHECKPOINT, COMMIT, CheckpointStatement, DECISION, Digest, GARBLED, Message, NEW_VIEW, Order,
+    PRE_PREPARE, PREPARE, Phase, REQUEST, Request, STATE, STATUS, Snapshot, Statement, Status,
+    VIEW_CHANGE,
 };
 use serde::{Deserialize, Serialize};
-pub use state::{Checkpoint, Delta, Kept, Slot, Stable, State, Waiting, Watch};
+pub use state::{Checkpoint, Delta, DurableSlot, Slot, Stable, State, Waiting, Watch};
 use step::Step;
 
 use super::common::kv_store::Store;
-use super::{Entry as Listed, ProtocolSpec, Wrong};
+use super::{Entry as Listed, InvalidSetting, ProtocolSpec};
+#[doc(hidden)]
+pub use crate::compat::types::protocols_pbft::*;
 use crate::sim::{
     Address, Asks, ByzantineSigner, Calls, Enumerable, Event, Flip, MessageSummary, NodeStatus,
     Outbox, Protocol, Report, Span, Terminology, TimerKind,
@@ -204,7 +207,7 @@ impl PbftSpec {
     ///
     /// # Errors
     /// Fails if a setting is out of range, or `complete_every` is not less than `view_timeout`.
-    pub fn check(&self) -> Result<(), Wrong> {
+    pub fn check(&self) -> Result<(), InvalidSetting> {
         super::timer("view_timeout", self.view_timeout)?;
         super::timer("complete_every", self.complete_every)?;
         super::within("checkpoint_every", self.checkpoint_every, 4..=1_000)?;
@@ -214,7 +217,7 @@ impl PbftSpec {
         let (found, timeout) = (self.complete_every, self.view_timeout);
         let message = format!("`{found}` is not shorter than the view timeout");
         let expected = format!("less than the view timeout, {timeout}");
-        Err(Wrong { field: "complete_every", message, expected })
+        Err(InvalidSetting { field: "complete_every", message, expected })
     }
 }
 
@@ -255,7 +258,7 @@ impl Pbft {
 
     /// Returns the initial checkpoint, which needs no signatures.
     pub fn genesis(&self) -> Proof {
-        let mark = Mark { seq: 0, digest: Store::default().digest() };
+        let mark = CheckpointStatement { seq: 0, digest: Store::default().digest() };
         Proof { mark, signed: Vec::new() }
     }
 
@@ -280,7 +283,7 @@ impl Pbft {
             state.stable = proof.clone();
         }
         let Checkpoint { mark, store } = &disk.checkpoint;
-        if *mark == Mark::default() {
+        if *mark == CheckpointStatement::default() {
             return state;
         }
         if store.digest() != mark.digest {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use imbl::OrdMap;
 
 use super::certificates::{Decision, NewView, Prepared, Proof, ViewChange};
-use super::message::{Digest, Mark, Order, Phase, Request, Statement};
+use super::message::{CheckpointStatement, Digest, Order, Phase, Request, Statement};
 use crate::protocols::common::kv_store::Store;
 use crate::sim::{Address, Signed};
 
@@ -16,14 +16,14 @@ use crate::sim::{Address, Signed};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Checkpoint {
     /// Sequence number and digest of the snapshot.
-    pub mark: Mark,
+    pub mark: CheckpointStatement,
     /// The key-value store as of the checkpoint.
     pub store: Store,
 }
 
 /// Persistent state for one sequence number.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Kept {
+pub struct DurableSlot {
     /// The latest accepted pre-prepare.
     pub order: Option<Order>,
     /// The latest prepared certificate.
@@ -49,7 +49,7 @@ pub struct Stable {
     /// one.
     pub checkpoint: Checkpoint,
     /// Persistent state for each sequence number after the stable checkpoint.
-    pub kept: OrdMap<u64, Kept>,
+    pub kept: OrdMap<u64, DurableSlot>,
 }
 
 /// A write to persistent state.
@@ -97,25 +97,25 @@ impl Delta {
 /// The messages and certificates for one sequence number. Clones share them until one is modified
 /// (copy-on-write).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Slot(Arc<Known>);
+pub struct Slot(Arc<SlotMessages>);
 
 impl Deref for Slot {
-    type Target = Known;
+    type Target = SlotMessages;
 
-    fn deref(&self) -> &Known {
+    fn deref(&self) -> &SlotMessages {
         &self.0
     }
 }
 
 impl DerefMut for Slot {
-    fn deref_mut(&mut self) -> &mut Known {
+    fn deref_mut(&mut self) -> &mut SlotMessages {
         Arc::make_mut(&mut self.0)
     }
 }
 
 /// The messages and certificates that a [`Slot`] holds for one sequence number.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Known {
+pub struct SlotMessages {
     /// The latest signed pre-prepare, prepare and commit from each replica, including this one,
     /// keyed by phase and signer. Only a signer's first message for a phase in each view counts.
     pub said: BTreeMap<(Phase, u16), Signed<Statement>>,
@@ -217,7 +217,7 @@ pub struct State {
     /// Local snapshots, from the last stable checkpoint onward.
     pub checkpoints: OrdMap<u64, Checkpoint>,
     /// Checkpoint messages from each replica, oldest first.
-    pub marks: BTreeMap<u16, Vec<Signed<Mark>>>,
+    pub marks: BTreeMap<u16, Vec<Signed<CheckpointStatement>>>,
     /// Whether this replica's state is known to be corrupt, because its checkpoint digest differs
     /// from the one that a quorum signed.
     pub diverged: bool,

@@ -205,7 +205,7 @@ fn sequence_numbers_outside_the_watermarks_are_ignored() {
     }
     assert!(node.state.slots.is_empty());
     (1..=4).for_each(|seq| node.decide(seq, seq as u32));
-    let mark = Mark { seq: 4, digest: node.state.store.digest() };
+    let mark = CheckpointStatement { seq: 4, digest: node.state.store.digest() };
     (3..=4).for_each(|by| node.deliver(by, Message::Checkpoint(sign(by, mark))));
     assert_eq!((node.state.low(), node.state.slots.len()), (4, 0), "stable, and forgotten");
     node.deliver(1, Message::PrePrepare(order(0, 9, 9)));
@@ -225,7 +225,7 @@ fn diverged_state_is_replaced_by_a_verified_snapshot() {
     node.decide(4, 4);
     assert!(Pbft::flip(Flip::State(&mut node.state), 3));
     (5..=8).for_each(|seq| node.decide(seq, 4));
-    let mark = Mark { seq: 8, digest: right.digest() };
+    let mark = CheckpointStatement { seq: 8, digest: right.digest() };
     [1, 3, 4].into_iter().for_each(|by| node.deliver(by, Message::Checkpoint(sign(by, mark))));
     assert!(node.state.diverged && node.state.checkpoints.is_empty());
     let signed = [1, 3, 4].map(|by| sign(by, mark)).to_vec();
@@ -249,7 +249,7 @@ fn memory_use_is_bounded_under_message_floods() {
             let primary = (view % 4) as u16 + 1;
             node.deliver(primary, Message::PrePrepare(order(view, seq, (view * 50 + seq) as u32)));
         }
-        let mark = Mark { seq: view * 4, digest: view };
+        let mark = CheckpointStatement { seq: view * 4, digest: view };
         node.deliver(3, Message::Checkpoint(sign(3, mark)));
         node.deliver(3, Message::ViewChange(change(3, view, Vec::new())));
     }
@@ -292,7 +292,8 @@ fn certificates_without_a_quorum_of_signatures_are_rejected() {
     assert!(proved(vec![good(0, 1), good(0, 8)]) && proved(vec![]));
     assert!(!proved(vec![good(0, 8), good(0, 1)]) && !proved(vec![good(0, 1), good(0, 1)]));
     assert!(!proved(vec![good(0, 9)]) && !proved(vec![good(4, 1)]));
-    let proof = Arc::new(Proof { mark: Mark { seq: 4, digest: 9 }, signed: Vec::new() });
+    let proof =
+        Arc::new(Proof { mark: CheckpointStatement { seq: 4, digest: 9 }, signed: Vec::new() });
     let unproved = ViewChange { view: 1, stable: proof, prepared: Vec::new() };
     assert!(!pbft.is_view_change(&sign(2, unproved)));
 }
@@ -336,7 +337,7 @@ fn forgeries_that_need_another_signature_are_rejected() {
         Message::PrePrepare(order(0, 2, 2)),
         vote(1, Phase::Prepare, 0, 2, 2),
         vote(1, Phase::Commit, 0, 2, 2),
-        Message::Checkpoint(sign(1, Mark { seq: 4, digest: 9 })),
+        Message::Checkpoint(sign(1, CheckpointStatement { seq: 4, digest: 9 })),
         Message::ViewChange(change(1, 1, held.clone())),
         new_view(4, vec![change(1, 4, held.clone()), change(2, 4, held), change(3, 4, vec![])]),
     ];

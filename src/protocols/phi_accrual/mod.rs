@@ -67,7 +67,7 @@ pub use kv_service::KEYS_MAX;
 use serde::{Deserialize, Serialize};
 pub use suspicion_level::{Detector, Judge, Level};
 
-use super::{Entry, ProtocolSpec, TIMER_MAX, Wrong, within};
+use super::{Entry, InvalidSetting, ProtocolSpec, TIMER_MAX, within};
 use crate::protocols::message_labels::Label;
 use crate::sim::time::SpanRange;
 use crate::sim::{
@@ -168,7 +168,7 @@ impl PhiSpec {
     ///
     /// # Errors
     /// Fails if a setting is out of range, or `monitors` has a duplicate or unknown node.
-    pub fn check(&self, nodes: u16) -> Result<(), Wrong> {
+    pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         super::timers("heartbeat", &self.heartbeat)?;
         super::timer("look", self.look)?;
         if let Detector::Fixed(timeout) = self.detector {
@@ -181,7 +181,7 @@ impl PhiSpec {
             if found > TIMER_MAX {
                 let message = format!("`{found}` is out of range");
                 let expected = format!("a duration of at most {TIMER_MAX}");
-                return Err(Wrong { field, message, expected });
+                return Err(InvalidSetting { field, message, expected });
             }
         }
         let mut seen = std::collections::BTreeSet::new();
@@ -190,7 +190,7 @@ impl PhiSpec {
             if !is_node || !seen.insert(monitor) {
                 let message = format!("`{monitor}` cannot be an observer");
                 let expected = format!("nodes from n1 to n{nodes}, each once");
-                return Err(Wrong { field: "monitors", message, expected });
+                return Err(InvalidSetting { field: "monitors", message, expected });
             }
         }
         Ok(())

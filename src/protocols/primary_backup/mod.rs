@@ -70,12 +70,14 @@ pub use message::{
     ACK, ACQUIRE, CLOSED, CONFIRM, CONFIRMED, COPY, DENIED, FENCE, GRANTED, Message, RENEW, UPDATE,
     Version,
 };
-pub use primary::{Lead, Pending, WaitingRead};
+pub use primary::{Pending, PrimaryState, WaitingRead};
 use serde::{Deserialize, Serialize};
 
 use super::common::kv_store::Store;
 use super::two_phase_commit::require_cluster_node;
-use super::{Entry, ProtocolSpec, Wrong};
+use super::{Entry, InvalidSetting, ProtocolSpec};
+#[doc(hidden)]
+pub use crate::compat::types::protocols_primary_backup::*;
 use crate::sim::{
     Address, ByzantineSigner, CallId, Event, Flip, MessageSummary, NodeStatus, Op, Outbox, Outcome,
     Protocol, ProtocolEvent, Report, Role, Span, SpanRange, Terminology, TimerKind,
@@ -215,7 +217,7 @@ impl PrimaryBackupSpec {
     ///
     /// # Errors
     /// Fails if a setting is out of range, or `renew` is not less than `lease`.
-    pub fn check(&self, nodes: u16) -> Result<(), Wrong> {
+    pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         require_cluster_node("lock", self.lock, nodes)?;
         super::timer("lease", self.lease)?;
         super::timer("renew", self.renew)?;
@@ -224,14 +226,14 @@ impl PrimaryBackupSpec {
         if self.margin > super::TIMER_MAX {
             let message = format!("`{}` is out of range", self.margin);
             let expected = format!("up to {}", super::TIMER_MAX);
-            return Err(Wrong { field: "margin", message, expected });
+            return Err(InvalidSetting { field: "margin", message, expected });
         }
         if self.renew < self.lease {
             return Ok(());
         }
         let message = format!("the lease is renewed after `{}`", self.renew);
         let expected = format!("less than the lease, {}", self.lease);
-        Err(Wrong { field: "renew", message, expected })
+        Err(InvalidSetting { field: "renew", message, expected })
     }
 }
 
@@ -306,7 +308,7 @@ pub struct State {
     pub primary: Option<Address>,
 
     /// Primary state; `None` unless this node is the primary.
-    pub lead: Option<Lead>,
+    pub lead: Option<PrimaryState>,
 }
 
 /// Context for handling one event.

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use super::message::{Message, Version};
 use super::{Delta, PENDING_MAX, READS_MAX, Step, Timer};
 use crate::protocols::common::kv_store::{Applied, Command, Store};
-use crate::sim::{Address, CallId, Held, Instant, Op, Outcome, ProtocolEvent, Role, WriteId};
+use crate::sim::{
+    Address, CallId, Instant, Op, Outcome, ProtocolEvent, Role, StoredVersion, WriteId,
+};
 
 /// A snapshot of the primary's data that too few replicas have acknowledged for it to be committed.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -32,7 +34,7 @@ pub struct WaitingRead {
 
 /// State of a primary for one epoch.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Lead {
+pub struct PrimaryState {
     /// Epoch of the lease.
     pub epoch: u64,
     /// Lease expiry, on the local clock.
@@ -75,7 +77,7 @@ impl Step<'_> {
         if epoch <= self.s.fence || late {
             return;
         }
-        self.s.lead = Some(Lead {
+        self.s.lead = Some(PrimaryState {
             epoch,
             until,
             copies: Some(BTreeMap::new()),
@@ -176,7 +178,8 @@ impl Step<'_> {
             lead.committed = store.clone();
         }
         let (me, epoch) = (Address::Node(self.s.me), lead.epoch);
-        let stored = store.values().map(|(key, value)| Held { key, version: (epoch, me), value });
+        let stored =
+            store.values().map(|(key, value)| StoredVersion { key, version: (epoch, me), value });
         let found = stored.collect();
         self.replicate(None, store);
         self.out.note(ProtocolEvent::Found(found));

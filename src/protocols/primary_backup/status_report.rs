@@ -1,6 +1,6 @@
 //! Builds a node's status summary and its detailed report, for display in the UI.
 
-use super::primary::Lead;
+use super::primary::PrimaryState;
 use super::{PrimaryBackup, State};
 use crate::sim::{Address, NodeStatus, Report, Role};
 
@@ -48,7 +48,7 @@ impl PrimaryBackup {
         Report { glance: status, rows, store: s.store.values().collect(), ..Report::default() }
     }
 
-    fn primary_rows(&self, lead: &Lead) -> Vec<(&'static str, String)> {
+    fn primary_rows(&self, lead: &PrimaryState) -> Vec<(&'static str, String)> {
         let does = match &lead.copies {
             Some(copies) => format!("catching up: {} of {}", copies.len() + 1, self.majority()),
             None if lead.serves => "serving".to_owned(),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::coordinator::Step;
 use super::message::Message;
-use super::replica_store::{Copy, Version};
+use super::replica_store::{Version, VersionedValue};
 use super::{DIGEST_MAX, Timer};
 use crate::sim::{Address, ProtocolEvent};
 
@@ -18,7 +18,8 @@ impl Step<'_> {
         }
         let peer = self.next_peer();
         let from = self.s.next_key;
-        let run: Vec<(u64, Copy)> = self.s.store.from(from).take(DIGEST_MAX + 1).collect();
+        let run: Vec<(u64, VersionedValue)> =
+            self.s.store.from(from).take(DIGEST_MAX + 1).collect();
         // A digest holds at most `DIGEST_MAX` keys. If there are more, end this range just before
         // the first key left out, where the next range will start.
         let next = run.get(DIGEST_MAX).map(|(key, _)| *key);
@@ -58,10 +59,10 @@ impl Step<'_> {
     ) {
         let theirs: BTreeMap<u64, Version> = versions.iter().take(DIGEST_MAX).copied().collect();
         let ours = self.s.store.from(first).take_while(|(key, _)| *key <= last);
-        let newer = |(key, versioned): &(u64, Copy)| {
+        let newer = |(key, versioned): &(u64, VersionedValue)| {
             theirs.get(key).is_none_or(|version| *version < versioned.version)
         };
-        let values: Vec<(u64, Copy)> = ours.filter(newer).take(DIGEST_MAX).collect();
+        let values: Vec<(u64, VersionedValue)> = ours.filter(newer).take(DIGEST_MAX).collect();
         let lacks = |(key, version): &(&u64, &Version)| {
             self.s.store.get(**key).is_none_or(|versioned| versioned.version < **version)
         };
@@ -72,7 +73,12 @@ impl Step<'_> {
     }
 
     /// Stores the entries received from a peer and sends the ones that it requested.
-    pub(super) fn on_differences(&mut self, from: u16, values: Vec<(u64, Copy)>, wanted: &[u64]) {
+    pub(super) fn on_differences(
+        &mut self,
+        from: u16,
+        values: Vec<(u64, VersionedValue)>,
+        wanted: &[u64],
+    ) {
         let mut repaired = false;
         for (key, versioned) in values.into_iter().take(DIGEST_MAX) {
             repaired |= self.store_if_newer(key, versioned);
@@ -82,7 +88,8 @@ impl Step<'_> {
             self.out.note(ProtocolEvent::Contained { by: "reconciliation", from });
         }
         let held = |key: &u64| Some((*key, self.s.store.get(*key)?));
-        let values: Vec<(u64, Copy)> = wanted.iter().take(DIGEST_MAX).filter_map(held).collect();
+        let values: Vec<(u64, VersionedValue)> =
+            wanted.iter().take(DIGEST_MAX).filter_map(held).collect();
         if !values.is_empty() {
             self.out.send(
                 Address::Node(from),

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::message::Message;
-use super::replica_store::{Copy, Version};
-use super::{Delta, PENDING_MAX, Pending, Phase, QuorumStore, Stamps, State, Timer};
+use super::replica_store::{Version, VersionedValue};
+use super::{Delta, PENDING_MAX, Pending, Phase, QuorumStore, State, Timer, TimestampSource};
 use crate::sim::{Address, CallId, Op, Outbox, Outcome, ProtocolEvent};
 
 /// Context for handling one event.
@@ -102,7 +102,7 @@ impl Step<'_> {
 
     /// Stores a versioned value in memory and on disk. Returns whether it was newer than the stored
     /// one.
-    pub(super) fn store_if_newer(&mut self, key: u64, versioned: Copy) -> bool {
+    pub(super) fn store_if_newer(&mut self, key: u64, versioned: VersionedValue) -> bool {
         self.s.highest_stamp = self.s.highest_stamp.max(versioned.version.stamp);
         let is_newer = self.s.store.is_news(key, &versioned);
         if is_newer {
@@ -121,7 +121,7 @@ impl Step<'_> {
         &mut self,
         from: u16,
         call: CallId,
-        (key, versioned): (u64, Option<Copy>),
+        (key, versioned): (u64, Option<VersionedValue>),
         made: Option<Version>,
     ) {
         let Some(pending) = self.s.pending.get_mut(&call) else { return };
@@ -161,7 +161,7 @@ impl Step<'_> {
         let Op::Write { key, value } = pending.op else { return };
         let (made, reported) = (pending.earlier_version, self.newest(call));
         let version = made.unwrap_or_else(|| self.next_version(key, reported));
-        let versioned = Copy { version, value, call: call.key() };
+        let versioned = VersionedValue { version, value, call: call.key() };
         self.send_puts(call, key, versioned);
     }
 
@@ -169,12 +169,12 @@ impl Step<'_> {
     /// that the replicas reported and than the locally stored one, which a concurrent write on this
     /// coordinator may have raised in the meantime. Two writes to a key from one node get different
     /// versions, even within one clock tick.
-    fn next_version(&mut self, key: u64, reported: Option<Copy>) -> Version {
+    fn next_version(&mut self, key: u64, reported: Option<VersionedValue>) -> Version {
         let held = self.s.store.get(key);
         let above = |stamp: u64| stamp.saturating_add(1);
         let own = match self.store.spec.stamps {
-            Stamps::Clock => self.out.now().0,
-            Stamps::Counter => above(self.s.highest_stamp),
+            TimestampSource::Clock => self.out.now().0,
+            TimestampSource::Counter => above(self.s.highest_stamp),
         };
         let mut version = Version { stamp: own, by: self.s.me };
         if let Some(known) = reported.max(held).filter(|_| self.store.spec.ask_first)
@@ -188,7 +188,7 @@ impl Step<'_> {
     }
 
     /// Sends a versioned value to the replicas and waits for W acks.
-    fn send_puts(&mut self, call: CallId, key: u64, versioned: Copy) {
+    fn send_puts(&mut self, call: CallId, key: u64, versioned: VersionedValue) {
         let me = self.s.me;
         let Some(pending) = self.s.pending.get_mut(&call) else { return };
         pending.phase = Phase::Storing(versioned);
@@ -196,7 +196,7 @@ impl Step<'_> {
         let is_read = matches!(pending.op, Op::Read { .. });
         // When a read writes its result back, replicas that already reported this version or a
         // newer one count as having acked, and are sent no `Put`.
-        let has = |reported: &Option<Copy>| {
+        let has = |reported: &Option<VersionedValue>| {
             reported.is_some_and(|held| held.version >= versioned.version)
         };
         let having = pending.replies.iter().filter(|(_, reported)| is_read && has(reported));
@@ -240,7 +240,7 @@ impl Step<'_> {
     }
 
     /// Returns the newest of the values that replicas have reported for the request `call`.
-    fn newest(&self, call: CallId) -> Option<Copy> {
+    fn newest(&self, call: CallId) -> Option<VersionedValue> {
         let pending = self.s.pending.get(&call)?;
         pending.replies.values().flatten().copied().max()
     }

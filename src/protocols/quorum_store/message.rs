@@ -1,6 +1,6 @@
 //! Messages between quorum store replicas, in protocol order.
 
-use super::replica_store::{Copy, Version};
+use super::replica_store::{Version, VersionedValue};
 use crate::protocols::message_labels::Label;
 use crate::sim::{CallId, MessageClass, MessageKind, MessageSummary};
 
@@ -64,7 +64,7 @@ pub enum Message {
         /// The key that was read.
         key: u64,
         /// The stored value and version, if any.
-        copy: Option<Copy>,
+        copy: Option<VersionedValue>,
         /// The version assigned to an earlier attempt of this write, if the replica has seen one.
         made: Option<Version>,
     },
@@ -74,7 +74,7 @@ pub enum Message {
         call: CallId,
         key: u64,
         /// The value and its version.
-        copy: Copy,
+        copy: VersionedValue,
         /// Whether this is a read repair or write-back instead of a client write.
         repairs: bool,
     },
@@ -97,7 +97,7 @@ pub enum Message {
     /// Anti-entropy: exchanges the entries on which two replicas differ.
     Differences {
         /// Entries that are missing or stale on the receiver.
-        copies: Vec<(u64, Copy)>,
+        copies: Vec<(u64, VersionedValue)>,
         /// Keys that are missing or stale on the sender.
         wanted: Vec<u64>,
     },
@@ -106,8 +106,8 @@ pub enum Message {
 impl Message {
     /// Returns the message's kind and key fields, for display.
     pub(super) fn detail(&self) -> MessageSummary {
-        let of_copy = |key: u64, versioned: &Copy| {
-            let Copy { version, value, .. } = versioned;
+        let of_copy = |key: u64, versioned: &VersionedValue| {
+            let VersionedValue { version, value, .. } = versioned;
             [key, *value, version.stamp, u64::from(version.by)]
         };
         match self {
@@ -132,7 +132,7 @@ impl Message {
     }
 
     /// Returns the first versioned value in the message, if any.
-    pub(super) fn versioned_mut(&mut self) -> Option<&mut Copy> {
+    pub(super) fn versioned_mut(&mut self) -> Option<&mut VersionedValue> {
         match self {
             Message::Tell { copy: versioned, .. } => versioned.as_mut(),
             Message::Put { copy: versioned, .. } => Some(versioned),

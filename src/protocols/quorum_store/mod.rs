@@ -69,14 +69,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use coordinator::Step;
 pub use message::{ASK, DIFFERENCES, DIGEST, KEPT, Message, PUT, REPAIR, TELL};
-pub use replica_store::{CALLS_KEPT, Copy, KEYS_MAX, Shelf, Version};
+pub use replica_store::{CALLS_KEPT, KEYS_MAX, ReplicaStore, Version, VersionedValue};
 use serde::{Deserialize, Serialize};
 
-use super::{Entry, ProtocolSpec, Wrong, within};
+use super::{Entry, InvalidSetting, ProtocolSpec, within};
+#[doc(hidden)]
+pub use crate::compat::types::protocols_quorum_store::*;
 use crate::sim::time::SpanRange;
 use crate::sim::{
-    Address, ByzantineSigner, CallId, Event, Flip, Held, LieKind, MessageSummary, NodeStatus, Op,
-    Outbox, Protocol, ProtocolEvent, Report, Role, Terminology, TimerKind,
+    Address, ByzantineSigner, CallId, Event, Flip, LieKind, MessageSummary, NodeStatus, Op, Outbox,
+    Protocol, ProtocolEvent, Report, Role, StoredVersion, Terminology, TimerKind,
 };
 
 /// Maximum number of requests that a node coordinates at once. Further requests are dropped, and
@@ -87,7 +89,8 @@ pub const DIGEST_MAX: usize = 512;
 
 /// The source of version timestamps.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum Stamps {
+#[serde(rename = "Stamps")]
+pub enum TimestampSource {
     /// The coordinator's wall clock.
     #[default]
     Clock,
@@ -106,7 +109,7 @@ pub struct QuorumSpec {
     /// majority.
     pub write: Option<u16>,
     /// The source of version timestamps.
-    pub stamps: Stamps,
+    pub stamps: TimestampSource,
     /// Whether a write first queries R replicas and picks a higher version than theirs.
     #[serde(alias = "version_query")]
     pub ask_first: bool,
@@ -133,7 +136,7 @@ impl Default for QuorumSpec {
         QuorumSpec {
             read: None,
             write: None,
-            stamps: Stamps::Clock,
+            stamps: TimestampSource::Clock,
             ask_first: false,
             read_repair: true,
             wait_for_repair: false,
@@ -188,7 +191,7 @@ impl QuorumSpec {
     ///
     /// # Errors
     /// Fails if a timer or quorum size is out of range.
-    pub fn check(&self, nodes: u16) -> Result<(), Wrong> {
+    pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         super::timers("anti_entropy", &self.anti_entropy)?;
         super::timers("patience", &self.patience)?;
         for (field, quorum) in [("read", self.read), ("write", self.write)] {
@@ -217,13 +220,13 @@ pub enum Timer {
 }
 
 /// Persistent state: the replica's stored values.
-pub type Stable = Shelf;
+pub type Stable = ReplicaStore;
 
 /// A write of one versioned value to persistent state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Delta {
     key: u64,
-    versioned: Copy,
+    versioned: VersionedValue,
 }
 
 /// The phase of a request on its coordinator.
@@ -232,7 +235,7 @@ enum Phase {
     /// Waiting for a read quorum of replicas to report their value and version.
     Querying,
     /// Waiting for a write quorum of replicas to acknowledge this value.
-    Storing(Copy),
+    Storing(VersionedValue),
     /// The read is complete; late responses with stale values still trigger read repair.
     Repairing,
 }
@@ -243,7 +246,7 @@ pub struct Pending {
     op: Op,
     phase: Phase,
     /// The value and version that each replica has reported for the key, or `None` if it has none.
-    replies: BTreeMap<u16, Option<Copy>>,
+    replies: BTreeMap<u16, Option<VersionedValue>>,
     /// The version assigned to an earlier attempt of this write.
     earlier_version: Option<Version>,
     /// Replicas known to have stored the value that this request writes or writes back.
@@ -255,7 +258,7 @@ pub struct Pending {
 pub struct State {
     me: u16,
     // The replica's stored values, and a count of the writes that it has stored.
-    store: Shelf,
+    store: ReplicaStore,
     writes_stored: u64,
     // State for coordinating client requests.
     highest_stamp: u64,
@@ -269,7 +272,7 @@ pub struct State {
 
 impl State {
     /// Returns the replica's local storage.
-    pub fn store(&self) -> &Shelf {
+    pub fn store(&self) -> &ReplicaStore {
         &self.store
     }
 }
@@ -302,7 +305,7 @@ impl Protocol for QuorumStore {
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<QuorumStore>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
         if let Some(shelf) = disk {
-            let held: Vec<Held> =
+            let held: Vec<StoredVersion> =
                 shelf.from(0).map(|(key, versioned)| versioned.held(key)).collect();
             out.note(ProtocolEvent::Found(held.into()));
         }
@@ -347,8 +350,8 @@ impl Protocol for QuorumStore {
         let (read, write) = (self.read_quorum(), self.write_quorum());
         let meet = if read + write > usize::from(nodes) { "always" } else { "may not" };
         let stamps = match spec.stamps {
-            Stamps::Clock => "from its clock",
-            Stamps::Counter => "from its counter",
+            TimestampSource::Clock => "from its clock",
+            TimestampSource::Counter => "from its counter",
         };
         let mut rows = vec![
             ("quorums", format!("R = {read}, W = {write} of {nodes}: they {meet} overlap")),

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 
 use imbl::OrdMap;
 
-use crate::sim::{Address, CallId, Held};
+use crate::sim::{Address, CallId, StoredVersion};
 
 /// Maximum number of keys per replica. Writes that would add more are not stored.
 pub const KEYS_MAX: usize = 1_000_000;
@@ -23,7 +23,7 @@ pub struct Version {
 
 /// A value with its version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Copy {
+pub struct VersionedValue {
     pub version: Version,
     pub value: u64,
     /// The ID of the client request that wrote the value, packed by `CallId::key`.
@@ -36,19 +36,19 @@ type RecentWrites = VecDeque<(u64, Version)>;
 
 /// A replica's local storage. Clones share unchanged data.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Shelf {
-    values: OrdMap<u64, Copy>,
+pub struct ReplicaStore {
+    values: OrdMap<u64, VersionedValue>,
     recent_writes: OrdMap<u64, RecentWrites>,
 }
 
-impl Shelf {
+impl ReplicaStore {
     /// Returns the versioned value for a key.
-    pub fn get(&self, key: u64) -> Option<Copy> {
+    pub fn get(&self, key: u64) -> Option<VersionedValue> {
         self.values.get(&key).copied()
     }
 
     /// Iterates over the entries from `key` onward, in ascending order.
-    pub fn from(&self, key: u64) -> impl Iterator<Item = (u64, Copy)> + '_ {
+    pub fn from(&self, key: u64) -> impl Iterator<Item = (u64, VersionedValue)> + '_ {
         self.values.range(key..).map(|(key, versioned)| (*key, *versioned))
     }
 
@@ -67,17 +67,18 @@ impl Shelf {
         calls.iter().rev().find(|(known, _)| *known == call).map(|(_, version)| *version)
     }
 
-    /// Returns whether `versioned` would be stored: it is newer than the current value, or the key is
-    /// new and the store is not full.
-    pub fn is_news(&self, key: u64, versioned: &Copy) -> bool {
+    /// Returns whether `versioned` would be stored: it is newer than the current value, or the key
+    /// is new and the store is not full.
+    pub fn is_news(&self, key: u64, versioned: &VersionedValue) -> bool {
         match self.values.get(&key) {
             Some(held) => versioned.version > held.version,
             None => self.values.len() < KEYS_MAX,
         }
     }
 
-    /// Stores `versioned` if it is newer than the current value, and records its request ID either way.
-    pub fn keep(&mut self, key: u64, versioned: Copy) {
+    /// Stores `versioned` if it is newer than the current value, and records its request ID either
+    /// way.
+    pub fn keep(&mut self, key: u64, versioned: VersionedValue) {
         if self.is_news(key, &versioned) {
             self.values.insert(key, versioned);
         }
@@ -110,10 +111,10 @@ impl Shelf {
     }
 }
 
-impl Copy {
+impl VersionedValue {
     /// Returns this versioned value of `key` in the form that trace events record.
-    pub const fn held(&self, key: u64) -> Held {
+    pub const fn held(&self, key: u64) -> StoredVersion {
         let version = (self.version.stamp, Address::Node(self.version.by));
-        Held { key, version, value: self.value }
+        StoredVersion { key, version, value: self.value }
     }
 }

@@ -122,7 +122,7 @@ fn clock_that_is_ahead_loses_later_writes() {
 
 #[test]
 fn version_query_orders_writes_despite_clock_skew() {
-    for stamps in [Stamps::Clock, Stamps::Counter] {
+    for stamps in [TimestampSource::Clock, TimestampSource::Counter] {
         let spec = QuorumSpec { ask_first: true, stamps, ..QuorumSpec::default() };
         let mut cluster = TestCluster::new(3, spec);
         cluster.clocks[0] = 9_000_000;
@@ -163,8 +163,10 @@ fn concurrent_writes_on_one_node_get_distinct_versions() {
 
 #[test]
 fn counter_exceeds_only_the_versions_its_node_has_seen() {
-    let mut cluster =
-        TestCluster::new(3, QuorumSpec { stamps: Stamps::Counter, ..QuorumSpec::default() });
+    let mut cluster = TestCluster::new(
+        3,
+        QuorumSpec { stamps: TimestampSource::Counter, ..QuorumSpec::default() },
+    );
     cluster.isolated = vec![3];
     cluster.call(1, call(1, 1), write(10));
     cluster.call(1, call(2, 1), write(11));

@@ -6,7 +6,9 @@
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
-use crate::protocols::Wrong;
+#[doc(hidden)]
+pub use crate::compat::types::protocols_raft_membership::*;
+use crate::protocols::InvalidSetting;
 use crate::sim::rng::mix;
 use crate::sim::{Address, Span};
 
@@ -139,17 +141,17 @@ impl Members {
 /// empty, all nodes are permanent members.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Lists {
+pub struct MembershipSchedule {
     lists: Vec<(Span, Vec<Address>)>,
     /// Index of the currently requested configuration.
     #[serde(skip)]
     requested: usize,
 }
 
-impl Lists {
+impl MembershipSchedule {
     /// Creates a schedule from (start time, members) pairs.
-    pub fn new(lists: Vec<(Span, Vec<Address>)>) -> Lists {
-        Lists { lists, requested: 0 }
+    pub fn new(lists: Vec<(Span, Vec<Address>)>) -> MembershipSchedule {
+        MembershipSchedule { lists, requested: 0 }
     }
 
     /// Returns whether no configurations are scheduled, in which case all nodes are permanent
@@ -197,9 +199,10 @@ impl Lists {
     /// # Errors
     /// Fails if the times do not start at 0 and increase, or if a configuration is empty or has a
     /// duplicate or unknown node.
-    pub fn check(&self, nodes: u16) -> Result<(), Wrong> {
-        let wrong =
-            |message: String, expected: String| Err(Wrong { field: "members", message, expected });
+    pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
+        let wrong = |message: String, expected: String| {
+            Err(InvalidSetting { field: "members", message, expected })
+        };
         let mut before = None;
         for (at, list) in &self.lists {
             if before.map_or(at.0 != 0, |before| *at <= before) {
@@ -274,7 +277,9 @@ mod tests {
     fn schedule_needs_known_unique_nodes_and_increasing_times() {
         let lists = |lists: &[(u64, &[u16])]| {
             let nodes = |nodes: &[u16]| nodes.iter().map(|node| Address::Node(*node)).collect();
-            Lists::new(lists.iter().map(|(at, list)| (Span::secs(*at), nodes(list))).collect())
+            MembershipSchedule::new(
+                lists.iter().map(|(at, list)| (Span::secs(*at), nodes(list))).collect(),
+            )
         };
         assert_eq!(lists(&[]).check(3), Ok(()));
         assert_eq!(lists(&[(0, &[1, 2]), (5, &[1, 2, 3])]).check(3), Ok(()));

@@ -125,7 +125,7 @@ mod step;
 mod tests;
 
 pub use log::{Entries, Entry, Log};
-use membership::Lists;
+use membership::MembershipSchedule;
 pub use message::{
     APPEND_ENTRIES, APPEND_REFUSAL, APPEND_REPLY, Check, HEARTBEAT, LogEnd, Message, PRE_VOTE,
     PRE_VOTE_REPLY, REQUEST_VOTE, VOTE,
@@ -134,7 +134,7 @@ use serde::{Deserialize, Serialize};
 pub use state::{Delta, Peer, Stable, State, WaitingRead};
 use step::Step;
 
-use super::{Entry as Listed, ProtocolSpec, Wrong};
+use super::{Entry as Listed, InvalidSetting, ProtocolSpec};
 #[doc(hidden)]
 pub use crate::compat::modules::protocols_raft::*;
 use crate::sim::time::SpanRange;
@@ -186,8 +186,8 @@ pub struct RaftSpec {
     pub sync_first: bool,
     /// Scheduled membership changes, as (start time, members) pairs: `[("0s", ["n1", "n2"]), ("5s",
     /// ["n1", "n2", "n3"])]`. If empty, all nodes are permanent members.
-    #[serde(skip_serializing_if = "Lists::is_empty")]
-    pub members: Lists,
+    #[serde(skip_serializing_if = "MembershipSchedule::is_empty")]
+    pub members: MembershipSchedule,
     /// Whether membership changes use joint consensus (§6) instead of changing one node at a time
     /// (Raft dissertation §4.1).
     #[serde(skip_serializing_if = "is_off")]
@@ -298,7 +298,7 @@ impl RaftSpec {
     /// # Errors
     /// Fails if a timer is out of range, or `heartbeat` is not less than the minimum election
     /// timeout.
-    pub fn check(&self) -> Result<(), Wrong> {
+    pub fn check(&self) -> Result<(), InvalidSetting> {
         super::timers("election_timeout", &self.election_timeout)?;
         super::timer("heartbeat", self.heartbeat)?;
         let (heartbeat, shortest) = (self.heartbeat, *self.election_timeout.0.start());
@@ -309,14 +309,14 @@ impl RaftSpec {
             "the heartbeat interval `{heartbeat}` is not shorter than the election timeout"
         );
         let expected = format!("less than the shortest election timeout, {shortest}");
-        Err(Wrong { field: "heartbeat", message, expected })
+        Err(InvalidSetting { field: "heartbeat", message, expected })
     }
 
     /// Validates `members` and `first_leader` for a cluster of `nodes` nodes.
     ///
     /// # Errors
     /// Fails if the membership schedule is invalid, or `first_leader` is not an initial member.
-    pub fn check_members(&self, nodes: u16) -> Result<(), Wrong> {
+    pub fn check_members(&self, nodes: u16) -> Result<(), InvalidSetting> {
         self.members.check(nodes)?;
         let Some(first) = self.first_leader else { return Ok(()) };
         let all = self.members.is_empty();
@@ -327,7 +327,7 @@ impl RaftSpec {
         }
         let message = format!("`{first}` can't be the first leader");
         let expected = "a member of the initial configuration".to_owned();
-        Err(Wrong { field: "first_leader", message, expected })
+        Err(InvalidSetting { field: "first_leader", message, expected })
     }
 }
 
@@ -341,7 +341,7 @@ impl Default for RaftSpec {
             read_index: true,
             idempotency: true,
             sync_first: true,
-            members: Lists::default(),
+            members: MembershipSchedule::default(),
             joint_consensus: false,
             commit_before_change: true,
             waits_to_join: true,

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 use super::log::{Entries, Entry, Log};
 use super::message::LogEnd;
-use crate::protocols::common::deferred_events::Unsaid;
+use crate::protocols::common::deferred_events::DeferredEvents;
 use crate::protocols::common::kv_store::Store;
 use crate::protocols::common::vote_set::Voters;
 use crate::sim::{Address, CallId, Instant, Role, WriteId};
@@ -119,7 +119,7 @@ pub struct State {
     pub suspected: BTreeSet<Address>,
 
     /// Trace events for this node's votes, held back until each vote is durable.
-    pub unsaid: Unsaid,
+    pub unsaid: DeferredEvents,
 
     // Candidate state.
     /// Nodes that granted their vote or pre-vote.
@@ -162,7 +162,7 @@ impl State {
             leader: None,
             heard_at: Instant::ZERO,
             suspected: BTreeSet::new(),
-            unsaid: Unsaid::default(),
+            unsaid: DeferredEvents::default(),
             voters: Voters::default(),
             own_vote: WriteId::default(),
             peers: Vec::new(),

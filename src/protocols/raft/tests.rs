@@ -308,7 +308,7 @@ fn every_listed_switch_can_be_set_by_name() {
 fn lists(lists: &[&[u16]]) -> RaftSpec {
     let nodes = |list: &&[u16]| list.iter().map(|node| Address::Node(*node)).collect();
     let lists = (0..).map(Span::secs).zip(lists.iter().map(nodes));
-    RaftSpec { members: Lists::new(lists.collect()), ..RaftSpec::default() }
+    RaftSpec { members: MembershipSchedule::new(lists.collect()), ..RaftSpec::default() }
 }
 
 fn members(node: &Node) -> Vec<u16> {

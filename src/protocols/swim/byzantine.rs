@@ -1,6 +1,6 @@
 //! Message forgery by Byzantine members, and the effect of bit flips.
 
-use super::message::{Claim, Health, Message, News};
+use super::message::{Claim, Health, MembershipUpdate, Message};
 use super::state::State;
 use super::{NEWS_MAX, Swim};
 use crate::sim::{Address, ByzantineSigner, Flip, LieKind};
@@ -49,7 +49,7 @@ pub(super) fn forge(
     let seal = seal.or_else(|| state.member(of).seal);
     forged.news.retain(|update| update.of != of);
     forged.news.truncate(NEWS_MAX - 1);
-    forged.news.insert(0, News { of, claim, seal });
+    forged.news.insert(0, MembershipUpdate { of, claim, seal });
     Some(forged)
 }
 

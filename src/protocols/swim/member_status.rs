@@ -3,14 +3,14 @@
 use smallvec::SmallVec;
 
 use super::NEWS_MAX;
-use super::message::{Claim, Health, News};
+use super::message::{Claim, Health, MembershipUpdate};
 use super::state::{Delta, Member};
 use super::step::Step;
 use crate::sim::{Address, ProtocolEvent, Signed};
 
 impl Step<'_> {
     /// Applies the membership updates piggybacked on a message.
-    pub fn apply_updates(&mut self, from: Address, updates: &[News]) {
+    pub fn apply_updates(&mut self, from: Address, updates: &[MembershipUpdate]) {
         for updates in updates.iter().take(NEWS_MAX) {
             if !(1..=self.swim.nodes).contains(&updates.of) {
                 continue;
@@ -39,7 +39,7 @@ impl Step<'_> {
 
     /// Refutes a claim that this member is suspect or dead by raising its incarnation. A claim with
     /// the maximum incarnation cannot be refuted.
-    fn on_update_about_self(&mut self, from: Address, updates: &News) {
+    fn on_update_about_self(&mut self, from: Address, updates: &MembershipUpdate) {
         let Claim { incarnation, health } = updates.claim;
         if self.swim.spec.incarnation_signatures && !has_valid_signature(updates) {
             return self.reject_unsigned(from);
@@ -144,7 +144,7 @@ impl Step<'_> {
 
     /// Selects the updates to piggyback on a message to `to`. Any suspect or dead claim about the
     /// receiver comes first, so that it can refute it, followed by the least gossiped updates.
-    pub fn updates_for(&mut self, to: u16) -> SmallVec<[News; 1]> {
+    pub fn updates_for(&mut self, to: u16) -> SmallVec<[MembershipUpdate; 1]> {
         let mut updates = SmallVec::new();
         if self.s.health(to) != Health::Alive {
             updates.push(self.s.as_news(to));
@@ -166,7 +166,7 @@ impl Step<'_> {
 
 /// Returns whether the incarnation is signed by the member it belongs to. Incarnation 0 needs no
 /// signature.
-fn has_valid_signature(updates: &News) -> bool {
+fn has_valid_signature(updates: &MembershipUpdate) -> bool {
     let (incarnation, owner) = (updates.claim.incarnation, Address::Node(updates.of));
     incarnation == 0
         || updates.seal.is_some_and(|seal| seal.by() == owner && *seal.value() == incarnation)

@@ -30,7 +30,7 @@ pub struct Claim {
 
 /// A membership update, piggybacked on probe messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct News {
+pub struct MembershipUpdate {
     /// The member that the update is about.
     pub of: u16,
     /// The incarnation and status claimed for that member.
@@ -73,7 +73,7 @@ pub struct Message {
     /// The ping, ping request or ack.
     pub body: Body,
     /// Piggybacked membership updates; usually empty.
-    pub news: SmallVec<[News; 1]>,
+    pub news: SmallVec<[MembershipUpdate; 1]>,
 }
 
 /// Display metadata for `Body::Ping`.

@@ -69,12 +69,14 @@ mod step;
 #[cfg(test)]
 mod tests;
 
-pub use message::{ACK, Body, Claim, Health, Message, News, PING, PING_REQUEST};
+pub use message::{ACK, Body, Claim, Health, MembershipUpdate, Message, PING, PING_REQUEST};
 use serde::{Deserialize, Serialize};
 pub use state::{Delta, Member, Probe, Stable, State};
 use step::Step;
 
-use super::{Entry as Listed, ProtocolSpec, Wrong};
+use super::{Entry as Listed, InvalidSetting, ProtocolSpec};
+#[doc(hidden)]
+pub use crate::compat::types::protocols_swim::*;
 use crate::sim::{
     Address, ByzantineSigner, Event, Flip, MessageSummary, NodeStatus, Outbox, Protocol, Report,
     Span, Terminology, TimerKind,
@@ -139,7 +141,7 @@ impl SwimSpec {
     ///
     /// # Errors
     /// Fails if a setting is out of range, or `period` is less than three times `ping_timeout`.
-    pub fn check(&self) -> Result<(), Wrong> {
+    pub fn check(&self) -> Result<(), InvalidSetting> {
         super::timer("period", self.period)?;
         super::timer("ping_timeout", self.ping_timeout)?;
         super::within("helpers", u64::from(self.helpers), 0..=20)?;
@@ -150,7 +152,7 @@ impl SwimSpec {
         }
         let message = format!("the period `{}` is too short for an indirect probe", self.period);
         let expected = format!("at least three times the ping timeout, {}", self.ping_timeout);
-        Err(Wrong { field: "period", message, expected })
+        Err(InvalidSetting { field: "period", message, expected })
     }
 }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
 
-use super::message::{Claim, Health, News};
+use super::message::{Claim, Health, MembershipUpdate};
 use crate::sim::Signed;
 
 /// What this node believes about one member of the group. The default is alive at incarnation 0.
@@ -113,9 +113,9 @@ impl State {
     }
 
     /// Returns a member's current status as a membership update.
-    pub fn as_news(&self, of: u16) -> News {
+    pub fn as_news(&self, of: u16) -> MembershipUpdate {
         let Member { claim, seal, .. } = self.member(of);
-        News { of, claim, seal }
+        MembershipUpdate { of, claim, seal }
     }
 
     /// Returns whether this node believes member `of` to be alive, suspect or dead.

@@ -38,7 +38,8 @@ impl Harness {
 
     fn receive_update(&mut self, of: u16, incarnation: u64, health: Health) -> Vec<ProtocolEvent> {
         let seal = None;
-        let updates = std::iter::once(News { of, claim: Claim { incarnation, health }, seal });
+        let updates =
+            std::iter::once(MembershipUpdate { of, claim: Claim { incarnation, health }, seal });
         let msg = Message { body: Body::Ping { by: 2, number: 1 }, news: updates.collect() };
         let effects = self.step(Event::Deliver { from: Address::Node(2), msg });
         let notes = effects.into_iter().filter_map(|effect| match effect {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::Timer;
 use super::message::{Commit, Message, Proposal, VoteKind};
-use super::state::{Decided, Delta, Phase, Promise, reached};
+use super::state::{DecidedBlock, Delta, Phase, Promise, reached};
 use super::step::Step;
 use crate::protocols::common::bft_block::{Block, bears};
 use crate::protocols::common::kv_store::Applied;
@@ -199,7 +199,7 @@ impl Step<'_> {
         self.out.save(Delta::Decided(Arc::clone(&commit)));
         self.execute(&commit.block);
         self.s.pool.settle(&commit.block, &self.s.store);
-        self.s.chain.push_back(Decided { commit, votes });
+        self.s.chain.push_back(DecidedBlock { commit, votes });
         self.next_height();
         true
     }

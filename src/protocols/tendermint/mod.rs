@@ -87,12 +87,14 @@ pub use message::{
     TESTIMONY, Vote, VoteKind,
 };
 use serde::{Deserialize, Serialize};
-pub use state::{Decided, Delta, Phase, Promise, Stable, State};
+pub use state::{DecidedBlock, Delta, Phase, Promise, Stable, State};
 use step::Step;
 pub use votes::{Choice, Round, Rounds};
 
 use super::common::bft_block::bears;
-use super::{Entry as Listed, ProtocolSpec, TIMER_MAX, Wrong};
+use super::{Entry as Listed, InvalidSetting, ProtocolSpec, TIMER_MAX};
+#[doc(hidden)]
+pub use crate::compat::types::protocols_tendermint::*;
 use crate::protocols::common::leader_rotation;
 use crate::sim::{
     Address, Asks, ByzantineSigner, Calls, Enumerable, Event, Flip, MessageSummary, NodeStatus,
@@ -120,7 +122,7 @@ impl TendermintSpec {
     ///
     /// # Errors
     /// Fails if `timeout` or `delta` is out of range.
-    pub fn check(&self) -> Result<(), Wrong> {
+    pub fn check(&self) -> Result<(), InvalidSetting> {
         super::timer("timeout", self.timeout)?;
         super::timer("delta", self.delta)
     }

@@ -98,7 +98,7 @@ impl Delta {
 
 /// The block decided at one height, and the votes received for that height.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Decided {
+pub struct DecidedBlock {
     /// The decided block and its proof.
     pub commit: Arc<Commit>,
     /// All votes for this height received before the decision, kept as fork evidence. After a
@@ -115,7 +115,7 @@ pub struct State {
 
     // The decided chain and the state machine that it drives.
     /// The decided blocks, starting at height 1.
-    pub chain: Vector<Decided>,
+    pub chain: Vector<DecidedBlock>,
     /// Total number of requests in the decided blocks. Each request counts as one log entry.
     pub slots: u64,
     /// The key-value store to which decided requests are applied.
@@ -206,7 +206,7 @@ impl State {
             commit.block.execute(&mut self.store, |call, _| slots.push(commit.block.slot(call)));
             self.slots = slots.len() as u64;
             let votes = Arc::clone(&commit.votes);
-            self.chain.push_back(Decided { commit: Arc::clone(commit), votes });
+            self.chain.push_back(DecidedBlock { commit: Arc::clone(commit), votes });
         }
         (slots, false)
     }
@@ -222,7 +222,7 @@ impl State {
     }
 
     /// Returns the decision at `height`.
-    pub fn decided(&self, height: u64) -> Option<&Decided> {
+    pub fn decided(&self, height: u64) -> Option<&DecidedBlock> {
         self.chain.get(usize::try_from(height.checked_sub(1)?).ok()?)
     }
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::message::Message;
-use super::{Delta, Drive, Step, Timer};
-use crate::protocols::common::transactions::{ACTIVE_MAX, Known, Write, is_served, turn};
+use super::{CoordinatorState, Delta, Step, Timer};
+use crate::protocols::common::transactions::{ACTIVE_MAX, KnownOutcome, Write, is_served, turn};
 use crate::sim::{Address, CallId, Op, Outcome, ProtocolEvent};
 
 impl Step<'_> {
@@ -16,12 +16,12 @@ impl Step<'_> {
             return self.out.answer(call, Outcome::Redirect(to.map(Address::Node)));
         };
         let known = self.s.told.of(CallId { attempt: 0, ..call });
-        if known != Known::Nothing && (self.p.spec.idempotency || call.attempt <= 1) {
+        if known != KnownOutcome::Nothing && (self.p.spec.idempotency || call.attempt <= 1) {
             self.out.note(ProtocolEvent::Contained { by: "request id", from: call.client });
             return match known {
-                Known::Committed => self.out.answer(call, Outcome::Written),
-                Known::Aborted => self.out.answer(call, Outcome::Refused),
-                Known::Forgotten | Known::Nothing => {}
+                KnownOutcome::Committed => self.out.answer(call, Outcome::Written),
+                KnownOutcome::Aborted => self.out.answer(call, Outcome::Refused),
+                KnownOutcome::Forgotten | KnownOutcome::Nothing => {}
             };
         }
         // Ignore a retry while another attempt of the same request is undecided. That includes an
@@ -40,7 +40,7 @@ impl Step<'_> {
     /// two-phase commit, participants can decide without the coordinator, so after a restart it
     /// must know which outcomes to ask for.
     fn begin(&mut self, t: CallId, write: Write) {
-        self.s.drives.insert(t, Drive::Voting(BTreeSet::new()));
+        self.s.drives.insert(t, CoordinatorState::Voting(BTreeSet::new()));
         self.out.note(ProtocolEvent::TransactionBegan {
             transaction: t,
             participants: self.p.participant_count(),
@@ -55,7 +55,7 @@ impl Step<'_> {
     /// Counts a vote. A single NO aborts, and a unanimous YES starts the pre-commit phase.
     pub(super) fn on_vote(&mut self, node: u16, t: CallId, yes: bool) {
         let count = usize::from(self.p.participant_count());
-        let Some(Drive::Voting(voters)) = self.s.drives.get_mut(&t) else {
+        let Some(CoordinatorState::Voting(voters)) = self.s.drives.get_mut(&t) else {
             return self.on_decision_request(node, t);
         };
         if !yes {
@@ -65,7 +65,7 @@ impl Step<'_> {
         if voters.len() < count {
             return;
         }
-        self.s.drives.insert(t, Drive::PreCommitting(BTreeSet::new()));
+        self.s.drives.insert(t, CoordinatorState::PreCommitting(BTreeSet::new()));
         self.out.disarm(Timer::Votes(t));
         for node in self.p.participants() {
             self.send(node, Message::PreCommit(t, 0));
@@ -76,14 +76,16 @@ impl Step<'_> {
     /// Aborts on a vote timeout. No `PreCommit` has been sent, so no participant can have
     /// committed.
     pub(super) fn on_vote_timeout(&mut self, t: CallId) {
-        let Some(Drive::Voting(voters)) = self.s.drives.get(&t).cloned() else { return };
+        let Some(CoordinatorState::Voting(voters)) = self.s.drives.get(&t).cloned() else { return };
         self.suspect_all_but(&voters);
         self.decide(t, false, None);
     }
 
     /// Commits once all participants have acknowledged `PreCommit`.
     pub(super) fn on_pre_ack(&mut self, node: u16, t: CallId) {
-        let Some(Drive::PreCommitting(known)) = self.s.drives.get_mut(&t) else { return };
+        let Some(CoordinatorState::PreCommitting(known)) = self.s.drives.get_mut(&t) else {
+            return;
+        };
         known.insert(node);
         if known.len() == usize::from(self.p.participant_count()) {
             self.decide(t, true, None);
@@ -93,7 +95,9 @@ impl Step<'_> {
     /// Commits on a pre-commit timeout. The protocol assumes that a silent participant has crashed
     /// and will ask for the outcome after it restarts.
     pub(super) fn on_pre_ack_timeout(&mut self, t: CallId) {
-        let Some(Drive::PreCommitting(known)) = self.s.drives.get(&t).cloned() else { return };
+        let Some(CoordinatorState::PreCommitting(known)) = self.s.drives.get(&t).cloned() else {
+            return;
+        };
         self.suspect_all_but(&known);
         self.decide(t, true, None);
     }
@@ -123,7 +127,10 @@ impl Step<'_> {
         self.out.disarm(Timer::Decision(t));
         if !drives && !was_recovering {
             let known = self.s.records.outcomes.of(t);
-            if matches!((known, commit), (Known::Aborted, true) | (Known::Committed, false)) {
+            if matches!(
+                (known, commit),
+                (KnownOutcome::Aborted, true) | (KnownOutcome::Committed, false)
+            ) {
                 self.out
                     .note(ProtocolEvent::Other("outcomes differ", [t.key(), u64::from(commit)]));
             }
@@ -143,9 +150,9 @@ impl Step<'_> {
     /// only once.
     pub(super) fn send_outcome(&mut self, t: CallId) {
         let commit = match self.s.records.outcomes.of(t) {
-            Known::Committed => true,
-            Known::Aborted => false,
-            Known::Forgotten | Known::Nothing => return,
+            KnownOutcome::Committed => true,
+            KnownOutcome::Aborted => false,
+            KnownOutcome::Forgotten | KnownOutcome::Nothing => return,
         };
         let Some(acked) = self.s.telling.get(&t) else { return };
         for node in self.p.participants().filter(|node| !acked.contains(node)) {
@@ -177,9 +184,9 @@ impl Step<'_> {
             self.out.arm(Timer::Decision(t), self.p.spec.decision_timeout.0.clone());
         }
         match self.s.records.outcomes.of(t) {
-            Known::Committed => self.send(node, Message::Outcome(t, true)),
-            Known::Aborted => self.send(node, Message::Outcome(t, false)),
-            Known::Forgotten | Known::Nothing => {}
+            KnownOutcome::Committed => self.send(node, Message::Outcome(t, true)),
+            KnownOutcome::Aborted => self.send(node, Message::Outcome(t, false)),
+            KnownOutcome::Forgotten | KnownOutcome::Nothing => {}
         }
     }
 }

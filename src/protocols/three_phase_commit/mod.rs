@@ -67,10 +67,12 @@ pub use message::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::common::deferred_events::Unsaid;
+use super::common::deferred_events::DeferredEvents;
 use super::common::transactions::{Change, Locks, Outcomes, Phase, Records};
 use super::two_phase_commit::require_cluster_node;
-use super::{Entry, ProtocolSpec, Wrong};
+use super::{Entry, InvalidSetting, ProtocolSpec};
+#[doc(hidden)]
+pub use crate::compat::types::protocols_three_phase_commit::*;
 use crate::sim::{
     Address, ByzantineSigner, CallId, Enumerable, Event, Flip, MessageSummary, NodeStatus, Op,
     Outbox, Outcome, Protocol, ProtocolEvent, Report, Role, Span, SpanRange, Terminology,
@@ -164,7 +166,7 @@ impl ThreePhaseCommitSpec {
     /// # Errors
     /// Fails if the coordinator is not in the cluster, a timeout is out of range, or
     /// `decision_timeout` does not exceed the coordinator's timeouts.
-    pub fn check(&self, nodes: u16) -> Result<(), Wrong> {
+    pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         require_cluster_node("coordinator", self.coordinator, nodes)?;
         super::timers("vote_timeout", &self.vote_timeout)?;
         super::timers("reply_timeout", &self.reply_timeout)?;
@@ -177,7 +179,7 @@ impl ThreePhaseCommitSpec {
         }
         let message = format!("a participant may start termination after `{decision}`");
         let expected = format!("longer than the coordinator's own timeouts, up to {longest}");
-        Err(Wrong { field: "decision_timeout", message, expected })
+        Err(InvalidSetting { field: "decision_timeout", message, expected })
     }
 }
 
@@ -229,7 +231,7 @@ pub enum Delta {
 
 /// The coordinator's state for an undecided transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Drive {
+pub enum CoordinatorState {
     /// Waiting for votes. Contains the participants that voted YES.
     Voting(BTreeSet<u16>),
     /// All voted YES. Contains the participants that acknowledged `PreCommit`.
@@ -239,7 +241,7 @@ pub enum Drive {
 /// The state of a participant that has taken over a transaction as backup coordinator (the
 /// termination protocol).
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Lead {
+pub struct BackupCoordinator {
     /// The round of the termination protocol that this backup coordinator leads. Later rounds
     /// override earlier ones.
     pub ballot: Ballot,
@@ -265,11 +267,11 @@ pub struct State {
     /// has joined. Messages from coordinators of earlier rounds are ignored.
     pub obeyed: OrdMap<CallId, Ballot>,
     /// Transactions for which this participant is the backup coordinator.
-    pub leads: OrdMap<CallId, Lead>,
+    pub leads: OrdMap<CallId, BackupCoordinator>,
 
     // State used only by the coordinator.
     /// Undecided transactions that this node coordinates.
-    pub drives: OrdMap<CallId, Drive>,
+    pub drives: OrdMap<CallId, CoordinatorState>,
     /// Decided transactions that still await acks, each with the participants that have
     /// acknowledged.
     pub telling: OrdMap<CallId, BTreeSet<u16>>,
@@ -285,7 +287,7 @@ pub struct State {
     pub recovering: OrdMap<CallId, BTreeMap<u16, Phase>>,
     /// Trace events for votes and outcomes, held back until the corresponding disk write is
     /// durable.
-    pub unsaid: Unsaid,
+    pub unsaid: DeferredEvents,
 }
 
 /// Context for handling one event.
@@ -385,7 +387,7 @@ impl Protocol for ThreePhaseCommit {
             telling: OrdMap::new(),
             told,
             suspected: BTreeSet::new(),
-            unsaid: Unsaid::default(),
+            unsaid: DeferredEvents::default(),
         };
         let coordinates = self.is_coordinator(me);
         let role = if coordinates { Role::Coordinator } else { Role::Participant };

@@ -3,7 +3,7 @@
 use super::message::Message;
 use super::{Ballot, Delta, Step, Timer};
 use crate::protocols::common::transactions::{
-    Change, Known, PREPARED_MAX, Phase, Write, is_served,
+    Change, KnownOutcome, PREPARED_MAX, Phase, Write, is_served,
 };
 use crate::sim::{CallId, ProtocolEvent, Span, WriteId};
 
@@ -15,11 +15,11 @@ impl Step<'_> {
             return self.out.send(coordinator, Message::Vote(t, true));
         }
         match self.s.records.outcomes.of(t) {
-            Known::Committed => return self.out.send(coordinator, Message::Ack(t)),
-            Known::Aborted | Known::Forgotten => {
+            KnownOutcome::Committed => return self.out.send(coordinator, Message::Ack(t)),
+            KnownOutcome::Aborted | KnownOutcome::Forgotten => {
                 return self.out.send(coordinator, Message::Vote(t, false));
             }
-            Known::Nothing => {}
+            KnownOutcome::Nothing => {}
         }
         if !is_served(t) {
             return;
@@ -105,7 +105,10 @@ impl Step<'_> {
             }
         } else {
             let known = self.s.records.outcomes.of(t);
-            if matches!((known, commit), (Known::Aborted, true) | (Known::Committed, false)) {
+            if matches!(
+                (known, commit),
+                (KnownOutcome::Aborted, true) | (KnownOutcome::Committed, false)
+            ) {
                 self.out
                     .note(ProtocolEvent::Other("outcomes differ", [t.key(), u64::from(commit)]));
             }

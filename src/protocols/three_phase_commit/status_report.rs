@@ -1,6 +1,6 @@
 //! Builds a node's status summary and its detailed report, for display in the UI.
 
-use super::{Drive, State, ThreePhaseCommit};
+use super::{CoordinatorState, State, ThreePhaseCommit};
 use crate::protocols::common::transactions::{Records, name};
 use crate::sim::{NodeStatus, Report, Role};
 
@@ -57,8 +57,8 @@ impl ThreePhaseCommit {
         let mut lines = vec![("waiting for", waits), ("undecided", s.drives.len().to_string())];
         lines.extend(s.drives.iter().take(TRANSACTIONS_LISTED_MAX).map(|(t, drive)| {
             let (what, heard) = match drive {
-                Drive::Voting(voters) => ("voted yes", voters.len()),
-                Drive::PreCommitting(known) => ("pre-committed", known.len()),
+                CoordinatorState::Voting(voters) => ("voted yes", voters.len()),
+                CoordinatorState::PreCommitting(known) => ("pre-committed", known.len()),
             };
             (
                 "coordinating",

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::message::{Condition, Message};
-use super::{Ballot, Lead, Step, Timer};
-use crate::protocols::common::transactions::{Change, Known, Phase, is_served};
+use super::{BackupCoordinator, Ballot, Step, Timer};
+use crate::protocols::common::transactions::{Change, KnownOutcome, Phase, is_served};
 use crate::sim::{Address, CallId, ProtocolEvent};
 
 impl Step<'_> {
@@ -31,7 +31,7 @@ impl Step<'_> {
         }
         self.out.note(ProtocolEvent::Other("takes over", [t.key(), u64::from(ballot)]));
         self.s.obeyed.insert(t, ballot);
-        self.s.leads.insert(t, Lead { ballot, states: BTreeMap::new(), spread: None });
+        self.s.leads.insert(t, BackupCoordinator { ballot, states: BTreeMap::new(), spread: None });
         let me = self.s.me;
         for node in (1..=self.p.nodes).filter(|node| *node != me) {
             self.send(node, Message::StateRequest(t, ballot));
@@ -173,10 +173,10 @@ impl Step<'_> {
     /// aborts.
     pub(super) fn on_decision_request(&mut self, node: u16, t: CallId) {
         match self.s.records.outcomes.of(t) {
-            Known::Committed => return self.send(node, Message::Outcome(t, true)),
-            Known::Aborted => return self.send(node, Message::Outcome(t, false)),
-            Known::Forgotten => return,
-            Known::Nothing => {}
+            KnownOutcome::Committed => return self.send(node, Message::Outcome(t, true)),
+            KnownOutcome::Aborted => return self.send(node, Message::Outcome(t, false)),
+            KnownOutcome::Forgotten => return,
+            KnownOutcome::Nothing => {}
         }
         if self.s.recovering.contains_key(&t) {
             let phase = self.s.records.prepared.get(&t).map(|prepared| prepared.phase);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::atomic::{ACTIVE_MAX, Known, Write, is_served, turn};
+use super::atomic::{ACTIVE_MAX, KnownOutcome, Write, is_served, turn};
 use super::message::Message;
 use super::{Active, Delta, Step, Timer};
 use crate::sim::{Address, CallId, Op, Outcome, ProtocolEvent};
@@ -17,7 +17,7 @@ impl Step<'_> {
         };
         let once = self.p.spec.idempotency;
         match self.s.told.of(CallId { attempt: 0, ..call }) {
-            Known::Nothing => {}
+            KnownOutcome::Nothing => {}
             _ if !once && call.attempt > 1 => {}
             known => {
                 self.out.note(ProtocolEvent::Contained { by: "request id", from: call.client });
@@ -32,11 +32,11 @@ impl Step<'_> {
         self.begin(call, Write { key, value });
     }
 
-    fn resend_response(&mut self, call: CallId, known: Known) {
+    fn resend_response(&mut self, call: CallId, known: KnownOutcome) {
         match known {
-            Known::Committed => self.out.answer(call, Outcome::Written),
-            Known::Aborted => self.out.answer(call, Outcome::Refused),
-            Known::Forgotten | Known::Nothing => {}
+            KnownOutcome::Committed => self.out.answer(call, Outcome::Written),
+            KnownOutcome::Aborted => self.out.answer(call, Outcome::Refused),
+            KnownOutcome::Forgotten | KnownOutcome::Nothing => {}
         }
     }
 

@@ -76,10 +76,10 @@ pub use message::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::common::deferred_events::Unsaid;
+use super::common::deferred_events::DeferredEvents;
 use super::common::transactions as atomic;
 use super::common::transactions::{Change, Locks, Outcomes, Records, Write};
-use super::{Entry, ProtocolSpec, Wrong};
+use super::{Entry, InvalidSetting, ProtocolSpec};
 use crate::sim::{
     Address, ByzantineSigner, CallId, Enumerable, Event, Flip, MessageSummary, NodeStatus, Op,
     Outbox, Outcome, Protocol, ProtocolEvent, Report, Role, SpanRange, Terminology, TimerKind,
@@ -193,12 +193,12 @@ pub(super) fn require_cluster_node(
     field: &'static str,
     address: Address,
     nodes: u16,
-) -> Result<(), Wrong> {
+) -> Result<(), InvalidSetting> {
     if address.node().is_some_and(|node| (1..=nodes).contains(&node)) {
         return Ok(());
     }
     let message = format!("`{address}` isn't a node of this cluster");
-    Err(Wrong { field, message, expected: format!("a node from n1 to n{nodes}") })
+    Err(InvalidSetting { field, message, expected: format!("a node from n1 to n{nodes}") })
 }
 
 impl TwoPhaseCommitSpec {
@@ -206,7 +206,7 @@ impl TwoPhaseCommitSpec {
     ///
     /// # Errors
     /// Fails if a setting names a node outside the cluster, or if a value is out of range.
-    pub fn check(&self, nodes: u16) -> Result<(), Wrong> {
+    pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         require_cluster_node("coordinator", self.coordinator, nodes)?;
         if let Some(address) = self.heuristic_by {
             require_cluster_node("heuristic_by", address, nodes)?;
@@ -300,7 +300,7 @@ pub struct State {
     // State used by both the coordinator and participants.
     /// Trace events for votes and outcomes, held back until the corresponding disk write is
     /// durable.
-    pub unsaid: Unsaid,
+    pub unsaid: DeferredEvents,
 }
 
 /// Context for handling one event.
@@ -386,7 +386,7 @@ impl Protocol for TwoPhaseCommit {
             committed: committed.into_iter().map(|t| (t, BTreeSet::new())).collect(),
             told,
             suspected: BTreeSet::new(),
-            unsaid: Unsaid::default(),
+            unsaid: DeferredEvents::default(),
         };
         let coordinates = self.is_coordinator(me);
         let role = if coordinates { Role::Coordinator } else { Role::Participant };

@@ -1,6 +1,6 @@
 //! The participant: votes, waits for the outcome, and asks for it while in doubt.
 
-use super::atomic::{CLIENTS_MAX, Change, Known, PREPARED_MAX, Write, is_served};
+use super::atomic::{CLIENTS_MAX, Change, KnownOutcome, PREPARED_MAX, Write, is_served};
 use super::message::Message;
 use super::{Delta, Step, Timer};
 use crate::sim::{Address, CallId, ProtocolEvent};
@@ -14,11 +14,11 @@ impl Step<'_> {
             return self.out.send(coordinator, Message::Vote(t, true));
         }
         match self.s.records.outcomes.of(t) {
-            Known::Committed => return self.out.send(coordinator, Message::Ack(t)),
-            Known::Aborted | Known::Forgotten => {
+            KnownOutcome::Committed => return self.out.send(coordinator, Message::Ack(t)),
+            KnownOutcome::Aborted | KnownOutcome::Forgotten => {
                 return self.out.send(coordinator, Message::Vote(t, false));
             }
-            Known::Nothing => {}
+            KnownOutcome::Nothing => {}
         }
         if !is_served(t) {
             return;
@@ -68,7 +68,10 @@ impl Step<'_> {
             self.apply_outcome(t, commit);
         } else {
             let known = self.s.records.outcomes.of(t);
-            if matches!((known, commit), (Known::Aborted, true) | (Known::Committed, false)) {
+            if matches!(
+                (known, commit),
+                (KnownOutcome::Aborted, true) | (KnownOutcome::Committed, false)
+            ) {
                 // This participant already decided the opposite outcome and may not reverse its
                 // decision (property AC2), so only record the conflict. It can result from a
                 // heuristic decision, a Byzantine node or a lost log, and the protocol cannot
@@ -128,12 +131,14 @@ impl Step<'_> {
     /// safe because a commit needs its vote. The abort is persisted before the reply is sent.
     pub(super) fn on_peer_decision_request(&mut self, node: u16, t: CallId) {
         let answer = match self.s.records.outcomes.of(t) {
-            Known::Committed => Message::Outcome(t, true),
-            Known::Aborted => Message::Outcome(t, false),
-            Known::Forgotten => Message::Uncertain(t),
-            Known::Nothing if self.s.records.prepared.contains_key(&t) => Message::Uncertain(t),
-            Known::Nothing if !is_served(t) => return,
-            Known::Nothing => {
+            KnownOutcome::Committed => Message::Outcome(t, true),
+            KnownOutcome::Aborted => Message::Outcome(t, false),
+            KnownOutcome::Forgotten => Message::Uncertain(t),
+            KnownOutcome::Nothing if self.s.records.prepared.contains_key(&t) => {
+                Message::Uncertain(t)
+            }
+            KnownOutcome::Nothing if !is_served(t) => return,
+            KnownOutcome::Nothing => {
                 let write_id = self.change(Change::Settle(t, false, false));
                 let ended = ProtocolEvent::TransactionEnded { transaction: t, commit: false };
                 self.s.unsaid.once(write_id, ended);

@@ -11,7 +11,7 @@ use super::trigger::{Choice, Trigger};
 pub use crate::compat::types::sim_injection_fault_primitive::*;
 use crate::sim::address::Address;
 use crate::sim::kernel::faults::misconfiguration::Setting;
-use crate::sim::model::network::Fate;
+use crate::sim::model::network::LinkImpairment;
 use crate::sim::model::node::{CrashDurability, ProcessState};
 use crate::sim::model::topology::Domain;
 use crate::sim::protocol::service_events::Rejection;
@@ -192,7 +192,7 @@ pub enum FaultPrimitive {
         /// The receiving ends of the impaired links.
         to: NodeSelector,
         /// The impairment applied to messages on these links.
-        fate: Fate,
+        fate: LinkImpairment,
     },
     /// Drops a fraction of a node's outgoing or incoming messages at the node itself.
     Omit {

@@ -9,7 +9,7 @@ use crate::sim::address::Address;
 use crate::sim::client::{
     ANSWER, CALL, CallId, HealthMessage, JUDGEMENT, Op, Outcome, PING, PONG, REPORT,
 };
-use crate::sim::model::network::Fate;
+use crate::sim::model::network::LinkImpairment;
 use crate::sim::model::node::{Node, ProcessState};
 use crate::sim::model::work_queue::{INBOX_FIRST, Worker};
 use crate::sim::protocol::MessageSummary;
@@ -115,7 +115,7 @@ impl Kernel {
             from,
             to,
             fault: overlay.fault,
-            cut: overlay.fate == Fate::CUT,
+            cut: overlay.fate == LinkImpairment::CUT,
         });
         WorldSnapshot {
             now: self.now,

@@ -6,6 +6,8 @@
 use std::sync::Arc;
 
 use super::topology::{Distance, Topology};
+#[doc(hidden)]
+pub use crate::compat::types::sim_model_network::*;
 use crate::sim::address::Address;
 use crate::sim::injection::fault_primitive::FaultId;
 use crate::sim::rng::{Identity, KeyedRng, Purpose};
@@ -62,8 +64,8 @@ impl Latency {
 }
 
 /// A link impairment, applied in addition to the base network's behavior.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Fate {
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct LinkImpairment {
     /// Fraction of messages lost.
     pub loss: Rate,
     /// Fraction of messages delivered twice.
@@ -74,10 +76,26 @@ pub struct Fate {
     pub delay: Option<Latency>,
 }
 
-impl Fate {
+/// The JSON trace contains this text, so it keeps the type's released name, `Fate`.
+impl std::fmt::Debug for LinkImpairment {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Fate")
+            .field("loss", &self.loss)
+            .field("duplicate", &self.duplicate)
+            .field("reorder", &self.reorder)
+            .field("delay", &self.delay)
+            .finish()
+    }
+}
+
+impl LinkImpairment {
     /// A fully partitioned link, which loses every message.
-    pub const CUT: Fate =
-        Fate { loss: Rate::ALWAYS, duplicate: Rate::NEVER, reorder: Rate::NEVER, delay: None };
+    pub const CUT: LinkImpairment = LinkImpairment {
+        loss: Rate::ALWAYS,
+        duplicate: Rate::NEVER,
+        reorder: Rate::NEVER,
+        delay: None,
+    };
 }
 
 /// Network settings from the scenario, before any fault.
@@ -134,7 +152,7 @@ pub struct Overlay {
     /// The trace event that recorded when this link impairment was applied.
     pub pulled: EventId,
     /// The loss, duplication, reordering and delay that the fault adds to the link.
-    pub fate: Fate,
+    pub fate: LinkImpairment,
 }
 
 /// A set of addresses, stored as a bitset for constant-time lookup.

@@ -4,11 +4,13 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+#[doc(hidden)]
+pub use crate::compat::types::sim_model_topology::*;
 use crate::sim::address::Address;
 
 /// A node's location and software version.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Place {
+pub struct NodeLocation {
     /// Region, such as `eu`.
     pub region: String,
     /// Zone within the region, such as `a`.
@@ -44,7 +46,7 @@ impl Domain {
     }
 }
 
-impl Place {
+impl NodeLocation {
     /// Returns the qualified name of this location's failure domain of the given kind, such as
     /// `eu.a.1` for a rack.
     pub fn name(&self, domain: Domain) -> String {
@@ -81,24 +83,24 @@ pub enum Distance {
 /// as every node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Topology {
-    places: Arc<[Place]>,
+    places: Arc<[NodeLocation]>,
     flat: bool,
 }
 
 impl Topology {
     /// Creates a topology from the nodes' locations, in node order.
-    pub fn new(places: Vec<Place>) -> Topology {
+    pub fn new(places: Vec<NodeLocation>) -> Topology {
         let flat = places.windows(2).all(|p| p[0].zone == p[1].zone && p[0].region == p[1].region);
         Topology { places: places.into(), flat }
     }
 
     /// Returns the locations of all nodes, in node order.
-    pub fn places(&self) -> Arc<[Place]> {
+    pub fn places(&self) -> Arc<[NodeLocation]> {
         self.places.clone()
     }
 
     /// Returns a node's location, or `None` for a client, a monitor or a node without one.
-    pub fn place(&self, who: Address) -> Option<&Place> {
+    pub fn place(&self, who: Address) -> Option<&NodeLocation> {
         who.node().and_then(|_| self.places.get(who.index()))
     }
 
@@ -117,7 +119,7 @@ impl Topology {
         all.filter(|who| theirs.contains(&self.place_or_default(*who).name(domain))).collect()
     }
 
-    fn place_or_default(&self, who: Address) -> Place {
+    fn place_or_default(&self, who: Address) -> NodeLocation {
         self.place(who).cloned().unwrap_or_default()
     }
 

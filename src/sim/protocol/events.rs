@@ -119,7 +119,7 @@ impl Slot {
 /// A replica's versioned value for one key, in a store that orders versions instead of agreeing on
 /// a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Held {
+pub struct StoredVersion {
     /// The key that is stored.
     pub key: u64,
     /// The value's version: a timestamp and the address that assigned it. The highest version wins.
@@ -179,10 +179,10 @@ pub enum ProtocolEvent {
         entry: Slot,
     },
     /// The node replaced its stored value of a key with this version.
-    Holds(Held),
+    Holds(StoredVersion),
     /// The node now holds these key-value pairs, which it either restored from disk or had when it
     /// took over in a failover.
-    Found(Arc<[Held]>),
+    Found(Arc<[StoredVersion]>),
     /// The node suspects that another has failed.
     Suspects(Address),
     /// The node no longer suspects another.

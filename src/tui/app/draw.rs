@@ -13,7 +13,7 @@ use crate::tui::overlays::prompt::{Ask, Prompt};
 use crate::tui::overlays::{explanation, fault_variant_menu, help, palette, share_token};
 use crate::tui::overview::footer::failure_class_keys;
 use crate::tui::overview::side_by_side;
-use crate::tui::screen::{Place, key_hints, with_run_view};
+use crate::tui::screen::{OpenScreen, key_hints, with_run_view};
 use crate::tui::views::pane_layout;
 use crate::tui::views::pane_layout::HEIGHT_MIN;
 use crate::tui::views::view_inputs::Drawn;
@@ -58,7 +58,11 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
             draw_message(state, bottom, buf);
             draw_footer(state, bottom, buf);
         }
-        (_, Place::Lab, Some(lab)) => match lab.guide.as_deref().filter(|lesson| lesson.leads()) {
+        (_, OpenScreen::Lab, Some(lab)) => match lab
+            .guide
+            .as_deref()
+            .filter(|lesson| lesson.leads())
+        {
             Some(lesson) => {
                 _ = lesson::screen::draw(&state.context(), lab, lesson, area, buf, &mut drawn.hits);
             }
@@ -78,13 +82,8 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
                 } else {
                     0
                 };
-                draw_lab(
-                    state,
-                    lab,
-                    split(area, area.height - status_rows - bar).0,
-                    buf,
-                    &mut drawn,
-                );
+                let panes = split(area, area.height - status_rows - bar).0;
+                draw_lab(state, lab, panes, buf, &mut drawn);
                 wipe(&state.theme, Rect { y: bottom.y - bar, height: rows + bar, ..area }, buf);
                 draw_message(state, Rect { y: bottom.y - bar, ..bottom }, buf);
                 draw_footer(state, bottom, buf);
@@ -175,7 +174,7 @@ fn draw_class_bar(state: &State, area: Rect, buf: &mut Buffer) -> Rect {
 fn draw_message(state: &State, area: Rect, buf: &mut Buffer) {
     let theme = &state.theme;
     let rows = area.height.saturating_sub(1).max(1);
-    let is_page = state.place == Place::Home || matches!(state.over, Some(Overlay::Board(_)));
+    let is_page = state.place == OpenScreen::Home || matches!(state.over, Some(Overlay::Board(_)));
     let message = match (&state.toast, &state.lab) {
         (Some(toast), _) => Some((toast.text.as_str(), StyleRole::Accent)),
         (None, Some(lab)) if !is_page => Some((lab.news.text.as_str(), lab.news.ink)),
@@ -233,7 +232,7 @@ pub(crate) fn hints(state: &State) -> Vec<(String, &'static str)> {
         let keys = keys.into_iter().chain(board.keys());
         return keys.map(|(key, label)| (key.to_owned(), label)).collect();
     }
-    if state.place == Place::Home {
+    if state.place == OpenScreen::Home {
         let key = |(action, label)| (state.keymap.key(action), label);
         return home::footer(&state.home, &state.context()).into_iter().map(key).collect();
     }
@@ -359,7 +358,7 @@ pub fn aloud(state: &State) -> String {
     let lesson = state.lab.as_ref().and_then(|lab| lab.guide.as_ref());
     let text = match (&state.toast, &state.lab) {
         (Some(toast), _) => toast.text.clone(),
-        (None, Some(_)) if state.place == Place::Home => {
+        (None, Some(_)) if state.place == OpenScreen::Home => {
             home::selected_description(&state.home, &state.context())
         }
         (None, Some(lab)) => match lesson.filter(|lesson| lesson.leads()) {

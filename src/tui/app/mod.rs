@@ -14,9 +14,9 @@ pub use lesson_layout_lint::lint as lint_lesson;
 use state::{Overlay, State};
 
 use super::boards::Board;
-use super::input::{Code, Event, Held, Key};
+use super::input::{Code, Event, Key, Modifiers};
 use super::lab::Lab;
-use super::lab::playback_speed::Pace;
+use super::lab::playback_speed::PlaybackSpeed;
 use super::lab::remedy_search::RemedySearch;
 use super::overlays::palette::Palette;
 use super::overlays::prompt::{Ask, Prompt};
@@ -32,7 +32,7 @@ use crate::lab::{Replay, Seek};
 use crate::lessons::glossary;
 use crate::tui::input::action;
 use crate::tui::input::action::{Action, Arrow};
-use crate::tui::screen::Place;
+use crate::tui::screen::OpenScreen;
 
 /// Number of rows that Page Up and Page Down scroll.
 const PAGE: isize = 10;
@@ -102,7 +102,7 @@ fn key(state: &mut State, key: Key) {
 /// typing text or the character has its own binding.
 fn as_digit(state: &mut State, key: Key) -> Key {
     let Code::Char(written) = key.code else { return key };
-    if state.has_text_input() || key.held != Held::NONE || state.keymap.is_bound(key) {
+    if state.has_text_input() || key.held != Modifiers::NONE || state.keymap.is_bound(key) {
         return key;
     }
     state.keymap.digit(written).map_or(key, |digit| Code::Char(digit).into())
@@ -147,11 +147,9 @@ pub fn update(state: &mut State, action: Action) {
         let done = healed_before && action == Action::Heal;
         return state.say(if done { "All faults are healed." } else { reason });
     }
+    let is_home = state.place == OpenScreen::Home;
     match action {
-        Action::Palette => {
-            let palette = Palette::new(state);
-            state.over = Some(Overlay::Palette(palette));
-        }
+        Action::Palette => state.over = Some(Overlay::Palette(Palette::new(state))),
         Action::Help => state.over = Some(Overlay::Help(0)),
         Action::Taxonomy
         | Action::Switches
@@ -163,9 +161,9 @@ pub fn update(state: &mut State, action: Action) {
         Action::Term(index) => open_term(state, index),
         Action::Suspend => state.suspend = true,
         Action::Quit => state.quit = true,
-        Action::Home => state.place = Place::Home,
+        Action::Home => state.place = OpenScreen::Home,
         Action::Theme | Action::Themed(_) | Action::Mouse | Action::Motion => {
-            change_display_setting(state, action)
+            change_display_setting(state, action);
         }
         Action::Share => share(state),
         Action::Again if screens::prompt::confirm_if_unsaved(state, action) => {}
@@ -175,13 +173,11 @@ pub fn update(state: &mut State, action: Action) {
         Action::NewSeed => state.over = Some(Overlay::Prompt(Prompt::text(Ask::Seed))),
         Action::GoTo => state.over = Some(Overlay::Prompt(Prompt::text(Ask::Time))),
         Action::Back => back(state),
-        Action::Open if state.place == Place::Home => {
-            screens::home::choose(state, state.home.selected);
-        }
-        Action::Move(way) if state.place == Place::Home => move_home_selection(state, way, 1),
-        Action::Page(way) if state.place == Place::Home => move_home_selection(state, way, PAGE),
-        Action::Beginning if state.place == Place::Home => screens::home::step(state, isize::MIN),
-        Action::Frontier if state.place == Place::Home => screens::home::step(state, isize::MAX),
+        Action::Open if is_home => screens::home::choose(state, state.home.selected),
+        Action::Move(way) if is_home => move_home_selection(state, way, 1),
+        Action::Page(way) if is_home => move_home_selection(state, way, PAGE),
+        Action::Beginning if is_home => screens::home::step(state, isize::MIN),
+        Action::Frontier if is_home => screens::home::step(state, isize::MAX),
         Action::Listed(place) => open_listed(state, place),
         Action::Heal if healed_before => update_run_screen(state, Action::HealAll),
         _ => update_run_screen(state, action),
@@ -298,7 +294,7 @@ fn back(state: &mut State) {
             return;
         }
         if state.lab.is_some() {
-            state.place = Place::Lab;
+            state.place = OpenScreen::Lab;
         } else {
             state.say("This is the home screen. Press q to quit.");
         }
@@ -322,7 +318,7 @@ fn back(state: &mut State) {
     } else if state.show.is_some() {
         screens::talk::resume(state);
     } else {
-        state.place = Place::Home;
+        state.place = OpenScreen::Home;
         state.home.selected = 0;
         state.say("The run is paused. Press Esc or Enter to return to it.");
     }
@@ -404,7 +400,9 @@ fn apply_to_lab(lab: &mut Lab, action: Action) -> Option<String> {
         Action::Slower => {
             lab.pace.slower();
         }
-        Action::Follow => lab.pace = Pace::fitting(lab.session().scenario().protocol.entry().name),
+        Action::Follow => {
+            lab.pace = PlaybackSpeed::fitting(lab.session().scenario().protocol.entry().name)
+        }
         Action::Inject(digit, letter) => {
             return lab.inject(action::offered_variant(
                 digit,

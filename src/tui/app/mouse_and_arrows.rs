@@ -12,7 +12,7 @@ use crate::tui::input::Mouse;
 use crate::tui::input::action::Arrow;
 use crate::tui::lab::Lab;
 use crate::tui::overview::service_graph;
-use crate::tui::screen::Place;
+use crate::tui::screen::OpenScreen;
 use crate::tui::views::timeline;
 use crate::tui::views::view_inputs::{Hit, Pane, Selection};
 
@@ -51,7 +51,7 @@ fn press(state: &mut State, at: Position) {
         (Some(Overlay::Prompt(_)), Some(row)) => screens::prompt::choose(state, row),
         (Some(Overlay::Board(_)), row) => screens::boards::click(state, row),
         (Some(_), _) => state.over = None,
-        (None, Some(row)) if state.place == Place::Home => {
+        (None, Some(row)) if state.place == OpenScreen::Home => {
             state.home.selected = row;
             screens::home::choose(state, row);
         }
@@ -107,7 +107,9 @@ fn wheel(state: &mut State, at: Position, up: bool) {
             screens::boards::step(state, if up { Arrow::Up } else { Arrow::Down });
         }
         Some(Overlay::Prompt(_) | Overlay::Why | Overlay::Share(_) | Overlay::Glossary(_)) => {}
-        None if state.place == Place::Home => screens::home::step(state, if up { -1 } else { 1 }),
+        None if state.place == OpenScreen::Home => {
+            screens::home::step(state, if up { -1 } else { 1 })
+        }
         None => {
             if screens::lesson::scroll(state, rows) || select_row(state, up, WHEEL as usize) {
                 return;

@@ -8,14 +8,14 @@ use crate::lab::{Names, Session};
 use crate::tui::app::screens;
 use crate::tui::boards::{Board, Lattice, Remedies, Table};
 use crate::tui::home::Home;
-use crate::tui::home::user_lessons::Own;
+use crate::tui::home::user_lessons::UserLesson;
 use crate::tui::input::action::Action;
 use crate::tui::input::keymap::{Keymap, KeysError};
 use crate::tui::lab::Lab;
 use crate::tui::overlays::palette::Palette;
 use crate::tui::overlays::prompt::Prompt;
 use crate::tui::screen::Context;
-pub use crate::tui::screen::Place;
+pub use crate::tui::screen::OpenScreen;
 use crate::tui::screen::startup_options::{FIRST_RUN, Options, Shared, Start, first_run};
 use crate::tui::talk::presenter::Presenter;
 pub use crate::tui::views::view_inputs::Drawn;
@@ -56,7 +56,7 @@ pub struct Toast {
 #[derive(Debug)]
 pub struct State {
     /// Which screen is open.
-    pub place: Place,
+    pub place: OpenScreen,
     /// The open run, if any. It is paused while the home screen is shown.
     pub lab: Option<Box<Lab>>,
     /// The talk being presented, if any.
@@ -64,7 +64,7 @@ pub struct State {
     /// State of the home screen: its entries and which one is selected.
     pub home: Home,
     /// The user's own lessons, as last read from disk.
-    pub own: Vec<Own>,
+    pub own: Vec<UserLesson>,
     /// The open overlay, if any.
     pub over: Option<Overlay>,
     /// The table of which protocols tolerate which failure classes, kept while it is closed so that
@@ -113,7 +113,7 @@ impl State {
         let wrong = own.map_or(Vec::new(), |(file, text)| keymap.take(file, text));
         let theme = theme(&options, &options.theme);
         let mut state = State {
-            place: Place::Home,
+            place: OpenScreen::Home,
             lab: None,
             show: None,
             home: Home::default(),
@@ -163,7 +163,7 @@ impl State {
     /// Opens a run, or the home screen.
     pub fn open(&mut self, start: Start) {
         match start {
-            Start::Home => self.place = Place::Home,
+            Start::Home => self.place = OpenScreen::Home,
             Start::Lab { scenario, seed, name } => {
                 self.enter(Lab::new(Session::new(*scenario, seed), name));
             }
@@ -183,7 +183,7 @@ impl State {
                 screens::talk::stand(self, stop);
             }
             Start::Lesson(name) => {
-                self.place = Place::Home;
+                self.place = OpenScreen::Home;
                 screens::lesson::open(self, &name);
             }
             Start::Incident { incident, run } => {
@@ -191,7 +191,7 @@ impl State {
                 self.lab.iter_mut().for_each(|lab| lab.show_as(incident));
             }
             Start::Review => {
-                self.place = Place::Home;
+                self.place = OpenScreen::Home;
                 screens::review::open(self);
             }
         }
@@ -231,7 +231,7 @@ impl State {
         let names = Names::of(lab.session().scenario());
         self.theme = self.theme.clone().with_names(names);
         self.lab = Some(Box::new(lab));
-        self.place = Place::Lab;
+        self.place = OpenScreen::Lab;
         self.over = None;
         self.drawn = Drawn::default();
     }
@@ -261,7 +261,7 @@ impl State {
 
     /// Returns the run that is on the screen.
     pub fn shown_lab(&mut self) -> Option<&mut Lab> {
-        self.lab.as_deref_mut().filter(|_| self.place == Place::Lab)
+        self.lab.as_deref_mut().filter(|_| self.place == OpenScreen::Lab)
     }
 
     /// Returns whether there is work to do without user input, so that the event loop must tick.
@@ -271,7 +271,7 @@ impl State {
 
     /// Returns whether the visible run advances without user input.
     fn runs(&self) -> bool {
-        self.place == Place::Lab && self.lab.as_ref().is_some_and(|lab| lab.is_busy())
+        self.place == OpenScreen::Lab && self.lab.as_ref().is_some_and(|lab| lab.is_busy())
     }
 
     /// Returns whether a result is being computed while virtual time is stopped. Nothing is

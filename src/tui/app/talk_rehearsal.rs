@@ -10,8 +10,10 @@ use ratatui::layout::Rect;
 
 use super::state::State;
 use super::{draw, screens};
+#[doc(hidden)]
+pub use crate::compat::types::tui_app_talk_rehearsal::*;
 use crate::sim::rng::mix;
-use crate::talks::{Phase, Stop, Talk};
+use crate::talks::{Phase, Talk, TalkPosition};
 use crate::tui::app;
 use crate::tui::input::Code;
 use crate::tui::lab::Lab;
@@ -42,8 +44,8 @@ const FRAME_US: u64 = 33_000;
 
 /// What the screen showed at one of the positions where a talk pauses.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Shown {
-    pub stop: Stop,
+pub struct RehearsedScreen {
+    pub stop: TalkPosition,
     /// The run's status headline, such as `NO LEADER`.
     pub verdict: String,
     /// The caption that the talk displayed at this pause, if any.
@@ -52,7 +54,7 @@ pub struct Shown {
     pub screen: Buffer,
 }
 
-impl Shown {
+impl RehearsedScreen {
     /// Returns the screen as text, without trailing spaces.
     pub fn text(&self) -> String {
         text_of(&self.screen)
@@ -89,7 +91,7 @@ fn satisfies(headline: &str, expected: &str) -> bool {
 fn check_variant_headlines(talk: &Talk) -> Vec<String> {
     let mut found = Vec::new();
     for (k, step) in talk.beats.iter().enumerate() {
-        let sessions = VariantRuns::default().at(talk, Stop::stands(k), false);
+        let sessions = VariantRuns::default().at(talk, TalkPosition::stands(k), false);
         for (variant, (name, session)) in step.beside.iter().zip(sessions) {
             let (headline, expected) = (verdict(&Lab::new(session, String::new())), &variant.shows);
             if !expected.is_empty() && !satisfies(&headline, expected) {
@@ -105,7 +107,7 @@ fn check_variant_headlines(talk: &Talk) -> Vec<String> {
 
 /// When the simulated speaker presses the next key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Pace {
+pub enum KeyTiming {
     /// The speaker presses the next key immediately, while the run is still playing.
     Hurried,
     /// The speaker waits until playback has reached the talk's next pause. The value is the frame
@@ -122,13 +124,17 @@ pub(super) fn open(talk: &Talk) -> State {
 
 /// Presents a talk to its end and returns the screen captured at each pause. Calls `between` after
 /// each capture.
-pub fn give(talk: &Talk, pace: Pace, mut between: impl FnMut(&mut State, Stop)) -> Vec<Shown> {
+pub fn give(
+    talk: &Talk,
+    pace: KeyTiming,
+    mut between: impl FnMut(&mut State, TalkPosition),
+) -> Vec<RehearsedScreen> {
     let mut state = open(talk);
     let mut shown = Vec::new();
     for stop in talk.stops() {
         while !is_paused_at(&state, stop) {
             press(&mut state, Code::PageDown);
-            if let Pace::Patient(frame_us) = pace {
+            if let KeyTiming::Patient(frame_us) = pace {
                 // Play until the talk's next pause. Playback stops earlier if an incident ends; the
                 // next key press then skips to the pause.
                 let plays = |state: &State| state.lab.as_ref().is_some_and(|lab| lab.running);
@@ -144,7 +150,7 @@ pub fn give(talk: &Talk, pace: Pace, mut between: impl FnMut(&mut State, Stop)) 
 }
 
 /// Returns whether the talk is paused at `stop` with nothing covering the screen.
-fn is_paused_at(state: &State, stop: Stop) -> bool {
+fn is_paused_at(state: &State, stop: TalkPosition) -> bool {
     let (Some(show), Some(lab)) = (&state.show, &state.lab) else { return false };
     let is_there = show.stop == stop && !show.is_blank && !lab.running;
     is_there && state.over.is_none() && show.has_put(lab)
@@ -155,7 +161,7 @@ fn press(state: &mut State, key: Code) {
 }
 
 /// Captures the screen, status headline and caption while the talk is paused at `stop`.
-pub fn look(state: &State, stop: Stop) -> Shown {
+pub fn look(state: &State, stop: TalkPosition) -> RehearsedScreen {
     let mut screen = Buffer::empty(Rect::new(0, 0, SCREEN.0, SCREEN.1));
     draw::draw(state, screen.area, &mut screen);
     // A talk about an incident may expect either the incident's own status headline or the generic
@@ -166,7 +172,7 @@ pub fn look(state: &State, stop: Stop) -> Shown {
     let is_met = |headline: &str| satisfies(headline, expected);
     let verdict = if !is_met(&own) && is_met(&former) { former } else { own };
     let card = state.show.as_ref().zip(state.lab.as_ref()).and_then(|(show, lab)| show.card(lab));
-    Shown { stop, verdict, card, screen }
+    RehearsedScreen { stop, verdict, card, screen }
 }
 
 /// Presses random keys, to simulate audience questions. `salt` is the seed.
@@ -204,7 +210,7 @@ fn numbers(text: &str) -> Vec<&str> {
 /// and so may not match the run.
 fn numbers_not_on_screen<'a>(
     text: &'a str,
-    shown: &Shown,
+    shown: &RehearsedScreen,
     card: &[Vec<(StyleRole, String)>],
 ) -> Vec<&'a str> {
     let mut screen = shown.text();
@@ -218,7 +224,7 @@ fn numbers_not_on_screen<'a>(
 
 /// Lists the problems in a talk: unexpected status headlines, caption numbers that are not on
 /// screen, text that does not fit, and missing speaker notes.
-pub fn surprises(talk: &Talk, shown: &[Shown]) -> Vec<String> {
+pub fn surprises(talk: &Talk, shown: &[RehearsedScreen]) -> Vec<String> {
     let mut found = Vec::new();
     for shown in shown {
         let step = &talk.beats[shown.stop.beat];
@@ -260,11 +266,12 @@ pub fn surprises(talk: &Talk, shown: &[Shown]) -> Vec<String> {
 
 /// Rehearses a talk twice, with `salt` as the seed for the random keys. Returns the screens shown
 /// and the problems found.
-pub fn rehearse(talk: &Talk, salt: u64) -> (Vec<Shown>, Vec<String>) {
-    let shown = give(talk, Pace::Patient(FRAME_US), |_, _| {});
+pub fn rehearse(talk: &Talk, salt: u64) -> (Vec<RehearsedScreen>, Vec<String>) {
+    let shown = give(talk, KeyTiming::Patient(FRAME_US), |_, _| {});
     let mut surprises = surprises(talk, &shown);
-    let tries = |state: &mut State, stop: Stop| try_things(state, mix(salt ^ stop.beat as u64));
-    let again = give(talk, Pace::Hurried, tries);
+    let tries =
+        |state: &mut State, stop: TalkPosition| try_things(state, mix(salt ^ stop.beat as u64));
+    let again = give(talk, KeyTiming::Hurried, tries);
     for (first, second) in shown.iter().zip(&again).filter(|(first, second)| first != second) {
         let name = &talk.beats[first.stop.beat].name;
         let problem = "the screen differs after random key presses";

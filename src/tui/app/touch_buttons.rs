@@ -8,7 +8,7 @@ use crate::tui::input::action::Action;
 use crate::tui::input::keymap::parse;
 use crate::tui::input::{Key, action};
 use crate::tui::overlays::prompt::Prompt;
-use crate::tui::screen::{Place, key_hints};
+use crate::tui::screen::{OpenScreen, key_hints};
 use crate::tui::{home, overview};
 
 /// A button for an available key.
@@ -74,12 +74,12 @@ pub fn of(state: &State) -> Vec<Button> {
 
 /// Returns buttons for the lesson's inputs and for the key hints on screen.
 fn screen_buttons(state: &State) -> Vec<Button> {
-    let lab = state.lab.as_ref().filter(|_| state.place == Place::Lab);
+    let lab = state.lab.as_ref().filter(|_| state.place == OpenScreen::Lab);
     let lesson = lab.and_then(|lab| lab.guide.as_ref());
     let offers = lesson.iter().flat_map(|lesson| &lesson.page.offers);
     let offers = offers.flat_map(buttons_for_offer);
     let named: Vec<Button> = match lab.filter(|lab| !lab.details) {
-        None if state.place == Place::Home => {
+        None if state.place == OpenScreen::Home => {
             let button = |(action, label)| match action {
                 Action::Move(way) => Button::new(format!("{way:?}").to_lowercase(), label),
                 _ => Button::new(state.keymap.key(action), label),

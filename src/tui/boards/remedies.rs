@@ -9,7 +9,9 @@ use ratatui::layout::Rect;
 use super::scrolling_table::Grid;
 use super::tolerance_table::display_name;
 use crate::experiments::Trials;
-use crate::experiments::remedies::{Difference, Effect, Line, Played, Playing, Runs, Trend};
+use crate::experiments::remedies::{
+    Difference, Effect, MechanismRow, Played, Playing, Runs, Trend,
+};
 use crate::faults::{CATALOGUE_CAPTION, FAULTS};
 use crate::mechanisms;
 use crate::sim::Span;
@@ -37,7 +39,7 @@ pub struct Remedies {
     played: Vec<Played>,
     /// The run in progress, with its index.
     playing: Option<(usize, Playing)>,
-    lines: Vec<Line>,
+    lines: Vec<MechanismRow>,
     /// The selected row and column.
     selected: (usize, usize),
 }
@@ -118,7 +120,7 @@ impl Remedies {
                 return prose.draw(area, buf);
             }
         };
-        let row = |(row, line): (usize, &Line)| {
+        let row = |(row, line): (usize, &MechanismRow)| {
             let cells = (0..FAULTS.len()).map(|class| self.verdict(runs, row, class));
             (
                 mechanisms::switch_title(line.switch),

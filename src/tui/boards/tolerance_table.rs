@@ -9,7 +9,7 @@ use super::outcome_cell;
 use super::outcome_cell::{LEGEND, Outcome};
 use super::scrolling_table::Grid;
 use crate::experiments::matrix::verdict::judgement;
-use crate::experiments::matrix::{Cell, Demand, Judgement, SEED, cells};
+use crate::experiments::matrix::{Cell, ExpectedOutcome, Judgement, SEED, cells};
 use crate::faults::{CATALOGUE_CAPTION, Class, FAULTS};
 use crate::lab::parse::name_lookup;
 use crate::lab::replay::MOVES_MAX;
@@ -212,8 +212,8 @@ impl Table {
         let runs = self.runs(cell.protocol, &cell.class);
         let class = FAULTS.get(column(&cell.class)).map_or("", |class| class.title());
         let demand = match cell.demand() {
-            Demand::Survive => "expected to hold",
-            Demand::Break => "expected to break",
+            ExpectedOutcome::Survive => "expected to hold",
+            ExpectedOutcome::Break => "expected to break",
         };
         let (name, number) =
             (display_name(cell.protocol), self.column_and_index(self.selected).1 + 1);

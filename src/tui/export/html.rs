@@ -9,17 +9,17 @@ use ratatui::buffer::{Buffer, Cell};
 use ratatui::style::Modifier;
 use unicode_width::UnicodeWidthStr;
 
-use super::svg::{CellStyle, Paper, escaped};
+use super::svg::{CellStyle, ExportPalette, escaped};
 
 /// Returns one HTML string per row of a frame, using the colours in `palette`.
-pub fn rows(buffer: &Buffer, palette: &Paper) -> Vec<String> {
+pub fn rows(buffer: &Buffer, palette: &ExportPalette) -> Vec<String> {
     let columns = usize::from(buffer.area.width).max(1);
     buffer.content.chunks(columns).map(|cells| row(cells, palette)).collect()
 }
 
 /// Returns the HTML for one row. Non-ASCII glyphs get a fixed width, because a fallback font may
 /// draw them wider.
-fn row(cells: &[Cell], palette: &Paper) -> String {
+fn row(cells: &[Cell], palette: &ExportPalette) -> String {
     let mut out = String::new();
     let joins = |a: &Cell, b: &Cell| {
         let is_plain = a.symbol().is_ascii() && b.symbol().is_ascii();
@@ -66,7 +66,7 @@ fn filled(cell: &Cell, print: CellStyle) -> Option<String> {
 }
 
 /// Returns CSS for the properties that differ from the default text style.
-fn style(print: CellStyle, palette: &Paper) -> String {
+fn style(print: CellStyle, palette: &ExportPalette) -> String {
     let mut style = String::new();
     let colours = [
         ("color", print.foreground, palette.foreground),
@@ -101,7 +101,7 @@ mod tests {
         buffer.set_string(3, 1, "──", Style::new().add_modifier(Modifier::BOLD));
         buffer.set_string(0, 2, "字x", Style::new());
         buffer.set_string(0, 3, "▀▀", Style::new().fg(Color::Rgb(255, 0, 0)));
-        let rows = rows(&buffer, &Paper::DARK);
+        let rows = rows(&buffer, &ExportPalette::DARK);
         assert_eq!(rows[0], " a&lt;b");
         let pinned = "<i style='font-weight:bold;width:2ch'>──</i>";
         assert_eq!(rows[1], format!("<span style='color:#ff0000;'>red</span>{pinned}"));

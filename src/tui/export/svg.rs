@@ -9,6 +9,8 @@ use ratatui::buffer::{Buffer, Cell};
 use ratatui::style::{Color, Modifier};
 
 use super::svg_glyphs;
+#[doc(hidden)]
+pub use crate::compat::types::tui_export_svg::*;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Cell width, in SVG units.
@@ -22,7 +24,7 @@ const TEXT_SIZE: usize = 15;
 
 /// The default colours and palette for an export, which a terminal would otherwise supply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Paper {
+pub struct ExportPalette {
     /// The default text colour, as `0xRRGGBB`.
     pub foreground: u32,
     /// The default background colour, as `0xRRGGBB`.
@@ -31,9 +33,9 @@ pub struct Paper {
     pub palette: [u32; 16],
 }
 
-impl Paper {
+impl ExportPalette {
     /// Light text on a dark background.
-    pub const DARK: Paper = Paper {
+    pub const DARK: ExportPalette = ExportPalette {
         foreground: 0xd8_dee9,
         background: 0x14_181f,
         palette: [
@@ -42,7 +44,7 @@ impl Paper {
         ],
     };
     /// Dark text on a white background.
-    pub const LIGHT: Paper = Paper {
+    pub const LIGHT: ExportPalette = ExportPalette {
         foreground: 0x20_2428,
         background: 0xff_ffff,
         palette: [
@@ -52,18 +54,18 @@ impl Paper {
     };
 
     /// Returns the light or dark palette, whichever the theme is designed for.
-    pub fn under(theme: &Theme) -> Paper {
+    pub fn under(theme: &Theme) -> ExportPalette {
         let is_light = matches!(theme.name.as_str(), "light" | "projector");
-        if is_light { Paper::LIGHT } else { Paper::DARK }
+        if is_light { ExportPalette::LIGHT } else { ExportPalette::DARK }
     }
 
     /// Returns the light or dark palette that suits the theme, with the theme's own default text
     /// and background colours.
-    pub fn of(theme: &Theme) -> Paper {
-        let (plain, palette) = (theme.ink(StyleRole::Text), Paper::under(theme));
+    pub fn of(theme: &Theme) -> ExportPalette {
+        let (plain, palette) = (theme.ink(StyleRole::Text), ExportPalette::under(theme));
         let colour =
             |colour: Option<Color>, fallback| palette.colour(colour.unwrap_or_default(), fallback);
-        Paper {
+        ExportPalette {
             foreground: colour(plain.fg, palette.foreground),
             background: colour(plain.bg, palette.background),
             ..palette
@@ -117,7 +119,7 @@ pub(crate) struct CellStyle {
 }
 
 impl CellStyle {
-    pub(crate) fn resolve(cell: &Cell, palette: &Paper) -> CellStyle {
+    pub(crate) fn resolve(cell: &Cell, palette: &ExportPalette) -> CellStyle {
         let foreground = palette.colour(cell.fg, palette.foreground);
         let background = palette.colour(cell.bg, palette.background);
         let reversed = cell.modifier.contains(Modifier::REVERSED);
@@ -143,7 +145,7 @@ impl CellStyle {
 }
 
 /// Renders a frame as an SVG document.
-pub fn svg(buffer: &Buffer, palette: &Paper) -> String {
+pub fn svg(buffer: &Buffer, palette: &ExportPalette) -> String {
     let (columns, lines) = (usize::from(buffer.area.width), usize::from(buffer.area.height));
     let (width, height) = (columns * CELL_WIDTH, lines * CELL_HEIGHT);
     let mut out = String::new();
@@ -173,7 +175,7 @@ fn line(out: &mut String, text: std::fmt::Arguments<'_>) {
 }
 
 /// Draws a row's non-default backgrounds, merging adjacent cells of the same colour.
-fn backgrounds(out: &mut String, line_number: usize, cells: &[Cell], palette: &Paper) {
+fn backgrounds(out: &mut String, line_number: usize, cells: &[Cell], palette: &ExportPalette) {
     let y = line_number * CELL_HEIGHT;
     let mut start = 0;
     let print = |cell: &Cell| CellStyle::resolve(cell, palette).background;
@@ -195,7 +197,7 @@ fn backgrounds(out: &mut String, line_number: usize, cells: &[Cell], palette: &P
 
 /// Draws a row's text, with one element per run of equally styled cells. Non-ASCII glyphs get their
 /// own elements, because a fallback font may draw them wider.
-fn texts(out: &mut String, line_number: usize, cells: &[Cell], palette: &Paper) {
+fn texts(out: &mut String, line_number: usize, cells: &[Cell], palette: &ExportPalette) {
     let y = line_number * CELL_HEIGHT + BASELINE;
     let mut start = 0;
     let joins = |a: &Cell, b: &Cell| {
@@ -228,7 +230,8 @@ fn texts(out: &mut String, line_number: usize, cells: &[Cell], palette: &Paper) 
                 out,
                 format_args!(
                     "<text x=\"{x}\" y=\"{y}\" textLength=\"{length}\" \
-                     lengthAdjust=\"spacingAndGlyphs\" xml:space=\"preserve\"{attributes}>{text}</text>"
+                     lengthAdjust=\"spacingAndGlyphs\" xml:space=\"preserve\"\
+                     {attributes}>{text}</text>"
                 ),
             );
         }
@@ -265,18 +268,18 @@ mod tests {
     fn text_is_escaped_and_aligned_to_its_cells() {
         let mut buffer = Buffer::empty(Rect::new(0, 0, 12, 2));
         buffer.set_string(2, 1, "a<b & ─", Style::new().fg(Color::Red));
-        let picture = svg(&buffer, &Paper::DARK);
+        let picture = svg(&buffer, &ExportPalette::DARK);
         assert!(picture.contains("x=\"18\" y=\"33\" textLength=\"45\""), "{picture}");
         assert!(picture.contains("fill=\"#e06c75\">a&lt;b &amp;</text>"), "{picture}");
         assert!(picture.contains("<path d=\"M72 28.5h9\""), "{picture}");
-        assert_eq!(picture, svg(&buffer, &Paper::DARK));
+        assert_eq!(picture, svg(&buffer, &ExportPalette::DARK));
     }
 
     #[test]
     fn reversed_cells_swap_foreground_and_background() {
         let mut buffer = Buffer::empty(Rect::new(0, 0, 3, 1));
         buffer.set_string(0, 0, "x", Style::new().add_modifier(Modifier::REVERSED));
-        let picture = svg(&buffer, &Paper::LIGHT);
+        let picture = svg(&buffer, &ExportPalette::LIGHT);
         assert!(picture.contains("<rect x=\"0\" y=\"0\" width=\"9\""), "{picture}");
         assert!(picture.contains("fill=\"#ffffff\">x</text>"), "{picture}");
     }
@@ -286,12 +289,12 @@ mod tests {
         let colours =
             [(1, 0xe0_6c75), (16, 0), (231, 0xff_ffff), (208, 0xff_8700), (244, 0x80_8080)];
         for (index, colour) in colours {
-            assert_eq!(Paper::DARK.indexed(index), colour, "{index}");
+            assert_eq!(ExportPalette::DARK.indexed(index), colour, "{index}");
         }
     }
 
     #[test]
     fn empty_frame_produces_a_complete_svg() {
-        assert!(svg(&Buffer::empty(Rect::ZERO), &Paper::DARK).ends_with("</svg>\n"));
+        assert!(svg(&Buffer::empty(Rect::ZERO), &ExportPalette::DARK).ends_with("</svg>\n"));
     }
 }

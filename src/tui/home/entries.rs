@@ -9,7 +9,7 @@ use crate::lessons::{COURSE, LESSONS, glossary};
 use crate::talks::TALKS;
 use crate::tui::input::action::Action;
 use crate::tui::screen::builtin_content::Status;
-use crate::tui::screen::startup_options::{EntryKind, Listed};
+use crate::tui::screen::startup_options::{EntryKind, HomeEntry};
 use crate::tui::screen::{Context, builtin_content};
 use crate::tui::widgets::text::count;
 
@@ -109,8 +109,8 @@ fn of_choice(choice: Choice<'_>) -> Entry<'_> {
     }
 }
 
-fn of_listed<'a>(listed: &'a Listed, target: Target<'a>) -> Entry<'a> {
-    let Listed { name, line, .. } = listed;
+fn of_listed<'a>(listed: &'a HomeEntry, target: Target<'a>) -> Entry<'a> {
+    let HomeEntry { name, line, .. } = listed;
     let file = |heading| {
         entry(
             (Page::Files, Section::Other(heading)),
@@ -137,7 +137,7 @@ fn of_listed<'a>(listed: &'a Listed, target: Target<'a>) -> Entry<'a> {
 
 /// Creates the home screen entry for a built-in lesson or exercise. Returns `None` if the lesson is
 /// not built in.
-fn of_lesson<'a>(listed: &Listed, target: Target<'a>) -> Option<Entry<'a>> {
+fn of_lesson<'a>(listed: &HomeEntry, target: Target<'a>) -> Option<Entry<'a>> {
     let index = LESSONS.iter().position(|(name, _)| *name == listed.name)?;
     let (_, text) = LESSONS[index];
     let (title, (_, minutes)) = (builtin::field(text, "title")?, lessons::heading(text)?);

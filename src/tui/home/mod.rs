@@ -10,7 +10,7 @@ use std::path::Path;
 
 use self::entries::{Entry, Page, Target, entries};
 pub(super) use self::view::draw;
-use super::screen::startup_options::Listed;
+use super::screen::startup_options::HomeEntry;
 #[doc(hidden)]
 pub use crate::compat::modules::tui_home::*;
 use crate::tui::input::action::{Action, Arrow};
@@ -23,7 +23,7 @@ pub struct Home {
     pub selected: usize,
     /// The lessons, scenarios and saved runs that can be opened, or `None` if the list must be
     /// rebuilt before the next frame.
-    pub listed: Option<Vec<Listed>>,
+    pub listed: Option<Vec<HomeEntry>>,
 }
 
 /// A selectable item on the home screen.
@@ -34,7 +34,7 @@ pub enum Choice<'a> {
     /// Starts the default cluster, into which the user can inject faults freely.
     FirstRun,
     /// Opens a lesson, scenario or saved run.
-    Listed(&'a Listed),
+    Listed(&'a HomeEntry),
 }
 
 /// Strips the directory and extension from a file name.

@@ -3,13 +3,15 @@
 //! If a file becomes invalid or unreadable, its last valid version stays loaded and the error is
 //! shown.
 
+#[doc(hidden)]
+pub use crate::compat::types::tui_home_user_lessons::*;
 use crate::lab::Report;
 use crate::lessons::{Lesson, read_lesson};
-use crate::tui::screen::startup_options::{EntryKind, Listed, OwnLesson};
+use crate::tui::screen::startup_options::{EntryKind, HomeEntry, OwnLesson};
 
 /// A lesson loaded from one of the user's files.
 #[derive(Clone, Debug)]
-pub struct Own {
+pub struct UserLesson {
     file: OwnLesson,
     /// The last version that loaded without errors.
     pub lesson: Option<Lesson>,
@@ -17,8 +19,8 @@ pub struct Own {
     pub wrong: Option<String>,
 }
 
-impl Own {
-    fn read(file: OwnLesson, before: Option<Lesson>) -> Own {
+impl UserLesson {
+    fn read(file: OwnLesson, before: Option<Lesson>) -> UserLesson {
         let read = match &file.text {
             Ok(text) => read_lesson(&file.name, text).map_err(|report| in_a_line(&report)),
             Err(why) => Err(why.clone()),
@@ -27,7 +29,7 @@ impl Own {
             Ok(lesson) => (Some(lesson), None),
             Err(wrong) => (before, Some(wrong)),
         };
-        Own { file, lesson, wrong }
+        UserLesson { file, lesson, wrong }
     }
 
     /// Returns the name used to open the lesson and to save its progress.
@@ -35,10 +37,10 @@ impl Own {
         &self.file.name
     }
 
-    pub(crate) fn listed(&self) -> Listed {
+    pub(crate) fn listed(&self) -> HomeEntry {
         let title = self.lesson.as_ref().map(|lesson| lesson.title.clone());
         let line = self.wrong.clone().or(title).unwrap_or_default();
-        Listed { room: EntryKind::Lesson, name: self.name().to_owned(), protocol: "", line }
+        HomeEntry { room: EntryKind::Lesson, name: self.name().to_owned(), protocol: "", line }
     }
 }
 
@@ -49,7 +51,7 @@ pub fn in_a_line(report: &Report) -> String {
 }
 
 /// Updates `own` to match `files`, and returns whether anything changed.
-pub(crate) fn update(own: &mut Vec<Own>, files: Vec<OwnLesson>) -> bool {
+pub(crate) fn update(own: &mut Vec<UserLesson>, files: Vec<OwnLesson>) -> bool {
     if files.iter().eq(own.iter().map(|own| &own.file)) {
         return false;
     }
@@ -58,7 +60,7 @@ pub(crate) fn update(own: &mut Vec<Own>, files: Vec<OwnLesson>) -> bool {
         let known = before.iter().position(|own| own.name() == file.name);
         match known.map(|place| before.swap_remove(place)) {
             Some(known) if known.file == file => known,
-            known => Own::read(file, known.and_then(|known| known.lesson)),
+            known => UserLesson::read(file, known.and_then(|known| known.lesson)),
         }
     };
     *own = files.into_iter().map(again).collect();

@@ -5,7 +5,7 @@ use crossterm::event::{
 };
 use ratatui::layout::Position;
 
-use super::{Code, Event, Held, Key, Mouse};
+use super::{Code, Event, Key, Modifiers, Mouse};
 
 impl From<&Theirs> for Event {
     fn from(event: &Theirs) -> Event {
@@ -33,7 +33,7 @@ fn mouse(event: MouseEvent) -> Event {
 impl From<&KeyEvent> for Key {
     fn from(key: &KeyEvent) -> Key {
         let is = |modifier| key.modifiers.contains(modifier);
-        let held = Held {
+        let held = Modifiers {
             control: is(KeyModifiers::CONTROL),
             alt: is(KeyModifiers::ALT),
             // Some terminals report Shift-Tab only as `BackTab`, without the modifier.

@@ -34,7 +34,7 @@ pub enum Mouse {
 pub struct Key {
     pub code: Code,
     /// The modifier keys that were held down.
-    pub held: Held,
+    pub held: Modifiers,
 }
 
 /// A key without modifiers.
@@ -65,7 +65,7 @@ pub enum Code {
 /// The modifier keys held down during a key press.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a key of its own")]
-pub struct Held {
+pub struct Modifiers {
     pub control: bool,
     /// Alt, or Option on macOS.
     pub alt: bool,
@@ -74,26 +74,27 @@ pub struct Held {
     pub command: bool,
 }
 
-impl Held {
+impl Modifiers {
     /// No modifiers.
-    pub const NONE: Held = Held { control: false, alt: false, shift: false, command: false };
+    pub const NONE: Modifiers =
+        Modifiers { control: false, alt: false, shift: false, command: false };
     /// The modifier set with only Control held.
-    pub const CONTROL: Held = Held { control: true, ..Held::NONE };
+    pub const CONTROL: Modifiers = Modifiers { control: true, ..Modifiers::NONE };
     /// The modifier set with only Alt held.
-    pub const ALT: Held = Held { alt: true, ..Held::NONE };
+    pub const ALT: Modifiers = Modifiers { alt: true, ..Modifiers::NONE };
     /// The modifier set with only Shift held.
-    pub const SHIFT: Held = Held { shift: true, ..Held::NONE };
+    pub const SHIFT: Modifiers = Modifiers { shift: true, ..Modifiers::NONE };
 
     /// Returns these modifiers with Shift cleared.
     #[must_use]
-    pub const fn without_shift(self) -> Held {
-        Held { shift: false, ..self }
+    pub const fn without_shift(self) -> Modifiers {
+        Modifiers { shift: false, ..self }
     }
 }
 
 impl From<Code> for Key {
     fn from(code: Code) -> Key {
-        Key { code, held: Held::NONE }
+        Key { code, held: Modifiers::NONE }
     }
 }
 

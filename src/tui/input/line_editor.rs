@@ -2,7 +2,7 @@
 
 use tui_input::{Input, InputRequest};
 
-use super::{Code, Held, Key};
+use super::{Code, Key, Modifiers};
 
 /// Applies a key press to a text input.
 pub fn type_into(line: &mut Input, key: Key) {
@@ -15,24 +15,30 @@ pub fn type_into(line: &mut Input, key: Key) {
 fn request(key: Key) -> Option<InputRequest> {
     use InputRequest as Ask;
     Some(match (key.code, key.held) {
-        (Code::Backspace, Held::NONE) | (Code::Char('h'), Held::CONTROL) => Ask::DeletePrevChar,
-        (Code::Backspace, Held::ALT) | (Code::Char('w'), Held::CONTROL) => Ask::DeletePrevWord,
-        (Code::Delete, Held::NONE) => Ask::DeleteNextChar,
-        (Code::Delete, Held::CONTROL) => Ask::DeleteNextWord,
-        (Code::Left, Held::NONE) | (Code::Char('b'), Held::CONTROL) => Ask::GoToPrevChar,
-        (Code::Left, Held::CONTROL | Held::ALT) | (Code::Char('b'), Held::ALT) => Ask::GoToPrevWord,
-        (Code::Right, Held::NONE) | (Code::Char('f'), Held::CONTROL) => Ask::GoToNextChar,
-        (Code::Right, Held::CONTROL | Held::ALT) | (Code::Char('f'), Held::ALT) => {
+        (Code::Backspace, Modifiers::NONE) | (Code::Char('h'), Modifiers::CONTROL) => {
+            Ask::DeletePrevChar
+        }
+        (Code::Backspace, Modifiers::ALT) | (Code::Char('w'), Modifiers::CONTROL) => {
+            Ask::DeletePrevWord
+        }
+        (Code::Delete, Modifiers::NONE) => Ask::DeleteNextChar,
+        (Code::Delete, Modifiers::CONTROL) => Ask::DeleteNextWord,
+        (Code::Left, Modifiers::NONE) | (Code::Char('b'), Modifiers::CONTROL) => Ask::GoToPrevChar,
+        (Code::Left, Modifiers::CONTROL | Modifiers::ALT) | (Code::Char('b'), Modifiers::ALT) => {
+            Ask::GoToPrevWord
+        }
+        (Code::Right, Modifiers::NONE) | (Code::Char('f'), Modifiers::CONTROL) => Ask::GoToNextChar,
+        (Code::Right, Modifiers::CONTROL | Modifiers::ALT) | (Code::Char('f'), Modifiers::ALT) => {
             Ask::GoToNextWord
         }
-        (Code::Home, Held::NONE) | (Code::Char('a'), Held::CONTROL) => Ask::GoToStart,
-        (Code::End, Held::NONE) | (Code::Char('e'), Held::CONTROL) => Ask::GoToEnd,
-        (Code::Char('u'), Held::CONTROL) => Ask::DeleteLine,
-        (Code::Char('k'), Held::CONTROL) => Ask::DeleteTillEnd,
-        (Code::Char('y'), Held::CONTROL) => Ask::Yank,
-        (Code::Char(c), Held::NONE | Held::SHIFT) => Ask::InsertChar(c),
+        (Code::Home, Modifiers::NONE) | (Code::Char('a'), Modifiers::CONTROL) => Ask::GoToStart,
+        (Code::End, Modifiers::NONE) | (Code::Char('e'), Modifiers::CONTROL) => Ask::GoToEnd,
+        (Code::Char('u'), Modifiers::CONTROL) => Ask::DeleteLine,
+        (Code::Char('k'), Modifiers::CONTROL) => Ask::DeleteTillEnd,
+        (Code::Char('y'), Modifiers::CONTROL) => Ask::Yank,
+        (Code::Char(c), Modifiers::NONE | Modifiers::SHIFT) => Ask::InsertChar(c),
         // Some keyboards produce characters with Ctrl and Alt held down (`AltGr`).
-        (Code::Char(c), held) if held == (Held { alt: true, ..Held::CONTROL }) => {
+        (Code::Char(c), held) if held == (Modifiers { alt: true, ..Modifiers::CONTROL }) => {
             Ask::InsertChar(c)
         }
         _ => return None,
@@ -47,12 +53,12 @@ mod tests {
     fn a_line_is_typed_and_changed_as_in_a_shell() {
         let mut line = Input::default();
         "one two".chars().for_each(|c| type_into(&mut line, Code::Char(c).into()));
-        type_into(&mut line, Key { code: Code::Backspace, held: Held::ALT });
+        type_into(&mut line, Key { code: Code::Backspace, held: Modifiers::ALT });
         type_into(&mut line, Code::Home.into());
-        type_into(&mut line, Key { code: Code::Char('N'), held: Held::SHIFT });
+        type_into(&mut line, Key { code: Code::Char('N'), held: Modifiers::SHIFT });
         assert_eq!((line.value(), line.cursor()), ("None ", 1));
-        type_into(&mut line, Key { code: Code::Char('x'), held: Held::ALT });
-        type_into(&mut line, Key { code: Code::Char('k'), held: Held::CONTROL });
+        type_into(&mut line, Key { code: Code::Char('x'), held: Modifiers::ALT });
+        type_into(&mut line, Key { code: Code::Char('k'), held: Modifiers::CONTROL });
         assert_eq!(line.value(), "N");
     }
 }

@@ -27,7 +27,9 @@ pub(crate) mod restore_terminal;
 #[cfg(all(feature = "terminal", unix))]
 mod unix;
 
-pub use event::{Code, Event, Held, Key, Mouse};
+#[doc(hidden)]
+pub use crate::compat::types::tui_input::*;
+pub use event::{Code, Event, Key, Modifiers, Mouse};
 pub use line_editor::type_into;
 #[cfg(all(feature = "terminal", not(unix)))]
 pub use non_unix::Input;

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use crossterm::event::Event as TerminalEvent;
 use tokio::time::timeout;
 
-use super::{Code, Event, Held, Input};
+use super::{Code, Event, Input, Modifiers};
 
 /// Minimum number of characters for a burst of key presses to count as a paste. Repeated characters
 /// do not count, because a slow connection delivers the auto-repeats of a held key together.
@@ -94,8 +94,8 @@ fn character(event: &Event) -> Option<char> {
     let Event::Key(key) = event else { return None };
     match (key.code, key.held.without_shift()) {
         // A line feed arrives as Ctrl-j, or as Ctrl-Enter on Windows.
-        (Code::Enter, _) | (Code::Char('j'), Held::CONTROL) => Some('\n'),
-        (Code::Tab, Held::NONE) => Some('\t'),
+        (Code::Enter, _) | (Code::Char('j'), Modifiers::CONTROL) => Some('\n'),
+        (Code::Tab, Modifiers::NONE) => Some('\t'),
         // Accept a character typed with neither Ctrl nor Alt, or with both, which is how Windows
         // reports `AltGr`.
         (Code::Char(c), held) if held.control == held.alt => Some(c),

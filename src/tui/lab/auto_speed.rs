@@ -5,6 +5,8 @@
 //! violations, and speeds up while a leaderless cluster sends no messages.
 
 use super::Lab;
+#[doc(hidden)]
+pub use crate::compat::types::tui_lab_auto_speed::*;
 use crate::lab::{Kind, MilestoneEvent};
 use crate::oracles::Severity;
 use crate::sim::{Instant, ProcessState, Role, Span};
@@ -12,7 +14,7 @@ use crate::tui::widgets::event_text;
 
 /// The recommended playback speed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Tempo {
+pub enum RecommendedSpeed {
     /// Play at normal speed.
     #[default]
     Steady,
@@ -36,11 +38,11 @@ const SLOW_PERIOD: Span = Span::millis(30);
 const MILESTONES_MAX: usize = 64;
 
 /// Returns the recommended speed for the current state of the run.
-pub fn read(lab: &Lab) -> Tempo {
+pub fn read(lab: &Lab) -> RecommendedSpeed {
     let scene = &lab.scene;
     let here = lab.session.next_record();
     if is_starting_up(lab) {
-        return Tempo::Opening;
+        return RecommendedSpeed::Opening;
     }
     let recent = lab.session.milestones().rev().skip_while(|m| m.record >= here);
     let recent = recent.take(MILESTONES_MAX).take_while(|m| scene.now.since(m.at) <= SLOW_PERIOD);
@@ -51,7 +53,7 @@ pub fn read(lab: &Lab) -> Tempo {
         _ => None,
     });
     if let Some(reason) = slow.last() {
-        return Tempo::Slow(reason);
+        return RecommendedSpeed::Slow(reason);
     }
     let up = || scene.nodes.iter().filter(|node| node.life == ProcessState::Up);
     let asks = |role| matches!(role, Role::Candidate | Role::PreCandidate);
@@ -59,10 +61,10 @@ pub fn read(lab: &Lab) -> Tempo {
     // Slow down while an election is in progress, but not after a split vote: with no messages in
     // flight and no pending writes, the candidates are only waiting for their timers.
     if up().any(|node| asks(node.glance.role)) && !(silent() && up().all(|n| n.unsynced == 0)) {
-        return Tempo::Slow("an election");
+        return RecommendedSpeed::Slow("an election");
     }
     let leaderless = lab.leader().is_none() && !event_text::are_equals(&scene.nodes);
-    if leaderless && silent() { Tempo::Hurry } else { Tempo::Steady }
+    if leaderless && silent() { RecommendedSpeed::Hurry } else { RecommendedSpeed::Steady }
 }
 
 /// Returns whether the cluster is starting up: it has clients, has served no request yet and has no
@@ -88,22 +90,26 @@ mod tests {
             lab.refresh();
         };
         go(&mut lab, 1_000);
-        assert_eq!(read(&lab), Tempo::Steady);
+        assert_eq!(read(&lab), RecommendedSpeed::Steady);
         lab.inject(&crash_stop::HALTING);
         lab.refresh();
-        assert_eq!(read(&lab), Tempo::Slow("a fault"));
+        assert_eq!(read(&lab), RecommendedSpeed::Slow("a fault"));
         let (mut seen, mut slow) = (Vec::new(), 0);
         for _ in 0..1_000 {
             go(&mut lab, 1);
             let tempo = read(&lab);
-            slow += u32::from(matches!(tempo, Tempo::Slow(_)));
+            slow += u32::from(matches!(tempo, RecommendedSpeed::Slow(_)));
             if seen.last() != Some(&tempo) {
                 seen.push(tempo);
             }
         }
-        let election = seen.iter().position(|tempo| *tempo == Tempo::Slow("an election"));
-        assert!(seen[..election.expect("one is held")].contains(&Tempo::Hurry), "{seen:?}");
-        assert_eq!(seen.last(), Some(&Tempo::Steady), "{seen:?}");
+        let election =
+            seen.iter().position(|tempo| *tempo == RecommendedSpeed::Slow("an election"));
+        assert!(
+            seen[..election.expect("one is held")].contains(&RecommendedSpeed::Hurry),
+            "{seen:?}"
+        );
+        assert_eq!(seen.last(), Some(&RecommendedSpeed::Steady), "{seen:?}");
         assert!(slow < 150, "this run has a split vote, whose wait must not be slowed: {slow} ms");
     }
 }

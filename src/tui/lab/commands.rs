@@ -193,7 +193,7 @@ pub(in crate::tui) fn new_branch_message(branch: &str) -> String {
 
 /// The playback bounds that a talk sets for the run on screen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Cue {
+pub struct PlaybackBounds {
     /// The start of the talk's current step. A fault that the speaker injects is never backdated to
     /// before this time.
     pub from: Instant,

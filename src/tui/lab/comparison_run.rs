@@ -1,6 +1,8 @@
 //! The comparison run: a copy of the open run with one change, kept at the same virtual time.
 
 use crate::causes::RunVariant;
+#[doc(hidden)]
+pub use crate::compat::types::tui_lab_comparison_run::*;
 use crate::lab::{ComparisonRun, Fault, FaultStatus, RunCommand, Session};
 use crate::sim::WorldSnapshot;
 
@@ -9,7 +11,7 @@ const SLICE: u64 = 256;
 
 /// A comparison run and its display state.
 #[derive(Debug)]
-pub struct Other {
+pub struct ComparisonView {
     /// The comparison run's session, and how much of its history is identical to the main run's.
     pub twin: ComparisonRun,
     /// A description of how the comparison run differs from the main run: `without F1 (n1
@@ -21,12 +23,12 @@ pub struct Other {
     pub faults: Vec<(Fault, FaultStatus)>,
 }
 
-impl Other {
+impl ComparisonView {
     /// Starts a copy of `run` with one change. Returns `None` if the change cannot be applied.
-    pub fn begin(variant: &RunVariant, run: &Session) -> Option<Other> {
+    pub fn begin(variant: &RunVariant, run: &Session) -> Option<ComparisonView> {
         let comparison = variant.begin(run)?;
         let (scene, faults) = (comparison.session.scene(), comparison.session.faults());
-        Some(Other { twin: comparison, name: variant.to_string(), scene, faults })
+        Some(ComparisonView { twin: comparison, name: variant.to_string(), scene, faults })
     }
 
     /// Returns whether the comparison run has reached the same virtual time as the main run.

@@ -265,10 +265,10 @@ impl Lab {
     pub(crate) fn step_lesson(&mut self, input: Input) -> Option<String> {
         let lesson = self.guide.as_mut()?;
         let refused = lesson.tutor.step(&mut self.session, input).err();
-        let (step, beats) = (lesson.tutor.at() + 1, lesson.tutor.lesson().beats.len());
+        let (step, steps) = (lesson.tutor.at() + 1, lesson.tutor.lesson().beats.len());
         let name = lesson.name.clone();
         self.reset_view();
-        log::info!(target: "lesson", "{name}: beat {step} of {beats}");
+        log::info!(target: "lesson", "{name}: step {step} of {steps}");
         refused.map(Into::into)
     }
 

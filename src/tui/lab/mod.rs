@@ -18,12 +18,12 @@ use std::collections::BTreeSet;
 use std::mem::discriminant;
 
 use choose_overview::Watcher;
-pub use commands::Cue;
+pub use commands::PlaybackBounds;
 pub(super) use commands::new_branch_message;
-use comparison_run::Other;
-use playback_speed::Pace;
+use comparison_run::ComparisonView;
+use playback_speed::PlaybackSpeed;
 use remedy_search::RemedySearch;
-use status_line::Line;
+use status_line::StatusLine;
 
 use super::overview::Picture;
 use super::views::view_inputs::{GLOW, Pane, Selection};
@@ -61,7 +61,7 @@ pub struct Lab {
     /// Whether playback is running.
     pub running: bool,
     /// The playback speed.
-    pub pace: Pace,
+    pub pace: PlaybackSpeed,
     /// Whether the detail panes (events, clients, inspector and log) are shown instead of the
     /// single-diagram overview.
     pub details: bool,
@@ -98,9 +98,9 @@ pub struct Lab {
     /// The faults so far, each with its status.
     pub faults: Vec<(Fault, FaultStatus)>,
     /// The status line, which describes the latest significant event.
-    pub news: Line,
+    pub news: StatusLine,
     /// The comparison run, if any: a copy of this run with one change, shown side by side.
-    pub other: Option<Box<Other>>,
+    pub other: Option<Box<ComparisonView>>,
     /// The node, client or monitor whose point of view is shown instead of the true state of the
     /// system, if any.
     pub watcher: Option<Watcher>,
@@ -110,7 +110,7 @@ pub struct Lab {
     /// The lesson that controls the run, if any.
     pub guide: Option<Box<LessonController>>,
     /// The times between which a talk plays this run, if a talk opened it.
-    pub cue: Option<Cue>,
+    pub cue: Option<PlaybackBounds>,
     /// The runs that a talk shows side by side with this one, each with its label.
     pub(super) variants: Vec<(String, Session)>,
     /// The label of this run when a talk shows it side by side with other runs.
@@ -131,7 +131,7 @@ pub struct Lab {
 impl Lab {
     /// Opens a session and starts playback.
     pub fn new(session: Session, name: String) -> Lab {
-        let pace = Pace::fitting(session.scenario().protocol.entry().name);
+        let pace = PlaybackSpeed::fitting(session.scenario().protocol.entry().name);
         let mut lab = Lab {
             scene: session.scene(),
             faults: session.faults(),
@@ -155,7 +155,7 @@ impl Lab {
             inquiry: None,
             helps: None,
             healed_just_now: false,
-            news: Line::default(),
+            news: StatusLine::default(),
             other: None,
             watcher: None,
             asked: Vec::new(),

@@ -2,7 +2,9 @@
 //!
 //! This module does not read a clock. The caller reports the elapsed time.
 
-use super::auto_speed::Tempo;
+use super::auto_speed::RecommendedSpeed;
+#[doc(hidden)]
+pub use crate::compat::types::tui_lab_playback_speed::*;
 use crate::sim::Span;
 
 /// The selectable speeds, as (virtual time, wall-clock time) ratios. The last is full speed.
@@ -52,12 +54,12 @@ pub(crate) enum Interest {
 
 /// The playback speed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Pace {
+pub struct PlaybackSpeed {
     chosen: usize,
     /// Index in `SPEEDS` of the base speed in automatic mode, or `None` if the user set the speed.
     auto_base: Option<usize>,
     /// The latest recommendation for the automatic speed, such as slowing down for an election.
-    tempo: Tempo,
+    tempo: RecommendedSpeed,
     /// Slow-motion time left in a talk step, in wall-clock microseconds. `None` if there is no
     /// limit.
     slow_motion_left_us: Option<u64>,
@@ -69,25 +71,25 @@ pub struct Pace {
     behind: bool,
 }
 
-impl Default for Pace {
-    fn default() -> Pace {
-        Pace::from(DEFAULT_SPEED)
+impl Default for PlaybackSpeed {
+    fn default() -> PlaybackSpeed {
+        PlaybackSpeed::from(DEFAULT_SPEED)
     }
 }
 
-impl Pace {
+impl PlaybackSpeed {
     /// Returns the default speed for a protocol. Gossip, failure detectors and service graphs act
     /// over seconds rather than milliseconds, so they play in real time.
-    pub fn fitting(protocol: &str) -> Pace {
+    pub fn fitting(protocol: &str) -> PlaybackSpeed {
         let is_slow = matches!(protocol, "gossip" | "mesh" | "phi-accrual" | "swim");
-        Pace::from(if is_slow { REAL_TIME } else { DEFAULT_SPEED })
+        PlaybackSpeed::from(if is_slow { REAL_TIME } else { DEFAULT_SPEED })
     }
 
-    fn from(usual: usize) -> Pace {
-        Pace {
+    fn from(usual: usize) -> PlaybackSpeed {
+        PlaybackSpeed {
             chosen: usual,
             auto_base: Some(usual),
-            tempo: Tempo::Steady,
+            tempo: RecommendedSpeed::Steady,
             slow_motion_left_us: None,
             remainder: 0,
             measured: 0,
@@ -108,15 +110,16 @@ impl Pace {
     }
 
     /// Applies the recommended speed, unless the user set the speed.
-    pub fn follow(&mut self, tempo: Tempo) {
+    pub fn follow(&mut self, tempo: RecommendedSpeed) {
         let Some(usual) = self.auto_base else { return };
-        let tempo = if self.slow_motion_left_us == Some(0) { Tempo::Seen } else { tempo };
+        let tempo =
+            if self.slow_motion_left_us == Some(0) { RecommendedSpeed::Seen } else { tempo };
         self.tempo = tempo;
         self.chosen = match tempo {
-            Tempo::Steady => usual,
-            Tempo::Slow(_) => usual.saturating_sub(SLOWER),
-            Tempo::Hurry | Tempo::Seen => usual + FASTER,
-            Tempo::Opening => usual + STARTUP_BOOST,
+            RecommendedSpeed::Steady => usual,
+            RecommendedSpeed::Slow(_) => usual.saturating_sub(SLOWER),
+            RecommendedSpeed::Hurry | RecommendedSpeed::Seen => usual + FASTER,
+            RecommendedSpeed::Opening => usual + STARTUP_BOOST,
         };
     }
 
@@ -152,13 +155,13 @@ impl Pace {
     }
 
     fn choose(&mut self, chosen: usize) {
-        *self = Pace { auto_base: None, ..Pace::from(chosen) };
+        *self = PlaybackSpeed { auto_base: None, ..PlaybackSpeed::from(chosen) };
     }
 
     /// Returns the virtual time to simulate for a tick of `real_us` wall-clock microseconds.
     pub fn due(&mut self, real_us: u64) -> Span {
         let (times, over) = SPEEDS[self.chosen];
-        if matches!(self.tempo, Tempo::Slow(_)) {
+        if matches!(self.tempo, RecommendedSpeed::Slow(_)) {
             self.slow_motion_left_us =
                 self.slow_motion_left_us.map(|left| left.saturating_sub(real_us));
         }
@@ -207,10 +210,10 @@ impl Pace {
         };
         if !self.behind || self.measured == 0 {
             return match self.tempo {
-                Tempo::Slow(reason) => format!("slowed for {reason}"),
-                Tempo::Hurry => "fast-forward".to_owned(),
-                Tempo::Opening => "starting up".to_owned(),
-                Tempo::Steady | Tempo::Seen => chosen,
+                RecommendedSpeed::Slow(reason) => format!("slowed for {reason}"),
+                RecommendedSpeed::Hurry => "fast-forward".to_owned(),
+                RecommendedSpeed::Opening => "starting up".to_owned(),
+                RecommendedSpeed::Steady | RecommendedSpeed::Seen => chosen,
             };
         }
         let (whole, tenths) = (self.measured / 1_000, self.measured / 100 % 10);
@@ -229,14 +232,14 @@ mod tests {
 
     #[test]
     fn no_microsecond_is_lost_at_slow_speeds() {
-        let mut pace = Pace::default();
+        let mut pace = PlaybackSpeed::default();
         let made: u64 = (0..1_000).map(|_| pace.due(33).0).sum();
         assert_eq!(made, 3_300);
     }
 
     #[test]
     fn speeds_end_at_both_ends() {
-        let mut pace = Pace::default();
+        let mut pace = PlaybackSpeed::default();
         while pace.slower() {}
         assert_eq!(pace.words(), "1/100 of real time");
         while pace.faster() {}
@@ -245,7 +248,7 @@ mod tests {
 
     #[test]
     fn actual_speed_is_shown_when_behind() {
-        let mut pace = Pace::default();
+        let mut pace = PlaybackSpeed::default();
         while pace.faster() {}
         pace.made(Span::secs(5), 100_000, true);
         assert_eq!(pace.words(), "full speed, 50 times real time");
@@ -253,24 +256,24 @@ mod tests {
 
     #[test]
     fn manual_speed_overrides_automatic_speed() {
-        let mut pace = Pace::default();
-        pace.follow(Tempo::Slow("a fault"));
+        let mut pace = PlaybackSpeed::default();
+        pace.follow(RecommendedSpeed::Slow("a fault"));
         assert_eq!(pace.words(), "slowed for a fault");
-        pace.follow(Tempo::Steady);
+        pace.follow(RecommendedSpeed::Steady);
         assert_eq!(pace.words(), "1/10 of real time");
         pace.faster();
-        pace.follow(Tempo::Slow("a fault"));
+        pace.follow(RecommendedSpeed::Slow("a fault"));
         assert_eq!(pace.words(), "1/5 of real time");
     }
 
     #[test]
     fn an_audience_never_waits_for_an_election_without_end() {
-        let mut pace = Pace::default();
+        let mut pace = PlaybackSpeed::default();
         pace.take_at_most(Span::millis(1_100));
         let mut frames = 0;
         let mut left = 1_100_000;
         while left > 0 {
-            pace.follow(Tempo::Slow("an election"));
+            pace.follow(RecommendedSpeed::Slow("an election"));
             left = u64::saturating_sub(left, pace.due(33_000).0);
             frames += 1;
         }
@@ -279,7 +282,7 @@ mod tests {
 
     #[test]
     fn incident_speed_is_shown_in_minutes_per_second() {
-        let mut pace = Pace::from(REAL_TIME);
+        let mut pace = PlaybackSpeed::from(REAL_TIME);
         assert_eq!(pace.minutes(), "1 minute per second");
         pace.faster();
         assert_eq!(pace.minutes(), "2 minutes per second");
@@ -287,7 +290,7 @@ mod tests {
 
     #[test]
     fn playback_does_not_jump_after_a_stall() {
-        let mut pace = Pace::default();
+        let mut pace = PlaybackSpeed::default();
         assert_eq!(pace.due(60_000_000), Span(TICK_MAX_US / 10));
     }
 }

@@ -1,6 +1,8 @@
 //! The status line: one sentence about the latest significant event.
 
 use super::Lab;
+#[doc(hidden)]
+pub use crate::compat::types::tui_lab_status_line::*;
 use crate::faults;
 use crate::lab::text::trace_record::{Tense, switched};
 use crate::lab::{Kind, Milestone, MilestoneEvent};
@@ -12,26 +14,26 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// The contents of the status line.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Line {
+pub struct StatusLine {
     /// The text style.
     pub ink: StyleRole,
     pub text: String,
 }
 
-impl Default for Line {
-    fn default() -> Line {
-        Line { ink: StyleRole::Text, text: String::new() }
+impl Default for StatusLine {
+    fn default() -> StatusLine {
+        StatusLine { ink: StyleRole::Text, text: String::new() }
     }
 }
 
 /// Describes the latest significant event up to the current position.
-pub fn newest(lab: &Lab) -> Line {
+pub fn newest(lab: &Lab) -> StatusLine {
     let Some(milestone) = newest_milestone(lab) else {
         let ordinary = match lab.session.custom_protocol() {
             Some(custom) => custom.description(),
             None => lab.session.scenario().protocol.entry().ordinary,
         };
-        return Line { ink: StyleRole::Text, text: ordinary.to_owned() };
+        return StatusLine { ink: StyleRole::Text, text: ordinary.to_owned() };
     };
     let (style, sentence) = describe_milestone(lab, milestone);
     let hint = match event_text::next_planned(&lab.session) {
@@ -39,7 +41,7 @@ pub fn newest(lab: &Lab) -> Line {
         Some(planned) => format!(" {planned}"),
         None => " Press 1-9 to inject a fault.".to_owned(),
     };
-    Line { ink: style, text: format!("{} {sentence}{hint}", milestone.at) }
+    StatusLine { ink: style, text: format!("{} {sentence}{hint}", milestone.at) }
 }
 
 /// Finds the latest notable event (milestone) other than a routine commit. An injected fault takes

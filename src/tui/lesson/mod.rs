@@ -13,7 +13,7 @@ use super::widgets::event_text::instant;
 use super::widgets::text::{Row, rows};
 use super::widgets::theme::{StyleRole, Theme};
 use crate::lessons::Page;
-use crate::lessons::page::{Block, HOW_SURE, Mark, Reply, WHY};
+use crate::lessons::page::{Block, HOW_SURE, OptionState, Reply, WHY};
 use crate::tui::widgets::paragraphs::break_rows;
 use crate::tui::widgets::split_long_words::fragments;
 
@@ -183,13 +183,13 @@ impl<'a> Sheet<'a> {
         }
     }
 
-    fn choice(&mut self, digit: u8, text: &str, mark: Mark) {
+    fn choice(&mut self, digit: u8, text: &str, mark: OptionState) {
         let style = match mark {
-            Mark::Open => StyleRole::Text,
-            Mark::Chosen => StyleRole::Accent,
-            Mark::Right => StyleRole::Contained,
-            Mark::Wrong => StyleRole::Error,
-            Mark::Other => StyleRole::Muted,
+            OptionState::Open => StyleRole::Text,
+            OptionState::Chosen => StyleRole::Accent,
+            OptionState::Right => StyleRole::Contained,
+            OptionState::Wrong => StyleRole::Error,
+            OptionState::Other => StyleRole::Muted,
         };
         let mut words = vec![word(StyleRole::Accent, &digit.to_string())];
         words.push(word(style, &mark.glyph().to_string()));

@@ -314,7 +314,7 @@ mod tests {
     use crate::faults::FAULTS;
     use crate::tui::app::screens::palette::{find, items};
     use crate::tui::app::state::State;
-    use crate::tui::screen::startup_options::{Listed, Options, Start};
+    use crate::tui::screen::startup_options::{HomeEntry, Options, Start};
 
     #[test]
     fn a_part_of_a_name_finds_the_action_and_its_key() {
@@ -331,7 +331,7 @@ mod tests {
 
     #[test]
     fn a_scenario_is_found_by_its_name_and_by_its_algorithm() {
-        let listed = |name: &str, protocol| Listed {
+        let listed = |name: &str, protocol| HomeEntry {
             room: EntryKind::Scenario,
             name: name.to_owned(),
             protocol,

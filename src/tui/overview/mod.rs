@@ -1,7 +1,7 @@
 //! The overview of a run, which is the lab's initial screen.
 //!
 //! From top to bottom: a header, the `headline`, the `cluster` (or `service_graph`) with a
-//! `sidebar`, the `latency_chart` (or `service_levels`), the fault → error → failure `fault_error_failure_strip`,
+//! `sidebar`, the `latency_chart` (or `service_levels`), the `fault_error_failure_strip`,
 //! and a `footer` with a suggestion, the class bar and the keys. All of them read one `RunSummary`
 //! and one `Diagnosis` of the run.
 //!

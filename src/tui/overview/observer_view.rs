@@ -11,6 +11,8 @@ use super::side_by_side::{Lane, put_fitting};
 use super::sidebar::client_status;
 use super::summary::RunSummary;
 use super::{Controls, Rows, draw_prompt, header, keys};
+#[doc(hidden)]
+pub use crate::compat::types::tui_overview_observer_view::*;
 use crate::lab::query::received_messages;
 use crate::lab::{Kind, Session};
 use crate::sim::{Address, NodeSnapshot, ProcessState, Span};
@@ -28,7 +30,7 @@ const SILENCE: Span = Span::millis(150);
 
 /// A set of observers that pool their knowledge, with a caption for the view.
 #[derive(Clone, Debug)]
-pub struct Known {
+pub struct ObserverGroup {
     /// The nodes, clients or monitors whose combined knowledge is shown.
     pub members: Vec<Address>,
     /// Caption that describes what the observers see in all of the runs.
@@ -46,7 +48,7 @@ pub fn whole(
     hits: &mut Vec<Hit>,
 ) {
     let text = format!("This is all that {who} can observe. Press o for the next view.");
-    let observers = Known { members: vec![who], told: text };
+    let observers = ObserverGroup { members: vec![who], told: text };
     let kind = if matches!(who, Address::Monitor(_)) { "monitor " } else { "" };
     let name = format!("as {kind}{who} sees it");
     let lane = Lane { name: &name, moment: run };
@@ -56,7 +58,7 @@ pub fn whole(
 /// Draws runs side by side, showing for each only what the given observers know.
 pub fn side_by_side(
     lanes: &[Lane<'_>],
-    observers: &Known,
+    observers: &ObserverGroup,
     options: &ViewOptions<'_>,
     controls: &Controls<'_>,
     area: Rect,

@@ -1,6 +1,6 @@
 //! Decides whether an action is available, and says why if it is not.
 
-use super::{Context, Place};
+use super::{Context, OpenScreen};
 use crate::tui::input::action::{Action, classes};
 use crate::tui::lab::Lab;
 use crate::tui::views::view_inputs::{Pane, Selection};
@@ -10,7 +10,7 @@ impl Action {
     pub(crate) fn unavailable_in(self, context: &Context<'_>) -> Option<&'static str> {
         match self {
             Action::Open => {
-                let lab = context.lab.filter(|_| context.place == Place::Lab);
+                let lab = context.lab.filter(|_| context.place == OpenScreen::Lab);
                 let held = lab.and_then(|lab| self.held_by_lesson(lab));
                 held.or_else(|| context.nothing_to_open())
             }
@@ -32,9 +32,11 @@ impl Action {
             | Action::Suspend
             | Action::Quit => None,
             Action::Talk(_) => context.presenter.is_none().then_some("No talk is in progress."),
-            Action::Home => (context.place == Place::Home).then_some("This is the home screen."),
-            Action::Beginning | Action::Frontier if context.place == Place::Home => None,
-            _ if context.place == Place::Home => {
+            Action::Home => {
+                (context.place == OpenScreen::Home).then_some("This is the home screen.")
+            }
+            Action::Beginning | Action::Frontier if context.place == OpenScreen::Home => None,
+            _ if context.place == OpenScreen::Home => {
                 Some("This works only in the lab. Open the lab first.")
             }
             _ => self.unavailable_in_lab(context),
@@ -130,7 +132,7 @@ impl Action {
 impl Context<'_> {
     /// Returns why Enter has nothing to open, or `None` if it has something.
     fn nothing_to_open(&self) -> Option<&'static str> {
-        let lab = self.lab.filter(|_| self.place == Place::Lab)?;
+        let lab = self.lab.filter(|_| self.place == OpenScreen::Lab)?;
         let picks_events = matches!(lab.focus, Pane::Events | Pane::Chain | Pane::Timeline);
         (picks_events && lab.event.is_none())
             .then_some("Select an event with the arrow keys first.")

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::startup_options::{EntryKind, Listed, Start};
+use super::startup_options::{EntryKind, HomeEntry, Start};
 use crate::lab::parse::name_lookup;
 use crate::lab::replay::{ReplayError, token};
 use crate::lab::run_source::SEED;
@@ -30,7 +30,7 @@ pub(crate) enum Status {
 
 impl Status {
     /// Returns the string that encodes this status in a home screen entry. It is stored in
-    /// [`Listed::protocol`], which lessons do not otherwise use.
+    /// [`HomeEntry::protocol`], which lessons do not otherwise use.
     const fn id(self) -> &'static str {
         match self {
             Status::Done => "done",
@@ -41,7 +41,7 @@ impl Status {
     }
 
     /// Builds the home screen entry of a built-in lesson, marked with this progress status.
-    fn listed(self, name: &str, text: &str) -> Option<Listed> {
+    fn listed(self, name: &str, text: &str) -> Option<HomeEntry> {
         let (question, minutes) = lessons::heading(text)?;
         let status = match self {
             Status::Done => ", done",
@@ -50,22 +50,22 @@ impl Status {
             Status::Open => "",
         };
         let line = format!("{question} ({minutes} min{status})");
-        Some(Listed { protocol: self.id(), ..lesson_entry(name, line) })
+        Some(HomeEntry { protocol: self.id(), ..lesson_entry(name, line) })
     }
 
     /// Reads the user's progress status from a lesson's home screen entry.
-    pub(crate) fn of(listed: &Listed) -> Status {
+    pub(crate) fn of(listed: &HomeEntry) -> Status {
         let mut all = [Status::Done, Status::Started, Status::Next].into_iter();
         all.find(|status| status.id() == listed.protocol).unwrap_or(Status::Open)
     }
 }
 
-fn lesson_entry(name: &str, line: String) -> Listed {
-    Listed { room: EntryKind::Lesson, name: name.to_owned(), protocol: "", line }
+fn lesson_entry(name: &str, line: String) -> HomeEntry {
+    HomeEntry { room: EntryKind::Lesson, name: name.to_owned(), protocol: "", line }
 }
 
 /// Lists the lessons with the user's progress, preceded by a review entry if any questions are due.
-pub fn course(known: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<Listed> {
+pub fn course(known: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<HomeEntry> {
     let mut is_next = true;
     let lessons = LESSONS.iter().filter_map(|(name, text)| {
         let status = match known.get(*name) {
@@ -132,10 +132,10 @@ pub(crate) fn talk(name: &str) -> Result<Start, String> {
 }
 
 /// Lists the scenarios by protocol, with each protocol's fault-free scenario first.
-pub fn scenarios() -> Vec<Listed> {
+pub fn scenarios() -> Vec<HomeEntry> {
     let listed = builtin::by_protocol().into_iter().map(|(name, title, protocol)| {
         let (name, line) = (name.to_owned(), title.to_owned());
-        Listed { room: EntryKind::Scenario, name, protocol: protocol.name, line }
+        HomeEntry { room: EntryKind::Scenario, name, protocol: protocol.name, line }
     });
     listed.collect()
 }

@@ -5,7 +5,7 @@ pub mod builtin_content;
 pub(crate) mod key_hints;
 pub mod startup_options;
 
-use startup_options::{Listed, Options};
+use startup_options::{HomeEntry, Options};
 
 use crate::causes::Chain;
 #[doc(hidden)]
@@ -13,7 +13,7 @@ pub use crate::compat::modules::tui_screen::*;
 use crate::tui::input::keymap::Keymap;
 use crate::tui::lab::Lab;
 use crate::tui::talk::presenter::Presenter;
-use crate::tui::views::view_inputs::{Pace, RunView, ViewOptions};
+use crate::tui::views::view_inputs::{PlaybackState, RunView, ViewOptions};
 use crate::tui::widgets::theme::Theme;
 
 /// Calls `draw` with a read-only view of the run and the view options.
@@ -42,7 +42,7 @@ pub(crate) fn with_run_view<T>(
         scroll: lab.scroll,
         reduced_motion: context.options.reduced_motion,
         glow: lab.glow(),
-        pace: Pace { running: lab.running, speed: lab.pace.words() },
+        pace: PlaybackState { running: lab.running, speed: lab.pace.words() },
         asks: lab.guide.as_ref().is_some_and(|lesson| lesson.asks_question()),
     };
     draw(run, &options)
@@ -50,7 +50,7 @@ pub(crate) fn with_run_view<T>(
 
 /// Which screen is open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Place {
+pub enum OpenScreen {
     /// The home screen.
     Home,
     /// The screen of the open run, where the user injects faults and watches the cluster.
@@ -60,13 +60,13 @@ pub enum Place {
 /// The parts of the application that a screen may read.
 #[derive(Clone, Copy)]
 pub(crate) struct Context<'a> {
-    pub place: Place,
+    pub place: OpenScreen,
     /// The open run. It stays open while the home screen is shown.
     pub lab: Option<&'a Lab>,
     /// The talk in progress.
     pub presenter: Option<&'a Presenter>,
     /// The lessons, scenarios and saved runs that can be opened.
-    pub listed: &'a [Listed],
+    pub listed: &'a [HomeEntry],
     /// The message currently shown to the user.
     pub toast: Option<&'a str>,
     pub options: &'a Options,

@@ -5,9 +5,9 @@ use std::path::PathBuf;
 #[doc(hidden)]
 pub use crate::compat::types::tui_app_options::*;
 use crate::lab::scenario::builtin;
-use crate::lab::{Parted, Scenario, ScenarioFile, Session, read_scenario};
+use crate::lab::{ReplayDivergence, Scenario, ScenarioFile, Session, read_scenario};
 use crate::lessons::LessonProgress;
-use crate::talks::Kept;
+use crate::talks::SavedTalk;
 use crate::tui::talk::presenter::Presenter;
 
 /// The screen or run that the UI should open.
@@ -42,7 +42,7 @@ pub enum Start {
         /// The run's display name.
         name: String,
         /// The point at which the replay diverges from the recording. It is shown to the user.
-        parted: Parted,
+        parted: ReplayDivergence,
     },
     /// A talk, at its current position.
     Talk(Box<Presenter>),
@@ -79,7 +79,7 @@ pub enum EntryKind {
 
 /// One entry on the home screen.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Listed {
+pub struct HomeEntry {
     /// Whether the entry is a lesson, a scenario or a saved replay.
     pub room: EntryKind,
     /// The name by which the lesson, scenario or saved replay is opened.
@@ -128,7 +128,7 @@ pub struct Options {
     /// The user's keymap, as (file name, contents).
     pub keys: Option<(String, String)>,
     /// Lists the home screen entries.
-    pub listing: fn() -> Vec<Listed>,
+    pub listing: fn() -> Vec<HomeEntry>,
     /// Opens a home screen entry, or returns an error message.
     pub open: fn(EntryKind, &str) -> Result<Start, String>,
     /// Saves a run and creates its replay token, or returns an error message.
@@ -140,7 +140,7 @@ pub struct Options {
     /// Returns the current date, in days since the Unix epoch.
     pub today: fn() -> u32,
     /// Saves the position in a talk, or returns an error message.
-    pub keep_talk: fn(&Kept) -> Result<(), String>,
+    pub keep_talk: fn(&SavedTalk) -> Result<(), String>,
     /// Returns the command that a talk's speaker notes window has sent since the last call, if any.
     pub asked: fn() -> Option<String>,
     /// Files and directories that contain the user's own lessons.

@@ -16,12 +16,12 @@ use super::variant_runs::VariantRuns;
 pub use crate::compat::types::tui_talk_presenter::*;
 use crate::lab::{Fault, FaultStatus, Incident, Origin, Session};
 use crate::sim::ProcessState;
-use crate::talks::{Kept, Phase, Stop, Talk, View, Votes};
+use crate::talks::{Phase, SavedTalk, Talk, TalkPosition, View, Votes};
 use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::keymap::Keymap;
-use crate::tui::lab::{Cue, Lab};
+use crate::tui::lab::{Lab, PlaybackBounds};
 use crate::tui::overview::Picture;
-use crate::tui::overview::slide::caption::{Card, Line};
+use crate::tui::overview::slide::caption::{AnswerOption, Card};
 use crate::tui::overview::slide::{Page, Row, vote_chart};
 use crate::tui::widgets::theme::StyleRole;
 
@@ -40,7 +40,7 @@ pub struct Presenter {
     pub name: String,
     pub talk: Talk,
     /// The current position in the talk, or the position that playback is heading to.
-    pub stop: Stop,
+    pub stop: TalkPosition,
     /// Whether the speaker has blanked the screen.
     pub is_blank: bool,
     /// Whether the speaker has left the talk's script to experiment with the run, even if the run
@@ -50,7 +50,7 @@ pub struct Presenter {
     pub(crate) shows_votes: bool,
     pub(crate) votes: BTreeMap<String, Votes>,
     /// Cached state of the scripted run at each position in the talk that has been reached so far.
-    reached: BTreeMap<Stop, Session>,
+    reached: BTreeMap<TalkPosition, Session>,
     /// Rows of the table that compares several runs in the talk's current step.
     compared: Vec<Row>,
     variants: VariantRuns,
@@ -59,7 +59,7 @@ pub struct Presenter {
 impl Presenter {
     /// Creates a presenter at the start of the talk.
     pub fn new(name: String, talk: Talk) -> Presenter {
-        let stop = talk.stops().next().unwrap_or(Stop::stands(0));
+        let stop = talk.stops().next().unwrap_or(TalkPosition::stands(0));
         let (votes, reached, compared) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
         Presenter {
             name,
@@ -76,7 +76,7 @@ impl Presenter {
     }
 
     /// Restores the saved position and votes.
-    pub fn resume(&mut self, kept: &Kept) {
+    pub fn resume(&mut self, kept: &SavedTalk) {
         self.stop = kept.stop(&self.talk).unwrap_or(self.stop);
         self.votes.clone_from(&kept.votes);
         // Discard saved votes for questions that have since been removed, or have gained or lost an
@@ -89,24 +89,24 @@ impl Presenter {
     }
 
     /// Returns the talk's position and audience votes, in the form in which they are saved.
-    pub fn kept(&self) -> Kept {
-        Kept {
+    pub fn kept(&self) -> SavedTalk {
+        SavedTalk {
             talk: self.name.clone(),
             beat: self.talk.beats[self.stop.beat].name.clone(),
             stands: self.stop.phase == Phase::Stands,
             opens: self.stop.phase == Phase::Opens,
             votes: self.votes.clone(),
-            ..Kept::default()
+            ..SavedTalk::default()
         }
     }
 
     /// Returns the state of the scripted run at a position in the talk. The result is cached.
-    pub fn run_at(&mut self, stop: Stop) -> Session {
+    pub fn run_at(&mut self, stop: TalkPosition) -> Session {
         if let Some(known) = self.reached.get(&stop) {
             return known.clone();
         }
         let steps = &self.talk.beats;
-        let same_run = |before: &Stop| steps[before.beat].run == steps[stop.beat].run;
+        let same_run = |before: &TalkPosition| steps[before.beat].run == steps[stop.beat].run;
         let before = self.reached.range(..stop).rfind(|(before, _)| same_run(before));
         let session = self.talk.reach(stop, before.map(|(_, session)| session.clone()));
         self.reached.insert(stop, session.clone());
@@ -115,20 +115,25 @@ impl Presenter {
 
     /// Simulates the runs that the talk's step at `stop` compares, and stores the table of their
     /// outcomes.
-    fn compare(&mut self, stop: Stop) {
+    fn compare(&mut self, stop: TalkPosition) {
         let steps = &self.talk.beats;
         let place = |name: &str| steps.iter().position(|step| step.name == name);
         let named = steps[stop.beat].compares.iter();
         let named = named.filter_map(|(step, name)| Some((place(step)?, name.clone())));
         let named: Vec<(usize, String)> = named.collect();
-        let run = |(step, name): (usize, String)| (name, self.run_at(Stop::stands(step)));
+        let run = |(step, name): (usize, String)| (name, self.run_at(TalkPosition::stands(step)));
         let runs: Vec<(String, Session)> = named.into_iter().map(run).collect();
         self.compared = table(&runs);
     }
 
     /// Moves the talk to the position `stop`, and returns a `Lab` that shows `session` with the
     /// view and playback settings that the talk specifies there.
-    pub(crate) fn go_to(&mut self, stop: Stop, session: Session, cue: Cue) -> Lab {
+    pub(crate) fn go_to(
+        &mut self,
+        stop: TalkPosition,
+        session: Session,
+        cue: PlaybackBounds,
+    ) -> Lab {
         (self.stop, self.is_experimenting) = (stop, false);
         self.shows_votes =
             stop.phase == Phase::Begins && self.votes().is_some_and(Votes::are_both_in);
@@ -208,7 +213,7 @@ impl Presenter {
 
     /// Builds the caption for a position in the talk. `is_playing` is set while the run is still
     /// playing towards that position.
-    fn card_at(&self, stop: Stop, is_playing: bool) -> Card {
+    fn card_at(&self, stop: TalkPosition, is_playing: bool) -> Card {
         let step = &self.talk.beats[stop.beat];
         let is_shown = stop.phase == Phase::Stands && !is_playing;
         if stop.phase == Phase::Opens {
@@ -222,7 +227,7 @@ impl Presenter {
         };
         let votes = self.votes().filter(|_| is_shown || self.shows_votes);
         let answers = question.into_iter().flat_map(|question| &question.answers).enumerate();
-        let answers = answers.map(|(k, answer)| Line {
+        let answers = answers.map(|(k, answer)| AnswerOption {
             text: answer.text().to_owned(),
             hands: votes.map(|votes| vote_chart::inline_bar(votes, k)).unwrap_or_default(),
             right: is_shown.then(|| answer.misconception().is_none()),
@@ -259,7 +264,7 @@ impl Presenter {
 
     /// Returns the text below a comparison table: an incident's sources or, on the last slide, the
     /// homework.
-    fn table_footnote(&self, stop: Stop) -> String {
+    fn table_footnote(&self, stop: TalkPosition) -> String {
         let run = self.talk.run(&self.talk.beats[stop.beat].run);
         if let Some(incident) = run.and_then(|run| Incident::of(run.scenario())) {
             let by: Vec<&str> = incident.sources.iter().map(|source| source.by.as_str()).collect();
@@ -273,10 +278,10 @@ impl Presenter {
 
     /// Returns the title of the run that the talk shows at `stop`, with a note if it is a different
     /// run from the previous step's.
-    fn run_title(&self, stop: Stop) -> String {
-        let run = |stop: Stop| &self.talk.beats[stop.beat].run;
+    fn run_title(&self, stop: TalkPosition) -> String {
+        let run = |stop: TalkPosition| &self.talk.beats[stop.beat].run;
         let title = self.talk.run(run(stop)).map_or("", |run| &run.title);
-        let before = self.talk.before(stop).filter(|before| *before != Stop::OPENS);
+        let before = self.talk.before(stop).filter(|before| *before != TalkPosition::OPENS);
         // Do not announce a new run for an incident, whose screen already says whether it shows the
         // real events or a what-if variant.
         let is_incident =

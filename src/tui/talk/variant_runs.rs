@@ -4,24 +4,29 @@
 use std::collections::BTreeMap;
 
 use crate::lab::Session;
-use crate::talks::{Phase, Stop, Talk};
+use crate::talks::{Phase, Talk, TalkPosition};
 
 /// A cache of the states of a talk's side-by-side runs, keyed by the position in the talk and the
 /// index of the run.
 #[derive(Debug, Default)]
-pub(crate) struct VariantRuns(BTreeMap<(Stop, usize), Session>);
+pub(crate) struct VariantRuns(BTreeMap<(TalkPosition, usize), Session>);
 
 impl VariantRuns {
     /// Returns the side-by-side runs of the talk's step at `stop`, each with its label. If `plays`
     /// is set, they are at the start of the step with its commands applied, ready to be played.
-    pub(crate) fn at(&mut self, talk: &Talk, stop: Stop, plays: bool) -> Vec<(String, Session)> {
+    pub(crate) fn at(
+        &mut self,
+        talk: &Talk,
+        stop: TalkPosition,
+        plays: bool,
+    ) -> Vec<(String, Session)> {
         let variants = talk.beats[stop.beat].beside.iter().enumerate();
         let runs = variants.filter_map(|(k, variant)| {
             let varied = talk.with_variant(stop.beat, variant).ok()?;
-            let mut reach = |stop: Stop, from: Option<Session>| {
+            let mut reach = |stop: TalkPosition, from: Option<Session>| {
                 self.0.entry((stop, k)).or_insert_with(|| varied.reach(stop, from)).clone()
             };
-            let mut session = reach(Stop::begins(stop.beat), None);
+            let mut session = reach(TalkPosition::begins(stop.beat), None);
             if plays {
                 let commands = varied.beats[stop.beat].does.iter();
                 commands.for_each(|command| _ = session.apply(command.clone()));

@@ -37,7 +37,7 @@ use super::input::{Code, Event, Input, Mouse};
 use super::screen::startup_options::{Options, Start};
 use crate::tui::app::screens;
 use crate::tui::input::restore_terminal::{HUNG_UP, IS_RAW_MODE, leave};
-use crate::tui::screen::Place;
+use crate::tui::screen::OpenScreen;
 
 /// Frame duration while there is ongoing work: 30 frames per second.
 const FRAME: Duration = Duration::from_millis(33);
@@ -199,7 +199,9 @@ async fn event_loop(state: &mut State) -> Result<u8> {
                 app::tick(state, real.as_micros() as u64, &mut || now.elapsed() >= work);
                 dirty = true;
             }
-            _ = notes_polls.tick(), if state.show.is_some() => dirty |= screens::talk::run_notes_command(state),
+            _ = notes_polls.tick(), if state.show.is_some() => {
+                dirty |= screens::talk::run_notes_command(state);
+            }
             _ = lesson_polls.tick(), if !state.options.own.is_empty() => {
                 dirty |= screens::user_lessons::read(state);
             }
@@ -262,7 +264,8 @@ async fn suspend(
 /// Loads the entries of the home screen and the palette, if either is shown and they are not loaded
 /// yet. Returns whether it did.
 fn list_home(state: &mut State) -> bool {
-    let is_shown = state.place == Place::Home || matches!(state.over, Some(Overlay::Palette(_)));
+    let is_shown =
+        state.place == OpenScreen::Home || matches!(state.over, Some(Overlay::Palette(_)));
     let wanted = is_shown && state.home.listed.is_none();
     if wanted {
         screens::home::list(state);

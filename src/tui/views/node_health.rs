@@ -12,7 +12,9 @@ use crate::lab::session::outage_or_gray_failure;
 use crate::lab::session::outage_or_gray_failure::Outage;
 use crate::oracles::Subject;
 use crate::oracles::errors::gray_failure;
-use crate::oracles::state::observed_health::{Cell, Eye, LATELY, ObservedHealth, Standing};
+use crate::oracles::state::observed_health::{
+    Cell, LATELY, MonitorConfig, NodeHealth, ObservedHealth,
+};
 use crate::sim::{Address, Instant, Span};
 use crate::tui::widgets::event_text;
 use crate::tui::widgets::event_text::group;
@@ -124,7 +126,7 @@ impl Status {
 pub(super) fn most_divergent_monitor(
     views: &ObservedHealth,
     node: Address,
-) -> Option<(&Eye, &Standing)> {
+) -> Option<(&MonitorConfig, &NodeHealth)> {
     let of: Vec<_> = views.of(node).collect();
     of.into_iter().rev().max_by_key(|(_, active)| rank(active.cell))
 }
@@ -255,7 +257,7 @@ fn heading<'a>(options: &ViewOptions<'a>, name: &str, size: Size) -> Row<'a> {
 fn entry<'a>(
     options: &ViewOptions<'a>,
     name: &str,
-    (active, status): (&Standing, Status),
+    (active, status): (&NodeHealth, Status),
     now: Instant,
     size: Size,
 ) -> Row<'a> {

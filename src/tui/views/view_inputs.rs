@@ -95,7 +95,7 @@ impl<'a> ViewOptions<'a> {
             scroll: 0,
             reduced_motion: false,
             glow: GLOW,
-            pace: Pace::default(),
+            pace: PlaybackState::default(),
             asks: false,
         }
     }
@@ -108,7 +108,7 @@ impl<'a> ViewOptions<'a> {
 
 /// The current playback state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Pace {
+pub struct PlaybackState {
     /// Whether simulated time is advancing.
     pub running: bool,
     /// The playback speed as text, such as `1/10 of real time`. Empty if no speed should be shown.
@@ -133,7 +133,7 @@ pub struct ViewOptions<'a> {
     /// How long a message stays visible after it arrived or was lost, in simulated time.
     pub glow: Span,
     /// The current playback state.
-    pub pace: Pace,
+    pub pace: PlaybackState,
     /// Whether a lesson or talk question is awaiting an answer. If so, the overview hides anything
     /// that would reveal the answer.
     pub asks: bool,

@@ -9,7 +9,7 @@ use std::ops::RangeInclusive;
 
 use litemap::LiteMap;
 
-use super::breaker::{Breaker, Says};
+use super::breaker::{Breaker, BreakerDecision};
 use super::endpoint_selection::{EJECTION, Rotation, next_node};
 use super::retry::{NoMore, Retry};
 use crate::sim::client::DELETED;
@@ -232,14 +232,14 @@ impl RegisterClient {
         let mut to = wanted;
         for _ in 0..self.nodes.max(1) {
             let decision = self.breaker.asks(to, out.now());
-            if decision == Says::Refuses {
+            if decision == BreakerDecision::Refuses {
                 to = next_node(to, self.nodes);
                 continue;
             }
             if to != wanted {
                 out.note(ClientReport::Avoided { call, node: wanted, by: "circuit breaker" });
             }
-            if decision == Says::Tries {
+            if decision == BreakerDecision::Tries {
                 let node = self.breaker.circuit(to);
                 out.note(ClientReport::Circuit { call, node, state: Circuit::HalfOpen });
             }

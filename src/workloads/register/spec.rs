@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::sim::Span;
 use crate::workloads::breaker::BreakerSpec;
-use crate::workloads::endpoint_selection::Pick;
+use crate::workloads::endpoint_selection::EndpointPolicy;
 use crate::workloads::retry::{Jitter, RetrySpec};
 
 /// Configuration of a register workload in a scenario file.
@@ -34,7 +34,7 @@ pub struct RegisterSpec {
     /// Settings of the circuit breaker, if enabled.
     pub breaker: BreakerSpec,
     /// How the node for a request's first attempt is selected.
-    pub pick: Pick,
+    pub pick: EndpointPolicy,
 }
 
 impl Default for RegisterSpec {
@@ -55,7 +55,7 @@ impl Default for RegisterSpec {
             },
             retry_budget_percent: 10,
             breaker: BreakerSpec::default(),
-            pick: Pick::Favourite,
+            pick: EndpointPolicy::Favourite,
         }
     }
 }

@@ -13,8 +13,8 @@ use faultlab::lab::{Replay, RunCommand, Session, read_scenario};
 use faultlab::lessons::LESSONS;
 use faultlab::sim::{Address, CrashDurability, Instant, Rate, Span};
 use faultlab::talks::homework_grading::mark;
-use faultlab::talks::{Answer, Phase, Stop, TALKS, Talk, from_replay_or_lesson, read_talk};
-use faultlab::tui::app::talk_rehearsal::{Pace, give, look, rehearse, surprises, try_things};
+use faultlab::talks::{Answer, Phase, TALKS, Talk, TalkPosition, from_replay_or_lesson, read_talk};
+use faultlab::tui::app::talk_rehearsal::{KeyTiming, give, look, rehearse, surprises, try_things};
 use faultlab::tui::screen::startup_options::{Options, Start};
 use faultlab::tui::talk::presenter::Presenter;
 use faultlab::tui::{State, app};
@@ -52,7 +52,7 @@ fn ticks(state: &mut State, frames: usize) {
 fn every_talk_can_be_presented_with_one_key() {
     for (name, _) in TALKS {
         let talk = talk(name);
-        let shown = give(&talk, Pace::Hurried, |_, _| {});
+        let shown = give(&talk, KeyTiming::Hurried, |_, _| {});
         assert_eq!(shown.len(), talk.stops().count(), "{name}");
         assert_eq!(surprises(&talk, &shown), Vec::<String>::new(), "{name}");
     }
@@ -62,7 +62,7 @@ fn every_talk_can_be_presented_with_one_key() {
 fn talk_opens_with_its_goal_and_reveals_no_answer_early() {
     for (name, _) in TALKS {
         let talk = talk(name);
-        let shown = give(&talk, Pace::Hurried, |_, _| {});
+        let shown = give(&talk, KeyTiming::Hurried, |_, _| {});
         let reads = |shown: &str, text: &str| shown.contains(&text[..text.len().min(60)]);
         assert!(reads(&shown[0].text(), &talk.goal), "{name}: {}", shown[0].text());
         let last = shown.last().unwrap().text();
@@ -85,7 +85,7 @@ fn talk_opens_with_its_goal_and_reveals_no_answer_early() {
 #[test]
 fn verdict_is_hidden_during_playback() {
     let mut state = start_talk("silence");
-    let on_its_way = |state: &mut State, stop: Stop| {
+    let on_its_way = |state: &mut State, stop: TalkPosition| {
         press(state, &[KeyCode::PageDown]);
         ticks(state, 30);
         let text = look(state, stop).text();
@@ -93,11 +93,11 @@ fn verdict_is_hidden_during_playback() {
         text
     };
     press(&mut state, &[KeyCode::PageDown; 2]);
-    let text = on_its_way(&mut state, Stop::stands(1));
+    let text = on_its_way(&mut state, TalkPosition::stands(1));
     assert!(text.contains("Which followers will know") && text.contains("n1 CRASHED"), "{text}");
     assert!(!text.contains("FAILURE") && !text.contains('✓'), "{text}");
     let talk = talk("silence");
-    let text = on_its_way(&mut state, Stop::stands(2));
+    let text = on_its_way(&mut state, TalkPosition::stands(2));
     assert!(text.contains(&talk.beats[2].meanwhile), "{text}");
     assert!(!text.contains("This is a failover"), "what comes isn't told before it does: {text}");
 }
@@ -124,9 +124,9 @@ fn audience_experiments_do_not_change_a_talk() {
 #[test]
 fn a_talk_is_the_same_at_any_pace() {
     let talk = talk("silence");
-    let hurried = give(&talk, Pace::Hurried, |_, _| {});
+    let hurried = give(&talk, KeyTiming::Hurried, |_, _| {});
     for frame_us in [33_000, 7_001] {
-        assert!(give(&talk, Pace::Patient(frame_us), |_, _| {}) == hurried, "{frame_us}");
+        assert!(give(&talk, KeyTiming::Patient(frame_us), |_, _| {}) == hurried, "{frame_us}");
     }
 }
 
@@ -134,7 +134,7 @@ fn a_talk_is_the_same_at_any_pace() {
 fn navigation_restores_the_step_after_experiments() {
     let mut state = start_talk("silence");
     press(&mut state, &[KeyCode::PageDown; 4]);
-    let stop = Stop::stands(1);
+    let stop = TalkPosition::stands(1);
     assert_eq!(state.show.as_ref().unwrap().stop, stop);
     let there = look(&state, stop);
     assert_eq!(there.verdict, "NO LEADER");
@@ -171,7 +171,7 @@ fn keypress_timing_does_not_change_the_run() {
 #[test]
 fn vote_counts_are_hidden_until_the_second_vote() {
     let mut state = start_talk("silence");
-    let stop = Stop::begins(1);
+    let stop = TalkPosition::begins(1);
     press(&mut state, &[KeyCode::PageDown; 2]);
     let count = |state: &mut State, hands: &str| {
         press(state, &[KeyCode::Enter]);
@@ -265,7 +265,7 @@ fn replays_and_lessons_convert_to_talks() {
     let lesson =
         from_replay_or_lesson::of_lesson(&lessons::find("fault-error-failure").unwrap().unwrap());
     assert!(!lesson.beats.is_empty());
-    assert_eq!(give(&lesson, Pace::Hurried, |_, _| {}).len(), lesson.stops().count());
+    assert_eq!(give(&lesson, KeyTiming::Hurried, |_, _| {}).len(), lesson.stops().count());
 }
 
 #[test]
@@ -316,7 +316,7 @@ fn killed_talk_resumes_at_the_same_step() {
         let beat = &talk.beats[stop.beat];
         if number > 0 {
             pty.send(PAGE_DOWN);
-            if talk.at(stop) > talk.at(Stop::begins(stop.beat)) {
+            if talk.at(stop) > talk.at(TalkPosition::begins(stop.beat)) {
                 // Press the key again to skip the playback and jump to the end of the step.
                 pty.send(PAGE_DOWN);
             }

@@ -2,7 +2,7 @@
 
 use faultlab::tui::input::keymap::Keymap;
 use faultlab::tui::input::parser::Parser;
-use faultlab::tui::input::{Code, Event, Held, Key};
+use faultlab::tui::input::{Code, Event, Key, Modifiers};
 
 use crate::pty::Pty;
 
@@ -17,30 +17,30 @@ fn events(bytes: &[u8]) -> Vec<Event> {
 /// terminfo entries named below.
 #[test]
 fn each_key_sequence_is_one_key() {
-    let both = Held { shift: true, ..Held::CONTROL };
-    let table: &[(&[u8], Code, Held)] = &[
+    let both = Modifiers { shift: true, ..Modifiers::CONTROL };
+    let table: &[(&[u8], Code, Modifiers)] = &[
         // Sequences sent by rxvt-unicode.
-        (b"\x1b[8$", Code::End, Held::SHIFT),
-        (b"\x1b[6$", Code::PageDown, Held::SHIFT),
-        (b"\x1b[3^", Code::Delete, Held::CONTROL),
+        (b"\x1b[8$", Code::End, Modifiers::SHIFT),
+        (b"\x1b[6$", Code::PageDown, Modifiers::SHIFT),
+        (b"\x1b[3^", Code::Delete, Modifiers::CONTROL),
         (b"\x1b[7@", Code::Home, both),
-        (b"\x1b[d", Code::Left, Held::SHIFT),
-        (b"\x1bOc", Code::Right, Held::CONTROL),
+        (b"\x1b[d", Code::Left, Modifiers::SHIFT),
+        (b"\x1bOc", Code::Right, Modifiers::CONTROL),
         // Sequences from the terminfo entries `konsole-xf4x`, `gnome` and `mlterm2`.
-        (b"\x1bO2R", Code::F(3), Held::SHIFT),
+        (b"\x1bO2R", Code::F(3), Modifiers::SHIFT),
         (b"\x1bO1;6P", Code::F(1), both),
-        (b"\x1bO1;5D", Code::Left, Held::CONTROL),
+        (b"\x1bO1;5D", Code::Left, Modifiers::CONTROL),
         // Sequences sent by the Linux console and PuTTY.
-        (b"\x1b\t", Code::Tab, Held::SHIFT),
-        (b"\x1b[[E", Code::F(5), Held::NONE),
-        (b"\x1b[11~", Code::F(1), Held::NONE),
+        (b"\x1b\t", Code::Tab, Modifiers::SHIFT),
+        (b"\x1b[[E", Code::F(5), Modifiers::NONE),
+        (b"\x1b[11~", Code::F(1), Modifiers::NONE),
         // Sequences sent by iTerm2 and macOS Terminal (`nsterm`).
-        (b"\x1b\x1b[D", Code::Left, Held::ALT),
-        (b"\x1b\x1b[6~", Code::PageDown, Held::ALT),
-        (b"\x1bb", Code::Char('b'), Held::ALT),
+        (b"\x1b\x1b[D", Code::Left, Modifiers::ALT),
+        (b"\x1b\x1b[6~", Code::PageDown, Modifiers::ALT),
+        (b"\x1bb", Code::Char('b'), Modifiers::ALT),
         // Sequences sent by xterm in 8-bit mode.
-        (b"\x9b6~", Code::PageDown, Held::NONE),
-        (b"\x8fA", Code::Up, Held::NONE),
+        (b"\x9b6~", Code::PageDown, Modifiers::NONE),
+        (b"\x8fA", Code::Up, Modifiers::NONE),
     ];
     for &(bytes, code, held) in table {
         let expected = [Key { code, held }.into(), Code::Char('1').into()];

@@ -2,8 +2,8 @@
 
 #![allow(clippy::unwrap_used)]
 
-use faultlab::talks::{self, Stop, Talk, read_talk};
-use faultlab::tui::app::talk_rehearsal::{Pace, give, surprises};
+use faultlab::talks::{self, Talk, TalkPosition, read_talk};
+use faultlab::tui::app::talk_rehearsal::{KeyTiming, give, surprises};
 use pulldown_cmark::{Event, Options, Parser};
 
 use super::commands::{ends, file, refused, unwrapped};
@@ -24,8 +24,8 @@ fn talk_with_one_step(scenario: &str, fields: &str) -> String {
 }
 
 /// Returns the screen at a position in a talk.
-fn screen(talk: &Talk, stop: Stop) -> String {
-    let shown = give(talk, Pace::Hurried, |_, _| {});
+fn screen(talk: &Talk, stop: TalkPosition) -> String {
+    let shown = give(talk, KeyTiming::Hurried, |_, _| {});
     shown.iter().find(|shown| shown.stop == stop).unwrap().text()
 }
 
@@ -112,8 +112,8 @@ fn variants_play_side_by_side_and_hide_their_headlines_at_a_question() {
         does: [Inject(fault: CrashStop(node: Node("db")))], shows: "outage",
         beside: [(name: "unharmed", does: [], shows: "OUTAGE")]"#;
     let talk = read_talk("t", &talk_with_one_step("mesh-steady", fields)).unwrap();
-    let shown = give(&talk, Pace::Hurried, |_, _| {});
-    assert!(give(&talk, Pace::Patient(33_000), |_, _| {}) == shown);
+    let shown = give(&talk, KeyTiming::Hurried, |_, _| {});
+    assert!(give(&talk, KeyTiming::Patient(33_000), |_, _| {}) == shown);
     let [asking, result] = [shown[1].text(), shown[2].text()];
     assert!(asking.contains("│unharmed") && !asking.contains("instances running"), "{asking}");
     assert!(result.contains("│unharmed") && result.contains("instances running"), "{result}");
@@ -132,7 +132,7 @@ fn comparison_columns_suit_the_model() {
         let table =
             r#"), (name: "c", run: "r", at: "2s", says: "S", takes: "1m", compares: [("b", "B")]"#;
         let talk = read_talk("t", &talk_with_one_step(scenario, table)).unwrap();
-        let text = unwrapped(&screen(&talk, Stop::stands(1)));
+        let text = unwrapped(&screen(&talk, TalkPosition::stands(1)));
         assert!(text.contains(header) && !text.contains("no leader"), "{text}");
     }
 }

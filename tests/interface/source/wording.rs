@@ -184,8 +184,8 @@ fn string_literals_have_no_banned_phrases() {
             if path.is_dir() {
                 folders.push(path);
             } else if !path.ends_with("tests.rs") && !path.ends_with("lint/text_style.rs") {
-                // `lint/text_style.rs` is excluded above, because it contains a list of banned phrases
-                // itself.
+                // `lint/text_style.rs` is excluded above, because it contains a list of banned
+                // phrases itself.
                 let texts = string_literals(&std::fs::read_to_string(&path).expect("it is text"));
                 read += texts.len();
                 // Exempt questions, because they may legitimately begin with the banned word `Who`.

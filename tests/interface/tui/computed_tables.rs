@@ -5,7 +5,7 @@ use crossterm::event::KeyCode;
 use faultlab::experiments::matrix::cells;
 use faultlab::faults::FAULTS;
 use faultlab::tui::app::draw;
-use faultlab::tui::screen::Place;
+use faultlab::tui::screen::OpenScreen;
 use faultlab::tui::screen::startup_options::{Options, Start};
 use faultlab::tui::widgets::theme::StyleRole;
 use faultlab::tui::{State, app};
@@ -61,7 +61,7 @@ fn matrix_is_computed_and_a_cell_opens_its_run() {
         shown = text(&mut state, 120, 36);
     }
     press(&mut state, KeyCode::Enter);
-    assert_eq!(state.place, Place::Lab);
+    assert_eq!(state.place, OpenScreen::Lab);
     let lab = state.lab.as_ref().expect("a run is open");
     assert!(!lab.running && lab.session.position().moves > 0, "it waits where it broke");
     assert!(lab.session.signals().next().is_some(), "what broke can be asked why");
@@ -120,7 +120,7 @@ fn lattice_is_computed_and_an_arrow_opens_its_run() {
     assert!(shown.contains("╳ omission") && shown.contains("Dwork"), "{shown}");
     press(&mut state, KeyCode::Down);
     press(&mut state, KeyCode::Enter);
-    assert_eq!(state.place, Place::Lab);
+    assert_eq!(state.place, OpenScreen::Lab);
 }
 
 #[test]

@@ -9,8 +9,8 @@ use faultlab::lessons::{COURSE, LESSONS, LessonProgress, read_lesson};
 use faultlab::tui::app::touch_buttons::Button;
 use faultlab::tui::app::{draw, screens};
 use faultlab::tui::input::{Code, Event, Key, Mouse, action};
-use faultlab::tui::screen::startup_options::{Listed, Options, Start};
-use faultlab::tui::screen::{Place, builtin_content};
+use faultlab::tui::screen::startup_options::{HomeEntry, Options, Start};
+use faultlab::tui::screen::{OpenScreen, builtin_content};
 use faultlab::tui::{State, app};
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
@@ -18,7 +18,7 @@ use ratatui::layout::{Position, Rect};
 const CLASSES: &str = "1 crash-stop, 2 crash-recovery, 3 omission, 4 timing, 5 gray, 6 Byzantine, \
                        7 correlated, 8 partition, 9 overload";
 
-fn listed(progress: &BTreeMap<String, LessonProgress>) -> Vec<Listed> {
+fn listed(progress: &BTreeMap<String, LessonProgress>) -> Vec<HomeEntry> {
     [builtin_content::course(progress, 0), builtin_content::scenarios()].concat()
 }
 
@@ -68,7 +68,7 @@ fn click(state: &mut State, text: &str) {
 }
 
 fn run_name(state: &State) -> &str {
-    assert_eq!(state.place, Place::Lab);
+    assert_eq!(state.place, OpenScreen::Lab);
     &state.lab.as_ref().expect("a run is open").name
 }
 

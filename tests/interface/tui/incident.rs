@@ -2,7 +2,7 @@
 //! its talk and its exam.
 
 use faultlab::talks;
-use faultlab::tui::app::talk_rehearsal::Pace;
+use faultlab::tui::app::talk_rehearsal::KeyTiming;
 use faultlab::tui::app::touch_buttons::Button;
 use faultlab::tui::app::{draw, talk_rehearsal};
 use faultlab::tui::input::Code;
@@ -181,7 +181,7 @@ fn every_page_can_be_drawn_at_any_size() {
 #[test]
 fn the_talk_runs_its_two_what_ifs() {
     let talk = talks::find("facebook-2021").expect("it is built in").expect("it is valid");
-    let shown = talk_rehearsal::give(&talk, Pace::Hurried, |_, _| {});
+    let shown = talk_rehearsal::give(&talk, KeyTiming::Hurried, |_, _| {});
     assert_eq!(talk_rehearsal::surprises(&talk, &shown), [""; 0]);
     let has = |words: [&str; 2]| shown.iter().any(|s| words.iter().all(|w| s.text().contains(w)));
     assert!(has(["WHAT IF: DNS stays up", "all links cut"]));

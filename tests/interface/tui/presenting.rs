@@ -4,12 +4,12 @@
 #![allow(clippy::unwrap_used)]
 
 use faultlab::sim::ProcessState;
-use faultlab::talks::{self, Phase, Stop, TALKS, Votes};
+use faultlab::talks::{self, Phase, TALKS, TalkPosition, Votes};
 use faultlab::tui::app::screens;
 use faultlab::tui::app::touch_buttons::{self, Button};
 use faultlab::tui::input::Event;
 use faultlab::tui::input::keymap::{Keymap, parse};
-use faultlab::tui::screen::Place;
+use faultlab::tui::screen::OpenScreen;
 use faultlab::tui::screen::startup_options::{Options, Start};
 use faultlab::tui::talk::presenter::Presenter;
 use faultlab::tui::{State, app};
@@ -17,9 +17,9 @@ use faultlab::tui::{State, app};
 use crate::common::text;
 
 /// The position of the first audience question in the built-in talk `silence`.
-const QUESTION: Stop = Stop::begins(1);
+const QUESTION: TalkPosition = TalkPosition::begins(1);
 
-fn open(name: &str, stop: Stop, keys: &str) -> State {
+fn open(name: &str, stop: TalkPosition, keys: &str) -> State {
     let mut show = Presenter::new(name.to_owned(), talks::find(name).unwrap().unwrap());
     show.stop = stop;
     let keys = Some(("keys.ron".to_owned(), keys.to_owned()));
@@ -47,7 +47,7 @@ fn votes(state: &State) -> Votes {
 #[test]
 fn remote_buttons_blank_the_screen_and_never_leave_the_talk() {
     for (name, _) in TALKS {
-        let mut state = open(name, Stop::OPENS, "");
+        let mut state = open(name, TalkPosition::OPENS, "");
         for stop in talks::find(name).unwrap().unwrap().stops().take(4) {
             screens::talk::stand(&mut state, stop);
             let before = screen(&mut state);
@@ -68,23 +68,23 @@ fn remote_buttons_blank_the_screen_and_never_leave_the_talk() {
 #[test]
 fn arrows_move_through_the_talk() {
     for (on, back) in [("right", "left"), ("down", "up"), ("pagedown", "pageup")] {
-        let mut state = open("silence", Stop::stands(0), "");
+        let mut state = open("silence", TalkPosition::stands(0), "");
         press(&mut state, on);
         assert_eq!(show(&state).stop, QUESTION);
         press(&mut state, back);
-        assert_eq!(show(&state).stop, Stop::stands(0));
+        assert_eq!(show(&state).stop, TalkPosition::stands(0));
     }
 }
 
 #[test]
 fn an_experiment_has_the_keys_of_the_lab_and_ends_at_the_same_step() {
     for ends in ["r", "f5", "esc esc esc esc"] {
-        let mut state = open("silence", Stop::stands(0), "");
+        let mut state = open("silence", TalkPosition::stands(0), "");
         let before = screen(&mut state);
         press(&mut state, "x right . 1");
         assert!(screen(&mut state).contains("what if?"));
         press(&mut state, ends);
-        assert_eq!((state.place, screen(&mut state)), (Place::Lab, before), "{ends}");
+        assert_eq!((state.place, screen(&mut state)), (OpenScreen::Lab, before), "{ends}");
     }
 }
 
@@ -105,7 +105,7 @@ fn answering_never_injects_a_fault() {
 #[test]
 fn a_fault_after_a_failover_targets_the_new_leader() {
     for beat in [2, 4, 7] {
-        let mut state = open("silence", Stop::stands(beat), "");
+        let mut state = open("silence", TalkPosition::stands(beat), "");
         press(&mut state, "1");
         app::tick(&mut state, 33_000, &mut || true);
         press(&mut state, ". .");
@@ -144,12 +144,12 @@ fn invalid_counts_are_refused_without_trapping_the_speaker() {
     assert!(screen(&mut state).contains("Found 1 number; expected 3"));
     assert_eq!(show(&state).stop, QUESTION);
     press(&mut state, "pagedown");
-    assert_eq!((show(&state).stop, votes(&state).second), (Stop::stands(1), vec![1, 9, 0]));
+    assert_eq!((show(&state).stop, votes(&state).second), (TalkPosition::stands(1), vec![1, 9, 0]));
 }
 
 #[test]
 fn votes_are_bars_as_long_as_their_shares() {
-    for (name, stop) in [("silence", QUESTION), ("facebook-2021", Stop::begins(2))] {
+    for (name, stop) in [("silence", QUESTION), ("facebook-2021", TalkPosition::begins(2))] {
         let mut state = open(name, stop, "");
         press(&mut state, "6 space 3 space 1 enter");
         assert!(!screen(&mut state).contains("60%"));
@@ -172,7 +172,7 @@ fn votes_are_bars_as_long_as_their_shares() {
 fn answers_and_explanations_are_whole_on_a_small_screen() {
     for (name, _) in TALKS {
         let talk = talks::find(name).unwrap().unwrap();
-        let mut state = open(name, Stop::OPENS, "");
+        let mut state = open(name, TalkPosition::OPENS, "");
         for stop in talk.stops().filter(|stop| stop.phase == Phase::Stands) {
             let Some(question) = &talk.beats[stop.beat].asks else { continue };
             screens::talk::stand(&mut state, stop);
@@ -187,7 +187,7 @@ fn answers_and_explanations_are_whole_on_a_small_screen() {
 #[test]
 fn talk_keys_can_be_rebound() {
     let keys = r#"{ "talk-next": ["space", "enter"], "talk-blank": ["x"], "talk-previous": [] }"#;
-    let mut state = open("silence", Stop::OPENS, keys);
+    let mut state = open("silence", TalkPosition::OPENS, keys);
     assert!(state.said.is_empty(), "{:?}", state.said);
     let shown = screen(&mut state);
     assert!(shown.contains("Space next  x blank"), "{shown}");
@@ -200,7 +200,7 @@ fn talk_keys_can_be_rebound() {
 
 #[test]
 fn touch_buttons_move_through_a_talk() {
-    let mut state = open("silence", Stop::stands(0), "");
+    let mut state = open("silence", TalkPosition::stands(0), "");
     let buttons = touch_buttons::of(&state);
     assert!(buttons.iter().all(|button| Button::pressed(&button.key).is_some()), "{buttons:?}");
     press(&mut state, &buttons.iter().find(|button| button.does == "next").unwrap().key);

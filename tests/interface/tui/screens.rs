@@ -365,7 +365,7 @@ fn no_view_panics_at_any_size() {
 fn svg_export_is_deterministic() {
     let session = leader_cut_off();
     let draw = || screen(&session, &[], (80, 24), |_| (), &Theme::default());
-    let paper = faultlab::tui::export::svg::Paper::DARK;
+    let paper = faultlab::tui::export::svg::ExportPalette::DARK;
     let picture = faultlab::tui::export::svg::svg(&draw(), &paper);
     assert_eq!(picture, faultlab::tui::export::svg::svg(&draw(), &paper));
     assert!(picture.contains("2 nodes claim leadership"));

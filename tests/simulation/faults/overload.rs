@@ -131,7 +131,7 @@ fn circuit_breaker_avoids_a_crashed_node() {
         if let WorkloadSpec::Register(spec) = &mut crashed.workload {
             // Round robin makes clients return to every node.
             spec.retry = RetrySpec::Fixed { wait: Span::millis(1), attempts: 10 };
-            spec.pick = faultlab::workloads::Pick::InTurn;
+            spec.pick = faultlab::workloads::EndpointPolicy::InTurn;
         }
         if breaker {
             crashed.mechanisms.push(Mechanism::CircuitBreaker);

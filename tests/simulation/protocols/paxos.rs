@@ -4,7 +4,7 @@
 use std::ops::ControlFlow;
 
 use faultlab::experiments::Trials;
-use faultlab::experiments::matrix::{Cell, Demand, sweep};
+use faultlab::experiments::matrix::{Cell, ExpectedOutcome, sweep};
 use faultlab::lab::scenario::builtin;
 use faultlab::lab::{Scenario, Trial, read_scenario};
 use faultlab::sim::{Instant, TraceLevel};
@@ -49,7 +49,7 @@ fn random_faults_of_tolerated_classes_are_survived() {
     let mut wrong = Vec::new();
     for (name, scenario) in scenarios() {
         let Some(cell) = Cell::of(name, scenario) else { continue };
-        if cell.demand() == Demand::Survive {
+        if cell.demand() == ExpectedOutcome::Survive {
             let found = sweep(&cell, &trials);
             if !found.is_as_demanded(&cell) {
                 wrong.push(format!("{name}: {found:?}"));

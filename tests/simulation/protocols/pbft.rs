@@ -3,7 +3,7 @@
 
 #![expect(clippy::format_push_string, reason = "a scenario is put together once a seed")]
 
-use faultlab::experiments::matrix::{Demand, cells, judge, token};
+use faultlab::experiments::matrix::{ExpectedOutcome, cells, judge, token};
 use faultlab::lab::{Scenario, read_scenario};
 use faultlab::oracles::State;
 use faultlab::sim::rng::{Identity, KeyedRng, Purpose};
@@ -50,9 +50,9 @@ fn fault_free_runs_meet_all_expectations() {
 fn matrix_cells_have_their_expected_outcomes() {
     for cell in cells().expect("they can be read").iter().filter(|cell| cell.protocol == "pbft") {
         let wanted = match cell.demand() {
-            Demand::Survive => State::Held,
-            Demand::Break if cell.id == "V2" || cell.id == "V4" => State::Stalled,
-            Demand::Break => State::Violated,
+            ExpectedOutcome::Survive => State::Held,
+            ExpectedOutcome::Break if cell.id == "V2" || cell.id == "V4" => State::Stalled,
+            ExpectedOutcome::Break => State::Violated,
         };
         assert_verdict_for_seeds(&cell.scenario, 1..=seeds(6), wanted);
     }

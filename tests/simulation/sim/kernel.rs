@@ -4,10 +4,11 @@
 use faultlab::sim::model::disk::DiskSpec;
 use faultlab::sim::{
     Address, CallId, CausalParent, Client, ClientEvent, ClientOutbox, ClientReport, ClientTimer,
-    CrashDurability, Direction, DropReason, Event, EventKind, Fate, FaultId, FaultPrimitive, Input,
-    Instant, Latency, MessageClass, MessageKind, MessageSummary, Network, NodeSelector, NodeStatus,
-    Op, Outbox, Outcome, Plan, ProcessState, Protocol, Rate, Record, Report, Service, Setting,
-    Setup, Sim, Span, StartCondition, TimerKind, Topology, TraceLevel, TraceSink, World,
+    CrashDurability, Direction, DropReason, Event, EventKind, FaultId, FaultPrimitive, Input,
+    Instant, Latency, LinkImpairment, MessageClass, MessageKind, MessageSummary, Network,
+    NodeSelector, NodeStatus, Op, Outbox, Outcome, Plan, ProcessState, Protocol, Rate, Record,
+    Report, Service, Setting, Setup, Sim, Span, StartCondition, TimerKind, Topology, TraceLevel,
+    TraceSink, World,
 };
 
 /// A test protocol in which each node sends a heartbeat to all others every 10 ms, and stores what
@@ -342,7 +343,7 @@ fn paused_node_is_silent_and_then_processes_its_inbox_in_order() {
 #[test]
 fn one_way_link_failure_drops_one_direction_and_cites_its_fault() {
     let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
-    let cut = FaultPrimitive::Link { from: only(1), to: only(2), fate: Fate::CUT };
+    let cut = FaultPrimitive::Link { from: only(1), to: only(2), fate: LinkImpairment::CUT };
     inject(&mut world, &mut sink, 5, vec![cut]);
     run(&mut world, &mut sink, 105);
     assert_eq!((heartbeats_received(&world, 2, 1), heartbeats_received(&world, 1, 2)), (0, 10));
@@ -387,7 +388,7 @@ fn fault_does_not_change_unrelated_random_draws() {
     let (mut plain, mut sink) = new_world(TraceLevel::Nothing, uneven);
     run(&mut plain, &mut sink, 500);
     let (mut faulty, mut sink) = new_world(TraceLevel::Nothing, uneven);
-    let lossy = Fate { loss: Rate::ppm(500_000), ..Fate::default() };
+    let lossy = LinkImpairment { loss: Rate::ppm(500_000), ..LinkImpairment::default() };
     let primitive = FaultPrimitive::Link { from: only(1), to: only(2), fate: lossy };
     inject(&mut faulty, &mut sink, 5, vec![primitive]);
     run(&mut faulty, &mut sink, 500);
@@ -402,7 +403,7 @@ fn fault_does_not_change_unrelated_random_draws() {
 fn healing_reverts_every_effect() {
     let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
     let primitives = vec![
-        FaultPrimitive::Link { from: only(1), to: only(2), fate: Fate::CUT },
+        FaultPrimitive::Link { from: only(1), to: only(2), fate: LinkImpairment::CUT },
         FaultPrimitive::Omit { node: only(1), way: Direction::Send, rate: Rate::ALWAYS },
         FaultPrimitive::Power { node: only(3), to: ProcessState::Down },
         FaultPrimitive::Disk { node: only(2), mood: CrashDurability::Wiped },

@@ -13,8 +13,8 @@ use crate::oracles::finding_facts::Request;
 use crate::sim::client::DELETED;
 use crate::sim::kernel::faults::disk_stall::NO_ROOM;
 use crate::sim::{
-    Address, CallId, ClientReport, EventKind, FaultId, FaultPrimitive, Held, Instant, Op, Outcome,
-    ProcessState, ProtocolEvent,
+    Address, CallId, ClientReport, EventKind, FaultId, FaultPrimitive, Instant, Op, Outcome,
+    ProcessState, ProtocolEvent, StoredVersion,
 };
 
 #[derive(Clone, Copy, Debug)]
@@ -74,8 +74,14 @@ impl Replicas {
         }
     }
 
-    fn store(&mut self, seen: &Observation<'_>, node: Address, held: Held, log: &mut ConditionLog) {
-        let Held { key, version, value } = held;
+    fn store(
+        &mut self,
+        seen: &Observation<'_>,
+        node: Address,
+        held: StoredVersion,
+        log: &mut ConditionLog,
+    ) {
+        let StoredVersion { key, version, value } = held;
         if value == DELETED {
             self.deletes.insert((node, key), (version, seen.record.at));
             return;

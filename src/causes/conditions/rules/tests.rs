@@ -41,9 +41,8 @@ fn a_quorum_is_lost_exactly_while_a_majority_is_down() {
     let conditions = logged(|_| quorum::Quorum::default(), RAFT, &crash(r#"["n1", "n2", "n3"]"#));
     let lasting: Vec<_> = conditions.iter().filter(|it| it.until != Some(it.since)).collect();
     let [lost] = lasting[..] else { panic!("{conditions:?}") };
-    assert!(
-        matches!(&lost.fact.kind, Kind::QuorumLost { reachable: able, needed: 3, .. } if able.len() == 2)
-    );
+    let kind = &lost.fact.kind;
+    assert!(matches!(kind, Kind::QuorumLost { reachable: up, needed: 3, .. } if up.len() == 2));
     assert_eq!((lost.since, lost.until), (Instant(2_000_000), Some(Instant(4_000_000))));
 }
 

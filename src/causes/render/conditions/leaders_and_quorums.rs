@@ -44,17 +44,12 @@ fn quorum(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
                 reachable => format!("only {reachable} of {of} {members} can {verb}"),
             };
             let stop = if unavailable.is_empty() { "" } else { ". " };
-            format!(
-                "{reachable}; {}{stop}{}",
-                rule(needed),
-                describe_impairments(narrator, unavailable)
-            )
+            let why = describe_impairments(narrator, unavailable);
+            format!("{reachable}; {}{stop}{why}", rule(needed))
         }
         Kind::ImpairedQuorum { impaired, of, needed } => {
-            let (who, them) = (
-                describe_impairments(narrator, impaired),
-                agree(impaired.len(), "it", "one of them"),
-            );
+            let who = describe_impairments(narrator, impaired);
+            let them = agree(impaired.len(), "it", "one of them");
             format!("{who}, and every quorum ({needed} of {of}) must include {them}")
         }
         Kind::Minority { role, reached, of, needed } => {

@@ -1,9 +1,9 @@
 //! Renders abnormal conditions, such as a lost quorum, as English: a display name for each kind,
 //! and a sentence for each step of an explanation.
 
+mod data_and_clocks;
 mod leaders_and_quorums;
 mod messages_and_requests;
-mod stored_data;
 
 use crate::causes::conditions::cluster_state::Impairment;
 use crate::causes::conditions::condition_kind::Kind;
@@ -192,7 +192,7 @@ impl Narrator {
         let mut families = leaders_and_quorums::SENTENCES
             .iter()
             .chain(messages_and_requests::SENTENCES)
-            .chain(stored_data::SENTENCES);
+            .chain(data_and_clocks::SENTENCES);
         families.find_map(|describe| describe(self, &subjects)).unwrap_or_default()
     }
 

@@ -52,7 +52,7 @@ pub struct Args {
     #[arg(long, value_name = "ROW", conflicts_with = "json")]
     pub open: Option<String>,
     #[command(flatten)]
-    pub look: launch_tui::Look,
+    pub look: launch_tui::DisplayOptions,
 }
 
 fn duration(text: &str) -> std::result::Result<Span, String> {

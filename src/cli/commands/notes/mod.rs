@@ -3,7 +3,7 @@
 //! It polls the file in which `present` stores the talk's position, so it can be closed and
 //! reopened at any time. Keys pressed here are passed to the talk through a second file.
 
-mod controls;
+mod key_input;
 mod speaker_notes;
 
 use std::io::{BufRead, IsTerminal};
@@ -13,8 +13,8 @@ use std::sync::mpsc;
 use std::time::Duration;
 use std::{io, thread};
 
-use controls::Controls;
 use crossterm::event::Event;
+use key_input::Controls;
 use ratatui::backend::CrosstermBackend;
 use ratatui::style::Style;
 use ratatui::{Frame, Terminal};
@@ -52,7 +52,9 @@ pub fn run(args: &Args) -> Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     }
     let mut keymap = Keymap::default();
-    if let Some((file, text)) = launch_tui::options(Vec::new(), launch_tui::Look::default()).keys {
+    if let Some((file, text)) =
+        launch_tui::options(Vec::new(), launch_tui::DisplayOptions::default()).keys
+    {
         // Ignore invalid key bindings here, since the talk's own window reports them.
         keymap.take(&file, &text);
     }

@@ -5,7 +5,7 @@ use crate::cli::commands::present;
 use crate::cli::commands::present::minutes;
 use crate::sim::Span;
 use crate::talks::audience_votes::label;
-use crate::talks::{Beat, Kept, Phase, Question, Stop, Talk, Votes};
+use crate::talks::{Phase, Question, SavedTalk, Talk, TalkPosition, TalkStep, Votes};
 use crate::tui::widgets::paragraphs::wrapped;
 
 /// Width of the margin that holds labels such as `NEXT`.
@@ -14,7 +14,7 @@ const MARGIN: usize = 6;
 /// A running talk and its saved state.
 pub(super) struct Notes {
     talk: Talk,
-    state: Kept,
+    state: SavedTalk,
 }
 
 impl Notes {
@@ -29,11 +29,11 @@ impl Notes {
         Ok(Some(Notes { talk, state }))
     }
 
-    pub(super) fn stop(&self) -> Stop {
-        self.state.stop(&self.talk).unwrap_or(Stop::begins(0))
+    pub(super) fn stop(&self) -> TalkPosition {
+        self.state.stop(&self.talk).unwrap_or(TalkPosition::begins(0))
     }
 
-    fn current_step(&self) -> &Beat {
+    fn current_step(&self) -> &TalkStep {
         &self.talk.beats[self.stop().beat]
     }
 

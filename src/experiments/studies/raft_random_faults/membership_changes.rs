@@ -10,11 +10,13 @@
 use std::collections::BTreeSet;
 
 use super::RECOVERY_TIME;
+#[doc(hidden)]
+pub use crate::compat::types::experiments_studies_raft_random_faults_membership_changes::*;
 use crate::faults::{Cut, FaultSpec, Target};
 use crate::lab::scenario::{PlannedFault, Scenario};
 use crate::protocols::ProtocolSpec;
 use crate::protocols::raft::RaftSpec;
-use crate::protocols::raft::membership::Lists;
+use crate::protocols::raft::membership::MembershipSchedule;
 use crate::sim::rng::mix;
 use crate::sim::{Address, Span, TriggerEvent};
 
@@ -25,7 +27,7 @@ const CHANGE_DELAY: Span = Span::millis(50);
 
 /// Options for how Raft performs membership changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Way {
+pub struct ChangeOptions {
     /// Whether to use joint consensus, which can change several members at once.
     pub joint: bool,
     /// Whether a leader must commit an entry in its own term before it changes the membership.
@@ -33,7 +35,7 @@ pub struct Way {
 }
 
 /// Adds membership changes to a scenario with random faults.
-pub fn changing(storm: Scenario, seed: u64, way: Way) -> Scenario {
+pub fn changing(storm: Scenario, seed: u64, way: ChangeOptions) -> Scenario {
     let ProtocolSpec::Raft(spec) = storm.protocol.clone() else { return storm };
     let drawn = mix(seed ^ 0x3E3B);
     let (configurations, faults) = if storm.nodes >= TARGETED_NODES_MIN && drawn & 1 == 1 {
@@ -42,7 +44,7 @@ pub fn changing(storm: Scenario, seed: u64, way: Way) -> Scenario {
         (at_random(&storm, seed, way.joint), storm.faults.clone())
     };
     let spec = RaftSpec {
-        members: Lists::new(configurations),
+        members: MembershipSchedule::new(configurations),
         joint_consensus: way.joint,
         commit_before_change: way.commit_first,
         ..spec

@@ -13,7 +13,7 @@ pub mod membership_changes;
 
 use std::ops::ControlFlow;
 
-use membership_changes::Way;
+use membership_changes::ChangeOptions;
 
 #[doc(hidden)]
 pub use crate::compat::modules::experiments_studies_raft_random_faults::*;
@@ -161,7 +161,7 @@ fn set_up(seed: u64, settings: &Settings) -> Scenario {
         how => membership_changes::changing(
             storm,
             seed,
-            Way { joint: how == 2, commit_first: how != 3 },
+            ChangeOptions { joint: how == 2, commit_first: how != 3 },
         ),
     }
 }

@@ -4,7 +4,7 @@ use crate::faults::{Change, FaultSpec, Target};
 use crate::lab::parse::Problem;
 use crate::lab::parse::source_map::Step::{Entry, Field, Item};
 use crate::lab::scenario::{Mechanism, Scenario, services};
-use crate::protocols::mesh::{Layout, NeedSpec, Part, PartSpec};
+use crate::protocols::mesh::{Layout, NeedSpec, PartSpec, ResolvedService};
 use crate::sim::Span;
 
 /// The two texts of a warning: why a fault or setting has no effect, and what to write instead.
@@ -65,17 +65,17 @@ const NO_DATA: Advice = (
     "`Errors` for failed requests, or `Lie(says: Value)` for stale responses",
 );
 
-fn is_queue(part: &Part) -> bool {
+fn is_queue(part: &ResolvedService) -> bool {
     part.spec.message_queue.is_some()
 }
 
 fn of_fault(layout: &Layout, fault: &FaultSpec) -> Option<Advice> {
-    let is_target = |part: &&Part| match fault.target() {
+    let is_target = |part: &&ResolvedService| match fault.target() {
         Some(Target::Node(node)) => part.copies().any(|it| it == *node),
         Some(Target::Nodes(nodes)) => part.copies().any(|it| nodes.contains(&it)),
         _ => !part.is_outside(),
     };
-    let targets: Vec<&Part> = layout.parts.iter().filter(is_target).collect();
+    let targets: Vec<&ResolvedService> = layout.parts.iter().filter(is_target).collect();
     let has_caller =
         |is_node| targets.iter().flat_map(|it| &it.callers).any(|it| it.is_node() == is_node);
     let mut dependencies = layout.parts.iter().flat_map(|part| part.spec.needs.iter());
@@ -123,7 +123,7 @@ fn of_fault(layout: &Layout, fault: &FaultSpec) -> Option<Advice> {
 
 /// Lists the settings given to a traffic source that have no effect, because they apply only to
 /// services.
-fn of_source(part: &Part) -> impl Iterator<Item = (&'static str, Advice)> {
+fn of_source(part: &ResolvedService) -> impl Iterator<Item = (&'static str, Advice)> {
     let (spec, default) = (&part.spec, PartSpec::default());
     let changed = [
         ("replicas", spec.copies != default.copies),
@@ -139,9 +139,9 @@ fn of_source(part: &Part) -> impl Iterator<Item = (&'static str, Advice)> {
 }
 
 fn of_dependency(
-    caller: &Part,
+    caller: &ResolvedService,
     need: &NeedSpec,
-    callee: &Part,
+    callee: &ResolvedService,
 ) -> impl Iterator<Item = (&'static str, Advice)> {
     let default = NeedSpec::default();
     let no_retries = ("there is only one attempt", "`attempts: 2` or more");

@@ -7,7 +7,7 @@ use super::PageWriter;
 use crate::lab::Session;
 use crate::lab::text::message_label;
 use crate::lessons::conditions::predicate::Who;
-use crate::lessons::format::diagrams_and_metrics::Shown;
+use crate::lessons::format::diagrams_and_metrics::LiveData;
 use crate::lessons::page::Block;
 use crate::sim::{
     CallId, ClientReport, EventId, EventKind, Instant, Op, Outcome, ProtocolEvent, Record,
@@ -19,17 +19,17 @@ const VALUES_MAX: usize = 5;
 impl PageWriter<'_> {
     /// Appends the requested live data to the page: a key's recent writes, or a node's queue
     /// length.
-    pub fn live_data(&mut self, all: &[Shown]) {
+    pub fn live_data(&mut self, all: &[LiveData]) {
         for shown in all {
             match shown {
-                Shown::Values { key, since } => {
+                LiveData::Values { key, since } => {
                     let Some(since) = self.tutor.current_run_marks.get(since) else {
                         self.missing.push(since.clone());
                         continue;
                     };
                     self.blocks.extend(values(self.session, *key, since.record));
                 }
-                Shown::Queue(who) => self.queue(who),
+                LiveData::Queue(who) => self.queue(who),
             }
         }
     }

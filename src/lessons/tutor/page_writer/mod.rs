@@ -7,13 +7,13 @@ use super::learner_experiment::{letter, missing_event_label};
 use super::{CONFIDENCE_MAX, StepState, Tutor};
 use crate::lab::{Names, Session};
 use crate::lessons::conditions::Match;
-use crate::lessons::format::accessors::Asked;
+use crate::lessons::format::accessors::QuestionRef;
 use crate::lessons::format::comparison::Compare;
 use crate::lessons::format::template::{Field, Filling, NOTHING, Piece, field, pieces};
 use crate::lessons::format::{
     Choice, Explain, Label, LessonStep, Named, Question, Tag, Task, Watch,
 };
-use crate::lessons::page::{Block, FREE_PLAY, Input, Lane, Mark, Offer, Page, Reply};
+use crate::lessons::page::{Block, FREE_PLAY, Input, Lane, Offer, OptionState, Page, Reply};
 use crate::lessons::progress::Answer;
 
 /// Shown while the run plays, once the learner has done enough to meet the goal.
@@ -201,7 +201,7 @@ impl PageWriter<'_> {
         }
     }
 
-    fn question(&mut self, question: Asked<'_>, is_answered: bool) {
+    fn question(&mut self, question: QuestionRef<'_>, is_answered: bool) {
         let text = self.fill(question.question, None);
         let response = self.tutor.answers.get(question.name);
         self.blocks.push(Block::Question(text));
@@ -215,11 +215,11 @@ impl PageWriter<'_> {
             _ => response.and_then(|answer| answer.choice),
         };
         for (index, choice) in question.options.iter().enumerate() {
-            let mark = if chosen == Some(index) { Mark::Chosen } else { Mark::Open };
+            let mark = if chosen == Some(index) { OptionState::Chosen } else { OptionState::Open };
             let text = self.fill(choice.text(), None);
             // Once an answer is chosen, hide the other options, because the digit keys now set the
             // learner's confidence.
-            if chosen.is_none() || mark == Mark::Chosen {
+            if chosen.is_none() || mark == OptionState::Chosen {
                 self.blocks.push(Block::Choice { digit: index as u8 + 1, text, mark });
             }
         }
@@ -233,7 +233,7 @@ impl PageWriter<'_> {
 
     /// Writes whether the learner's answer was correct, and why. It quotes the chosen and the
     /// correct option, so the page need not list the options again.
-    fn feedback(&mut self, question: Asked<'_>, response: Option<&Answer>) {
+    fn feedback(&mut self, question: QuestionRef<'_>, response: Option<&Answer>) {
         let Some(right) = question.options.iter().find(|choice| choice.is_right()) else { return };
         let chosen = response.and_then(|answer| question.options.get(answer.choice?));
         let (quoted, mut evidence) = (quote(right.text()), None);

@@ -47,13 +47,13 @@ pub(crate) static AC2_PROPERTY: Property = Property {
 };
 
 /// A reported decision: whether it is a commit, the deciding node, and the event.
-type Decided = (bool, Address, EventId);
+type ReportedDecision = (bool, Address, EventId);
 
 /// The AC1 oracle. It tracks the first decision on each transaction, and the transactions for which
 /// a violation has already been reported.
 #[derive(Clone, Debug, Default)]
 struct Agreement {
-    first: SnapshotMap<CallId, Decided>,
+    first: SnapshotMap<CallId, ReportedDecision>,
     broken: BTreeSet<(Address, u32)>,
 }
 

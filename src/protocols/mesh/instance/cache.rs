@@ -11,7 +11,7 @@ const REVALIDATIONS_PER_TTL: u64 = 3;
 
 /// The state of an instance's cache.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Kept {
+pub struct CacheState {
     /// Number of cached entries.
     pub keys: u32,
     /// Time of the last successful response from the dependencies.

@@ -10,7 +10,7 @@ use std::mem;
 use super::Step;
 use super::disk::{DiskContents, DiskWrite};
 use super::state::{Request, WorkOrigin};
-use crate::protocols::mesh::{Answer, Kind, Part, Timer};
+use crate::protocols::mesh::{Answer, Kind, ResolvedService, Timer};
 use crate::sim::display_names::{BACKLOG, DEAD_LETTERS, EXPIRED_MESSAGES, REDELIVERING};
 use crate::sim::{CallEvent, CallFailure, Instant, ProtocolEvent, Span};
 
@@ -59,7 +59,7 @@ impl Backlog {
 }
 
 /// Returns whether delivering `message` takes at most one call to a consumer, on average.
-fn is_one_call(queue: &Part, message: Queued) -> bool {
+fn is_one_call(queue: &ResolvedService, message: Queued) -> bool {
     queue.call_order.iter().map(|need| queue.times(*need, message.kind).mean()).sum::<f64>() <= 1.0
 }
 

@@ -10,10 +10,10 @@ pub(super) mod disk;
 mod health_probes;
 mod incoming_requests;
 mod lifecycle;
+pub(super) mod long_outage;
 pub(super) mod message_queue;
 mod outbound_calls;
 mod readiness;
-pub(super) mod recovery;
 pub(super) mod state;
 pub(super) mod status_report;
 
@@ -21,14 +21,14 @@ use disk::DiskContents;
 use state::{Request, State, WorkOrigin};
 
 use super::message::Message;
-use super::service_graph::{Kind, Part};
+use super::service_graph::{Kind, ResolvedService};
 use super::{Mesh, Timer};
 use crate::sim::{Event, Outbox, ProbeKind, Span};
 
 /// The context for handling one event.
 pub(super) struct Step<'a> {
     pub mesh: &'a Mesh,
-    pub service: &'a Part,
+    pub service: &'a ResolvedService,
     pub s: &'a mut State,
     pub out: &'a mut Outbox<Mesh>,
 }
@@ -123,7 +123,7 @@ impl<'a> Step<'a> {
     }
 
     /// Returns the service that the dependency at index `need` refers to.
-    fn callee(&self, need: usize) -> &'a Part {
+    fn callee(&self, need: usize) -> &'a ResolvedService {
         &self.mesh.layout.parts[self.service.needs[need]]
     }
 

@@ -16,7 +16,7 @@ const INITIAL_ADMISSION_DIVISOR: u64 = 30;
 
 /// An instance's readiness state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Standing {
+pub struct Readiness {
     /// Whether the instance advertises itself as healthy.
     pub is_healthy: bool,
     /// Number of consecutive failed health checks.
@@ -30,9 +30,9 @@ pub struct Standing {
     pub ramp_started_at: Option<Instant>,
 }
 
-impl Standing {
+impl Readiness {
     /// The initial, healthy state.
-    pub const WELL: Standing = Standing {
+    pub const WELL: Readiness = Readiness {
         is_healthy: true,
         missed: 0,
         changes_at: None,

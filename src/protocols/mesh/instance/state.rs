@@ -3,17 +3,17 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use super::autoscaler::Autoscaler;
-use super::cache::Kept;
+use super::cache::CacheState;
 use super::connection_limit::Connections;
 use super::lifecycle::Liveness;
+use super::long_outage::Recovery;
 use super::message_queue::Backlog;
-use super::readiness::Standing;
-use super::recovery::Recovery;
+use super::readiness::Readiness;
 use crate::mechanisms::circuit_breaker::Breaker;
 use crate::mechanisms::load_balancer::LoadBalancer;
 use crate::mechanisms::retry::Retry;
 use crate::protocols::mesh::human_operators::People;
-use crate::protocols::mesh::{Answer, Kind, Layout, NeedSpec, Part};
+use crate::protocols::mesh::{Answer, Kind, Layout, NeedSpec, ResolvedService};
 use crate::sim::{Address, CallFailure, CallId, Instant, ProbeKind};
 
 /// The reason that an instance is doing a piece of work: an incoming request or an internal task.
@@ -161,7 +161,7 @@ impl Attempt {
 
 /// An instance's client-side state for one dependency.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Line {
+pub struct DependencyState {
     /// The load balancer over the dependency's healthy instances.
     pub balancer: LoadBalancer,
     /// Number of connections in use.
@@ -173,11 +173,11 @@ pub struct Line {
     pub breaker: Breaker,
 }
 
-impl Line {
+impl DependencyState {
     /// Creates the state with all connections free. The caller's address `me` offsets the load
     /// balancer, so that callers start at different instances.
-    pub fn new(me: Address, part: &Part, need: &NeedSpec) -> Line {
-        Line {
+    pub fn new(me: Address, part: &ResolvedService, need: &NeedSpec) -> DependencyState {
+        DependencyState {
             balancer: part.load_balancer().from(me.index() as u64),
             open: 0,
             waiting: VecDeque::new(),
@@ -214,16 +214,16 @@ pub struct State {
     /// Attempts waiting for a connection or a response, by ID.
     pub attempts: BTreeMap<u32, Attempt>,
     /// Client-side state for each dependency, in call order.
-    pub lines: Vec<Line>,
+    pub lines: Vec<DependencyState>,
     /// Whether the instance has reported a full queue or an exhausted connection pool, and has not
     /// yet reported recovery.
     pub full: bool,
     /// The ID of the health check in progress.
     pub check: Option<u32>,
     /// The state of the instance's cache of dependency responses.
-    pub kept: Kept,
+    pub kept: CacheState,
     /// The health that the instance advertises, and its traffic ramp-up after an outage.
-    pub standing: Standing,
+    pub standing: Readiness,
     /// Whether an admin command has stopped this instance.
     pub stopped: bool,
     /// Whether an admin command has taken this instance's network links down.
@@ -239,9 +239,9 @@ pub struct State {
 }
 
 impl State {
-    pub(crate) fn new(me: Address, part: &Part, layout: &Layout) -> State {
+    pub(crate) fn new(me: Address, part: &ResolvedService, layout: &Layout) -> State {
         let line = |(need, callee): (usize, &usize)| {
-            Line::new(me, &layout.parts[*callee], part.need(need))
+            DependencyState::new(me, &layout.parts[*callee], part.need(need))
         };
         State {
             me,
@@ -253,8 +253,8 @@ impl State {
             lines: part.needs.iter().enumerate().map(line).collect(),
             full: false,
             check: None,
-            kept: Kept::default(),
-            standing: Standing::WELL,
+            kept: CacheState::default(),
+            standing: Readiness::WELL,
             stopped: false,
             disconnected: false,
             people: People::default(),
@@ -271,7 +271,7 @@ impl State {
         self.phase == Phase::Running && !self.stopped && !self.recovery.is_in_crash_loop()
     }
 
-    pub(crate) fn workers(&self, part: &Part) -> u32 {
+    pub(crate) fn workers(&self, part: &ResolvedService) -> u32 {
         self.recovery.workers.unwrap_or(part.spec.workers)
     }
 

@@ -1,16 +1,16 @@
 //! Builds a service instance's status summary, utilisation figures and detailed report, for display
 //! in the UI.
 
-use super::state::{Line, Phase, State};
-use crate::protocols::mesh::{Mesh, Part};
+use super::state::{DependencyState, Phase, State};
+use crate::protocols::mesh::{Mesh, ResolvedService};
 use crate::sim::{NodeStatus, Pool, Report, Role, Utilisation};
 
 pub(crate) fn status_summary(s: &State) -> NodeStatus {
     NodeStatus { role: Role::Member, length: u64::from(s.busy), ..NodeStatus::default() }
 }
 
-pub(crate) fn utilisation(part: &Part, s: &State) -> Utilisation {
-    let pool = |(line, index): (&Line, usize)| Pool {
+pub(crate) fn utilisation(part: &ResolvedService, s: &State) -> Utilisation {
+    let pool = |(line, index): (&DependencyState, usize)| Pool {
         taken: (u64::from(line.open), u64::from(part.need(index).pool)),
         waiting: line.waiting.len() as u64,
         out: line.balancer.out().collect(),
@@ -22,10 +22,10 @@ pub(crate) fn utilisation(part: &Part, s: &State) -> Utilisation {
     }
 }
 
-pub(crate) fn full_report(mesh: &Mesh, part: &Part, s: &State) -> Report {
+pub(crate) fn full_report(mesh: &Mesh, part: &ResolvedService, s: &State) -> Report {
     let spec = &part.spec;
     let needed = || part.needs.iter().map(|index| &mesh.layout.parts[*index]);
-    let each = |of: &dyn Fn(usize, &Part) -> Option<String>| {
+    let each = |of: &dyn Fn(usize, &ResolvedService) -> Option<String>| {
         let descriptions: Vec<String> =
             needed().zip(0..).filter_map(|(part, at)| of(at, part)).collect();
         if descriptions.is_empty() { "0".to_owned() } else { descriptions.join(", ") }

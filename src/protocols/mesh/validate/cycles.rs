@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Checked, Place, require};
+use super::{Checked, PathSegment, require};
 use crate::protocols::mesh::MeshSpec;
 
 /// Maximum number of hops that the cycle check follows. A cycle whose traffic has not died out by
@@ -74,7 +74,7 @@ pub(super) fn check(spec: &MeshSpec, start: usize, kind: Option<&str>) -> Checke
     let of_kind = kind.map(|kind| format!(" for `{kind}` requests")).unwrap_or_default();
     let message = format!("the dependencies form a cycle{of_kind}: {}", names.join(" → "));
     let expected = "a cycle that ends: give one dependency a `max_depth`, or a lower `per_request`";
-    require(false, &[Place::Field("needs"), Place::Entry(first)], message, expected)
+    require(false, &[PathSegment::Field("needs"), PathSegment::Entry(first)], message, expected)
 }
 
 /// Returns whether one request to the service `start` causes, on average, less than one further

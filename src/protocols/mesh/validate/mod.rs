@@ -1,15 +1,17 @@
 //! Semantic validation of a service graph. Each error includes the path to the invalid value.
 
 mod cycles;
+mod long_outage;
 mod optional_features;
-mod recovery_rules;
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use super::spec::{MeshSpec, NeedSpec, PartSpec, RepairsSpec};
 use super::value_types::Named;
-use crate::protocols::Wrong;
+#[doc(hidden)]
+pub use crate::compat::types::protocols_mesh_validate::*;
+use crate::protocols::InvalidSetting;
 use crate::sim::display_names::{list, thousands};
 use crate::sim::{Address, Span};
 
@@ -28,7 +30,7 @@ const GAP_MIN: Span = Span::micros(100);
 
 /// One segment of the path to a value in a service graph file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Place {
+pub enum PathSegment {
     /// An entry of a map (`{ }`), by index.
     Entry(usize),
     /// An item of a list (`[ ]`), by index.
@@ -39,9 +41,9 @@ pub enum Place {
 
 /// A validation error in a service graph.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Misfit {
+pub struct InvalidGraph {
     /// The path to the invalid value, starting at the map of services.
-    pub path: Vec<Place>,
+    pub path: Vec<PathSegment>,
     /// A description of the problem.
     pub message: String,
     /// A description of the valid values.
@@ -50,32 +52,32 @@ pub struct Misfit {
     pub unknown: Option<(String, Vec<String>)>,
 }
 
-impl Misfit {
+impl InvalidGraph {
     /// Prepends `path`, the location of the enclosing value, to this error's path.
-    fn under(mut self, path: &[Place]) -> Misfit {
+    fn under(mut self, path: &[PathSegment]) -> InvalidGraph {
         self.path.splice(0..0, path.iter().copied());
         self
     }
 }
 
-type Checked = Result<(), Misfit>;
+type Checked = Result<(), InvalidGraph>;
 
 fn require(
     holds: bool,
-    path: &[Place],
+    path: &[PathSegment],
     message: impl Into<String>,
     expected: impl Into<String>,
 ) -> Checked {
     let (path, message, expected) = (path.to_vec(), message.into(), expected.into());
-    if holds { Ok(()) } else { Err(Misfit { path, message, expected, unknown: None }) }
+    if holds { Ok(()) } else { Err(InvalidGraph { path, message, expected, unknown: None }) }
 }
 
-fn check_range(path: &[Place], found: u32, range: RangeInclusive<u32>) -> Checked {
+fn check_range(path: &[PathSegment], found: u32, range: RangeInclusive<u32>) -> Checked {
     let expected = format!("a whole number from {} to {}", range.start(), range.end());
     require(range.contains(&found), path, format!("`{found}` is out of range"), expected)
 }
 
-fn check_duration(path: &[Place], found: Span, low: Span) -> Checked {
+fn check_duration(path: &[PathSegment], found: Span, low: Span) -> Checked {
     let expected = format!("a duration from {low} to {DURATION_MAX}");
     let fits = (low..=DURATION_MAX).contains(&found);
     require(fits, path, format!("`{found}` is out of range"), expected)
@@ -86,8 +88,8 @@ impl MeshSpec {
     ///
     /// # Errors
     /// Fails if the graph is invalid or its total number of instances differs from `nodes`.
-    pub fn check(&self, nodes: u16) -> Result<(), Wrong> {
-        let wrong = |message, expected| Wrong { field: "", message, expected };
+    pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
+        let wrong = |message, expected| InvalidSetting { field: "", message, expected };
         self.fits().map_err(|error| wrong(error.message, error.expected))?;
         let instances = self.parts.nodes();
         if instances == nodes {
@@ -95,7 +97,11 @@ impl MeshSpec {
         }
         let message =
             format!("the services have {instances} instances in total, but `nodes` is {nodes}");
-        Err(Wrong { field: "nodes", message, expected: format!("{instances}, or omit `nodes`") })
+        Err(InvalidSetting {
+            field: "nodes",
+            message,
+            expected: format!("{instances}, or omit `nodes`"),
+        })
     }
 
     /// Validates the service graph.
@@ -119,14 +125,14 @@ impl MeshSpec {
             kinds.filter(|it| !it.1.times.is_empty()).map(|it| it.0).collect();
         check_unique_names(&self.parts)?;
         for (index, (name, part)) in self.parts.iter().enumerate() {
-            let under = |error: Misfit| error.under(&[Place::Entry(index)]);
+            let under = |error: InvalidGraph| error.under(&[PathSegment::Entry(index)]);
             check_service_name(name).and_then(|()| self.check_service(part)).map_err(under)?;
             self.check_operational_settings(part).map_err(under)?;
             optional_features::check(part).map_err(under)?;
-            recovery_rules::check(self, part).map_err(under)?;
+            long_outage::check(self, part).map_err(under)?;
         }
         for (index, (_, part)) in self.parts.iter().enumerate() {
-            let under = |error: Misfit| error.under(&[Place::Entry(index)]);
+            let under = |error: InvalidGraph| error.under(&[PathSegment::Entry(index)]);
             // Skip traffic sources: nothing can call them, so they cannot be part of a cycle.
             if part.calls.is_none() {
                 let mut kinds = std::iter::once(None).chain(kinds.iter().copied().map(Some));
@@ -137,7 +143,7 @@ impl MeshSpec {
     }
 
     fn check_service(&self, part: &PartSpec) -> Checked {
-        use Place::{Entry, Field};
+        use PathSegment::{Entry, Field};
         check_range(&[Field("copies")], u32::from(part.copies), 1..=1_000)?;
         check_range(&[Field("workers")], part.workers, 1..=100_000)?;
         check_range(&[Field("queue")], part.queue, 0..=1_000_000)?;
@@ -194,8 +200,8 @@ impl MeshSpec {
 
     /// Validates a service's request mix and its overrides for each request type.
     fn check_kinds(&self, part: &PartSpec) -> Checked {
-        use Place::{Entry, Field};
-        let under = |field| move |error: Misfit| error.under(&[Field(field)]);
+        use PathSegment::{Entry, Field};
+        let under = |field| move |error: InvalidGraph| error.under(&[Field(field)]);
         check_unique_names(&part.asks).map_err(under("asks"))?;
         check_unique_names(&part.kinds).map_err(under("kinds"))?;
         let (asks, known) = ([Field("asks")], self.kinds());
@@ -232,7 +238,7 @@ impl MeshSpec {
 
     /// Validates the `guards`, `ramp`, `command` and `repairs` settings.
     fn check_operational_settings(&self, part: &PartSpec) -> Checked {
-        use Place::{Field, Item};
+        use PathSegment::{Field, Item};
         let inside = self.parts.iter().filter(|(_, part)| part.calls.is_none());
         let known: Vec<&str> = inside.map(|(name, _)| name).collect();
         for (index, name) in part.guards.iter().enumerate() {
@@ -274,7 +280,7 @@ fn check_unique_names<T>(named: &Named<T>) -> Checked {
     for (index, (name, _)) in named.iter().enumerate() {
         let fresh = named.place(name) == Some(index);
         let message = format!("`{name}` is defined twice");
-        require(fresh, &[Place::Entry(index)], message, "each name once")?;
+        require(fresh, &[PathSegment::Entry(index)], message, "each name once")?;
     }
     Ok(())
 }
@@ -292,7 +298,7 @@ fn check_service_name(name: &str) -> Checked {
 }
 
 fn check_dependency(need: &NeedSpec) -> Checked {
-    use Place::Field;
+    use PathSegment::Field;
     check_duration(&[Field("timeout")], need.timeout, Span::millis(1))?;
     check_range(&[Field("tries")], u32::from(need.tries), 1..=100)?;
     check_duration(&[Field("wait")], need.wait, Span::ZERO)?;
@@ -304,7 +310,7 @@ fn check_dependency(need: &NeedSpec) -> Checked {
 
 fn check_cache(part: &PartSpec) -> Checked {
     let Some(keeps) = &part.keeps else { return Ok(()) };
-    let path = |field| [Place::Field("keeps"), Place::Field(field)];
+    let path = |field| [PathSegment::Field("keeps"), PathSegment::Field(field)];
     let message = "this service has a cache but no dependency to fill it from";
     require(!part.needs.0.is_empty(), &path("keeps")[..1], message, "a `depends_on` field")?;
     check_range(&path("keys"), keeps.keys, 1..=1_000_000_000)?;
@@ -312,7 +318,7 @@ fn check_cache(part: &PartSpec) -> Checked {
 }
 
 fn check_health_check(part: &PartSpec) -> Checked {
-    use Place::{Field, Item};
+    use PathSegment::{Field, Item};
     let path = |field| [Field("check"), Field(field)];
     for (index, asked) in part.check.asks.iter().enumerate() {
         if part.needs.place(asked).is_none() {
@@ -325,12 +331,12 @@ fn check_health_check(part: &PartSpec) -> Checked {
     check_range(&path("misses"), u32::from(part.check.misses), 1..=100)
 }
 
-fn unknown(path: &[Place], name: &str, what: &str, known: &[&str]) -> Misfit {
+fn unknown(path: &[PathSegment], name: &str, what: &str, known: &[&str]) -> InvalidGraph {
     let message = format!("there is no {what} called `{name}`");
     let expected =
         if known.is_empty() { "a name that the scenario defines".into() } else { listed(known) };
     let known = known.iter().map(|name| (*name).to_owned()).collect();
-    Misfit { path: path.to_vec(), message, expected, unknown: Some((name.to_owned(), known)) }
+    InvalidGraph { path: path.to_vec(), message, expected, unknown: Some((name.to_owned(), known)) }
 }
 
 fn listed(names: &[&str]) -> String {

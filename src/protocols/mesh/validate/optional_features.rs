@@ -1,8 +1,8 @@
 //! Validation of the settings that are off by default: percentiles, call order, deadlines, hedging,
 //! fallbacks, liveness probes, message queues and autoscaling.
 
-use super::Place::{Entry, Field, Item};
-use super::{Checked, INTERVAL_MIN, Place, check_duration, check_range, require, unknown};
+use super::PathSegment::{Entry, Field, Item};
+use super::{Checked, INTERVAL_MIN, PathSegment, check_duration, check_range, require, unknown};
 use crate::mechanisms::load_balancer::Balancer;
 use crate::protocols::mesh::value_types::ServiceTime;
 use crate::protocols::mesh::{NeedSpec, PartSpec};
@@ -61,7 +61,7 @@ fn service_time(time: Option<ServiceTime>) -> Checked {
     check_duration(&[Field("service_time"), Field("p99")], time.p99, time.p50)
 }
 
-pub(super) fn require_dependency(part: &PartSpec, path: &[Place], name: &str) -> Checked {
+pub(super) fn require_dependency(part: &PartSpec, path: &[PathSegment], name: &str) -> Checked {
     let missing = || unknown(path, name, "dependency of this service", &part.needs.names());
     part.needs.place(name).map(drop).ok_or_else(missing)
 }

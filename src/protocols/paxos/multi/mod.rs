@@ -51,11 +51,13 @@ pub use message::{
     TEACH,
 };
 use serde::{Deserialize, Serialize};
-pub use state::{Delta, Log, Open, Own, Stable, State};
+pub use state::{Delta, Log, Open, SelfAcceptance, Stable, State};
 use step::Step;
 
 use super::Quorums;
-use crate::protocols::{Entry as Listed, ProtocolSpec, Wrong};
+#[doc(hidden)]
+pub use crate::compat::types::protocols_paxos_multi::*;
+use crate::protocols::{Entry as Listed, InvalidSetting, ProtocolSpec};
 use crate::sim::{
     Address, ByzantineSigner, Enumerable, Event, Flip, MessageSummary, NodeStatus, Outbox,
     Protocol, ProtocolEvent, Report, Role, Span, SpanRange, Terminology, TimerKind,
@@ -156,7 +158,7 @@ impl MultiPaxosSpec {
     /// # Errors
     /// Fails if a timer or quorum is invalid, or `heartbeat` is not shorter than the election
     /// timeout.
-    pub fn check(&self, nodes: u16) -> Result<(), Wrong> {
+    pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         crate::protocols::timers("election_timeout", &self.election_timeout)?;
         crate::protocols::timer("heartbeat", self.heartbeat)?;
         self.quorums(nodes).check(nodes, self.disjoint_quorums)?;
@@ -168,7 +170,7 @@ impl MultiPaxosSpec {
             "the heartbeat interval `{heartbeat}` is not shorter than the election timeout"
         );
         let expected = format!("less than the shortest election timeout, {shortest}");
-        Err(Wrong { field: "heartbeat", message, expected })
+        Err(InvalidSetting { field: "heartbeat", message, expected })
     }
 
     fn quorums(&self, nodes: u16) -> Quorums {

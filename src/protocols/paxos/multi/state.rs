@@ -60,7 +60,7 @@ pub struct Open {
 /// The leader's acceptance of its own proposal. It counts towards the quorum only once it is
 /// durable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Own {
+pub struct SelfAcceptance {
     /// The disk write that makes the acceptance durable.
     pub ticket: WriteId,
     pub ballot: Ballot,
@@ -109,7 +109,7 @@ pub struct State {
     /// Proposals that are not yet chosen, by slot.
     pub open: BTreeMap<u64, Open>,
     /// The leader's acceptances of its own proposals that are still waiting for their disk writes.
-    pub own: VecDeque<Own>,
+    pub own: VecDeque<SelfAcceptance>,
 }
 
 impl State {

@@ -3,7 +3,7 @@
 use smallvec::SmallVec;
 
 use super::message::{Entries, Entry, Message};
-use super::state::{Delta, Own, State};
+use super::state::{Delta, SelfAcceptance, State};
 use super::{AHEAD_MAX, ENTRIES_MAX, MultiPaxos, Timer};
 use crate::protocols::paxos::Ballot;
 use crate::sim::{Address, Event, Outbox, ProtocolEvent, Role, WriteId};
@@ -100,7 +100,11 @@ impl<'a> Step<'a> {
             .collect();
         let (promised, decided) = (self.s.promised, self.s.decided);
         let write_id = self.out.save(Delta { promised, decided, entries });
-        self.s.own.extend(own.into_iter().map(|slot| Own { ticket: write_id, ballot, slot }));
+        self.s.own.extend(own.into_iter().map(|slot| SelfAcceptance {
+            ticket: write_id,
+            ballot,
+            slot,
+        }));
         Some(write_id)
     }
 

@@ -28,7 +28,7 @@ pub use state::{Delta, Phase, Round, Stable, State, Waiting};
 use step::Step;
 
 use super::Quorums;
-use crate::protocols::{Entry, ProtocolSpec, Wrong};
+use crate::protocols::{Entry, InvalidSetting, ProtocolSpec};
 use crate::sim::{
     Address, ByzantineSigner, Enumerable, Event, Flip, MessageSummary, NodeStatus, Outbox,
     Protocol, ProtocolEvent, Report, Role, Span, SpanRange, Terminology, TimerKind,
@@ -111,7 +111,7 @@ impl PaxosSpec {
     ///
     /// # Errors
     /// Fails if a timer or quorum is invalid.
-    pub fn check(&self, nodes: u16) -> Result<(), Wrong> {
+    pub fn check(&self, nodes: u16) -> Result<(), InvalidSetting> {
         crate::protocols::timers("timeout", &self.timeout)?;
         crate::protocols::timers("wait", &self.wait)?;
         self.quorums(nodes).check(nodes, self.disjoint_quorums)

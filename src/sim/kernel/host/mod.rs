@@ -6,7 +6,7 @@
 //! per protocol.
 
 pub(crate) mod client_host;
-mod payload_handles;
+mod handle_ownership;
 pub(crate) mod protocol_host;
 
 use std::any::Any;

@@ -8,7 +8,7 @@ use super::{HostEffect, HostEvent, MessageHandle, Program, StepContext, StepResu
 use crate::sim::address::Address;
 use crate::sim::client::HealthMessage;
 use crate::sim::kernel::faults::active_on_node::SwitchOverride;
-use crate::sim::kernel::schedule::timers::Timers;
+use crate::sim::kernel::schedule::timer_map::Timers;
 use crate::sim::model::disk::{AnyDisk, Disk};
 use crate::sim::model::node::{ArmedTimer, CrashDurability};
 use crate::sim::protocol::outbox::Outbox;

@@ -2,4 +2,4 @@
 
 pub(crate) mod event_queue;
 pub(crate) mod pending_event;
-pub(crate) mod timers;
+pub(crate) mod timer_map;

@@ -5,8 +5,8 @@ use crate::tui::app::state::State;
 use crate::tui::home::Choice;
 use crate::tui::home::entries::{Section, Target, entries};
 use crate::tui::input::action::Arrow;
-use crate::tui::screen::startup_options::Listed;
-use crate::tui::screen::{Place, builtin_content};
+use crate::tui::screen::startup_options::HomeEntry;
+use crate::tui::screen::{OpenScreen, builtin_content};
 use crate::tui::{app, home};
 
 /// Rebuilds the home screen's list: the user's own lessons, then everything that is built in.
@@ -29,7 +29,7 @@ pub(crate) fn choose(state: &mut State, index: usize) {
     match entry.target {
         Target::Page(_) if next.is_none() => state.say("This list is empty."),
         Target::Page(_) => {}
-        Target::Choice(Choice::Return(_)) => state.place = Place::Lab,
+        Target::Choice(Choice::Return(_)) => state.place = OpenScreen::Lab,
         Target::Choice(Choice::FirstRun) => state.open_running_cluster(),
         Target::Choice(Choice::Listed(listed)) => {
             let listed = listed.clone();
@@ -47,7 +47,7 @@ pub(crate) fn choose(state: &mut State, index: usize) {
 }
 
 /// Opens a lesson or scenario from the home screen's list.
-pub(crate) fn open(state: &mut State, listed: &Listed) {
+pub(crate) fn open(state: &mut State, listed: &HomeEntry) {
     state.open_or_report((state.options.open)(listed.room, &listed.name));
 }
 

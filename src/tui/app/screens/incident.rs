@@ -4,12 +4,12 @@ use crate::tui::app::state::State;
 use crate::tui::incident;
 use crate::tui::incident::Handled;
 use crate::tui::input::action::Action;
-use crate::tui::screen::Place;
+use crate::tui::screen::OpenScreen;
 
 /// Handles an action that behaves differently while an incident is being replayed. Returns whether
 /// the action was handled.
 pub(crate) fn act(state: &mut State, action: Action) -> bool {
-    let Some(lab) = state.lab.as_deref_mut().filter(|_| state.place == Place::Lab) else {
+    let Some(lab) = state.lab.as_deref_mut().filter(|_| state.place == OpenScreen::Lab) else {
         return false;
     };
     let Handled::Yes(message) = incident::act(lab, &state.theme, state.size, action) else {

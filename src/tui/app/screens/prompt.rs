@@ -9,7 +9,7 @@ use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::action::Action;
 use crate::tui::input::{Code, Key, action, type_into};
 use crate::tui::lab::Lab;
-use crate::tui::lab::comparison_run::Other;
+use crate::tui::lab::comparison_run::ComparisonView;
 use crate::tui::overlays::prompt::{Ask, Prompt};
 use crate::tui::screen::startup_options::Start;
 
@@ -44,7 +44,8 @@ pub(crate) fn choose(state: &mut State, place: usize) {
         Some(Overlay::Prompt(Prompt::Branch { .. })) => choose_branch(state, place),
         Some(Overlay::Prompt(Prompt::Other { items, .. })) => {
             let Some(lab) = state.shown_lab() else { return };
-            let other = items.get(place).and_then(|item| Other::begin(item, lab.session()));
+            let other =
+                items.get(place).and_then(|item| ComparisonView::begin(item, lab.session()));
             match other {
                 Some(other) => lab.other = Some(Box::new(other)),
                 None => state.say("That comparison is no longer available."),

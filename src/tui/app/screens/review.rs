@@ -8,7 +8,7 @@ use crate::lessons::{LESSONS, LessonProgress, Tutor};
 use crate::tui::app::state::State;
 use crate::tui::lab::Lab;
 use crate::tui::lab::lesson_controller::{LessonController, Review};
-use crate::tui::screen::Place;
+use crate::tui::screen::OpenScreen;
 
 fn due_now(state: &State) -> Vec<Card> {
     let stored = |name: &str| (name.to_owned(), (state.options.kept)(name).unwrap_or_default());
@@ -43,7 +43,7 @@ fn next(state: &mut State, mut review: Review) {
         }
     }
     state.lab = None;
-    state.place = Place::Home;
+    state.place = OpenScreen::Home;
     state.home.listed = None;
     let more = match due_now(state).len() {
         0 => String::new(),

@@ -3,13 +3,13 @@
 pub use super::talk_keys::key;
 pub(crate) use super::talk_keys::paste;
 use crate::lab::Session;
-use crate::talks::{Kept, Phase, Stop, Votes};
+use crate::talks::{Phase, SavedTalk, TalkPosition, Votes};
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::action::{Action, TalkAction};
-use crate::tui::lab::Cue;
+use crate::tui::lab::PlaybackBounds;
 use crate::tui::lab::incident_player::Page;
 use crate::tui::overlays::prompt::{Ask, Prompt};
-use crate::tui::screen::Place;
+use crate::tui::screen::OpenScreen;
 
 /// Performs a presenter action, such as going to the talk's next step. While the screen is blanked,
 /// any action only unblanks it.
@@ -51,7 +51,7 @@ pub(super) fn unblank(state: &mut State) -> bool {
 /// Returns whether the screen shows the talk's scripted run, unchanged by the speaker.
 pub(super) fn is_on_script(state: &State) -> bool {
     let (Some(show), Some(lab)) = (&state.show, &state.lab) else { return false };
-    state.place == Place::Lab && show.has_put(lab)
+    state.place == OpenScreen::Lab && show.has_put(lab)
 }
 
 /// Returns whether the screen shows the talk's current step, with nothing opened over it.
@@ -136,22 +136,22 @@ fn back(state: &mut State) {
 /// it at the current position instead.
 fn replay_step(state: &mut State) {
     let (Some(show), Some(lab)) = (&state.show, &state.lab) else { return };
-    let (stop, is_there) = (show.stop, state.place == Place::Lab && show.has_put(lab));
+    let (stop, is_there) = (show.stop, state.place == OpenScreen::Lab && show.has_put(lab));
     if is_there { play(state, stop) } else { stand(state, stop) }
 }
 
 /// Shows the run as it is at a position in the talk, without playing the events that lead there.
-pub fn stand(state: &mut State, stop: Stop) {
+pub fn stand(state: &mut State, stop: TalkPosition) {
     let Some(show) = &mut state.show else { return };
     let session = show.run_at(stop);
     let from = session.clock();
-    show_run(state, stop, session, Cue { from, until: None });
+    show_run(state, stop, session, PlaybackBounds { from, until: None });
 }
 
 /// Applies a talk step's commands and plays its run up to the given position.
-fn play(state: &mut State, stop: Stop) {
+fn play(state: &mut State, stop: TalkPosition) {
     let Some(show) = &mut state.show else { return };
-    let (until, begins) = (show.talk.at(stop), Stop::begins(stop.beat));
+    let (until, begins) = (show.talk.at(stop), TalkPosition::begins(stop.beat));
     if stop.phase != Phase::Stands || until == show.talk.at(begins) {
         return stand(state, stop);
     }
@@ -166,10 +166,10 @@ fn play(state: &mut State, stop: Stop) {
         session.apply(command);
     }
     let from = session.clock();
-    show_run(state, stop, session, Cue { from, until: Some(until) });
+    show_run(state, stop, session, PlaybackBounds { from, until: Some(until) });
 }
 
-fn show_run(state: &mut State, stop: Stop, session: Session, cue: Cue) {
+fn show_run(state: &mut State, stop: TalkPosition, session: Session, cue: PlaybackBounds) {
     let Some(show) = &mut state.show else { return };
     let lab = show.go_to(stop, session, cue);
     let kept = show.kept();
@@ -180,7 +180,7 @@ fn show_run(state: &mut State, stop: Stop, session: Session, cue: Cue) {
 
 /// Saves the talk's progress, for the speaker notes window and for resuming after the process is
 /// killed.
-fn save_progress(state: &mut State, kept: &Kept) {
+fn save_progress(state: &mut State, kept: &SavedTalk) {
     if let Err(why) = (state.options.keep_talk)(kept) {
         state.say(why);
     }
@@ -189,7 +189,7 @@ fn save_progress(state: &mut State, kept: &Kept) {
 /// Pauses the run once playback has reached the talk's current position.
 pub(crate) fn pause_if_reached(state: &mut State) {
     let (Some(show), Some(lab)) = (&mut state.show, &mut state.lab) else { return };
-    let Some(Cue { until: Some(until), .. }) = lab.cue else { return };
+    let Some(PlaybackBounds { until: Some(until), .. }) = lab.cue else { return };
     if lab.session().clock() < until || lab.session().in_past() {
         return;
     }
@@ -240,6 +240,6 @@ pub(crate) fn run_notes_command(state: &mut State) -> bool {
 /// Ends the talk and saves it as finished, so that it starts from the beginning next time.
 pub(crate) fn leave(state: &mut State) {
     let Some(show) = state.show.take() else { return };
-    let kept = Kept { is_over: true, ..show.kept() };
+    let kept = SavedTalk { is_over: true, ..show.kept() };
     save_progress(state, &kept);
 }

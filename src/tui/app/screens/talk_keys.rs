@@ -6,7 +6,7 @@ use crate::talks::Votes;
 use crate::talks::audience_votes::label;
 use crate::tui::app::state::{Overlay, State};
 use crate::tui::input::action::{Action, TalkAction};
-use crate::tui::input::{Code, Held, Key};
+use crate::tui::input::{Code, Key, Modifiers};
 use crate::tui::overlays::prompt::{Ask, Prompt};
 
 /// Handles a key during a talk. Returns whether the key was consumed.
@@ -15,7 +15,7 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
     if state.show.is_none() {
         return false;
     }
-    let is_digit = matches!(key.code, Code::Char('0'..='9')) && key.held == Held::NONE;
+    let is_digit = matches!(key.code, Code::Char('0'..='9')) && key.held == Modifiers::NONE;
     // While the screen is blanked, a key only unblanks it. The exception is a digit at a question,
     // which also starts the entry of vote counts.
     if talk::unblank(state) && !(is_digit && is_asking(state)) {
@@ -100,5 +100,6 @@ fn has_open_question(state: &State) -> bool {
 fn is_label(state: &State, key: Key) -> bool {
     let (Some(show), Code::Char(letter)) = (&state.show, key.code) else { return false };
     let mut labels = (0..show.answers()).map(label);
-    key.held.without_shift() == Held::NONE && labels.any(|own| own.eq_ignore_ascii_case(&letter))
+    key.held.without_shift() == Modifiers::NONE
+        && labels.any(|own| own.eq_ignore_ascii_case(&letter))
 }

@@ -3,16 +3,16 @@
 use crate::tui::app::screens;
 use crate::tui::app::state::State;
 use crate::tui::home::user_lessons;
-use crate::tui::home::user_lessons::Own;
-use crate::tui::screen::startup_options::Listed;
+use crate::tui::home::user_lessons::UserLesson;
+use crate::tui::screen::startup_options::HomeEntry;
 
 /// Returns the home screen entries for the user's lessons.
-pub fn listed(state: &State) -> impl Iterator<Item = Listed> {
-    state.own.iter().map(Own::listed)
+pub fn listed(state: &State) -> impl Iterator<Item = HomeEntry> {
+    state.own.iter().map(UserLesson::listed)
 }
 
 /// Finds a user's lesson by name.
-pub fn find<'a>(state: &'a State, name: &str) -> Option<&'a Own> {
+pub fn find<'a>(state: &'a State, name: &str) -> Option<&'a UserLesson> {
     state.own.iter().find(|own| own.name() == name)
 }
 

@@ -14,7 +14,7 @@ use super::{KEYMAP_MAX_BYTES, KeysError};
 use crate::lab::parse::diagnostics::did_you_mean;
 use crate::lab::parse::source_map;
 use crate::tui::input::action::Entry;
-use crate::tui::input::{Code, Held, Key, action};
+use crate::tui::input::{Code, Key, Modifiers, action};
 
 /// An example of the syntax, for error messages.
 const EXAMPLE: &str = "a map such as { \"run\": [\"space\", \"p\"] }";
@@ -128,7 +128,7 @@ impl File<'_> {
             };
             let at = self.find(from, text);
             match parse(text) {
-                Some(Key { code: Code::Char('c'), held: Held::CONTROL }) => {
+                Some(Key { code: Code::Char('c'), held: Modifiers::CONTROL }) => {
                     errors.push(self.error_at(
                         at,
                         "`ctrl-c` always quits".to_owned(),

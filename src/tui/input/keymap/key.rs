@@ -1,6 +1,6 @@
 //! Normalises, parses and formats keys with their modifiers.
 
-use crate::tui::input::{Code, Held, Key};
+use crate::tui::input::{Code, Key, Modifiers};
 
 /// The unshifted digit row, from 1 to 0, on the French, Belgian, Czech, Slovak and Lithuanian
 /// layouts.
@@ -29,7 +29,7 @@ pub(super) fn normalize(key: Key) -> Key {
 /// Parses a key name in a common notation or as displayed on screen: `a`, `Space`, `ctrl-r`,
 /// `Ctrl+R`, `←`.
 pub fn parse(text: &str) -> Option<Key> {
-    let (mut name, mut held) = (text, Held::NONE);
+    let (mut name, mut held) = (text, Modifiers::NONE);
     while let Some((before, after)) = name.split_once(['-', '+'])
         && !after.is_empty()
     {
@@ -49,7 +49,7 @@ pub fn parse(text: &str) -> Option<Key> {
         ('↑', None) => Code::Up,
         ('↓', None) => Code::Down,
         (c, None) if c.is_control() || c == ' ' => return None,
-        (c, None) if held == Held::NONE => Code::Char(c),
+        (c, None) if held == Modifiers::NONE => Code::Char(c),
         (c, None) => Code::Char(c.to_lowercase().next().unwrap_or(c)),
         _ => {
             let name = name.to_lowercase();
@@ -135,7 +135,7 @@ mod tests {
 
     #[test]
     fn keys_parse_in_common_notations() {
-        let control = |c| Key { code: Code::Char(c), held: Held::CONTROL };
+        let control = |c| Key { code: Code::Char(c), held: Modifiers::CONTROL };
         for text in ["ctrl-r", "ctrl+r", "Ctrl-R", "Ctrl+r", "control-r"] {
             assert_eq!(parse(text), Some(control('r')), "{text}");
         }

@@ -15,7 +15,7 @@ use file::{Change, File};
 pub use key::parse;
 use key::{display_name, normalize};
 
-use super::{Code, Held, Key};
+use super::{Code, Key, Modifiers};
 use crate::tui::input::action::{ACTIONS, Action, TalkAction};
 
 /// The default keymap.
@@ -184,8 +184,8 @@ impl Keymap {
     pub(crate) fn talk_key(&self, action: TalkAction) -> String {
         let first = self.bindings.iter().find(|(_, bound)| *bound == Action::Talk(action));
         first.map_or_else(String::new, |(key, _)| match (key.code, key.held) {
-            (Code::PageDown, Held::NONE) => "PgDn".to_owned(),
-            (Code::PageUp, Held::NONE) => "PgUp".to_owned(),
+            (Code::PageDown, Modifiers::NONE) => "PgDn".to_owned(),
+            (Code::PageUp, Modifiers::NONE) => "PgUp".to_owned(),
             _ => display_name(*key),
         })
     }
@@ -238,12 +238,12 @@ mod tests {
     #[test]
     fn shift_is_the_same_from_every_terminal() {
         let keymap = Keymap::default();
-        for held in [Held::NONE, Held::SHIFT] {
+        for held in [Modifiers::NONE, Modifiers::SHIFT] {
             assert_eq!(keymap.action(Key { code: Code::Char('?'), held }), Some(Action::Help));
         }
-        let back = Key { code: Code::Tab, held: Held::SHIFT };
+        let back = Key { code: Code::Tab, held: Modifiers::SHIFT };
         assert_eq!(keymap.action(back), Some(Action::PreviousPane));
-        let shouted = Key { code: Code::Char('q'), held: Held::SHIFT };
+        let shouted = Key { code: Code::Char('q'), held: Modifiers::SHIFT };
         assert_eq!(keymap.action(shouted), None);
     }
 

@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use ratatui::layout::Rect;
 
-use crate::sim::Place;
+use crate::sim::NodeLocation;
 
 /// The maximum cluster size for drawing each node as a box. Larger clusters use one glyph per node.
 pub(super) const BOXES_MAX: usize = 9;
@@ -48,7 +48,7 @@ struct Column {
 impl ClusterLayout {
     /// Lays out one box per node in `area`. Returns `None` if there are too many nodes or the boxes
     /// do not fit.
-    pub(super) fn fit(places: &[Place], nodes: usize, area: Rect) -> Option<ClusterLayout> {
+    pub(super) fn fit(places: &[NodeLocation], nodes: usize, area: Rect) -> Option<ClusterLayout> {
         if nodes == 0 || nodes > BOXES_MAX {
             return None;
         }
@@ -74,7 +74,7 @@ impl ClusterLayout {
 }
 
 /// Returns the label of a node's availability zone, as `region/zone`.
-pub(super) fn zone(place: &Place) -> String {
+pub(super) fn zone(place: &NodeLocation) -> String {
     let parts = [place.region.as_str(), place.zone.as_str()];
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("/")
 }
@@ -151,9 +151,11 @@ fn place(columns: &[Column], zones: &[String], nodes: usize, area: Rect) -> Opti
 mod tests {
     use super::*;
 
-    fn places(nodes: usize, zones: &[&str]) -> Vec<Place> {
-        let place =
-            |k: usize| Place { zone: zones[k % zones.len()].to_owned(), ..Place::default() };
+    fn places(nodes: usize, zones: &[&str]) -> Vec<NodeLocation> {
+        let place = |k: usize| NodeLocation {
+            zone: zones[k % zones.len()].to_owned(),
+            ..NodeLocation::default()
+        };
         (0..nodes).map(place).collect()
     }
 

@@ -1,8 +1,8 @@
 //! The live diagram of the cluster: its nodes and the messages between them.
 //!
-//! `layout` positions the nodes, `node_box` draws one, `select_messages` selects the messages to show and
-//! `message_lines` draws them. `dense_grid` draws clusters that are too large for boxes, and
-//! `partition` draws a partitioned cluster.
+//! `layout` positions the nodes, `node_box` draws one, `select_messages` selects the messages to
+//! show and `message_lines` draws them. `dense_grid` draws clusters that are too large for boxes,
+//! and `partition` draws a partitioned cluster.
 
 pub mod dense_grid;
 mod layout;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use crate::lab::Session;
 use crate::lab::query::message_paths;
-use crate::lab::query::message_paths::{End, MessagePath, Spot};
+use crate::lab::query::message_paths::{DropPoint, End, MessagePath};
 use crate::lab::text::message_label;
 use crate::sim::{
     Address, CausalParent, EventKind, Instant, MessageClass, MessageSummary, Span, WorldSnapshot,
@@ -87,9 +87,9 @@ fn message(session: &Session, now: Instant, path: &MessagePath) -> Message {
         }
         End::Open { due: None } | End::Arrived { .. } => (PROGRESS_MAX, false, false),
         End::Lost { place, .. } => match place {
-            Spot::Sender => (0, true, false),
-            Spot::Link => (PROGRESS_MAX / 2, true, false),
-            Spot::Receiver => (PROGRESS_MAX, true, false),
+            DropPoint::Sender => (0, true, false),
+            DropPoint::Link => (PROGRESS_MAX / 2, true, false),
+            DropPoint::Receiver => (PROGRESS_MAX, true, false),
         },
     };
     let class_rank = match path.detail.kind.nature {

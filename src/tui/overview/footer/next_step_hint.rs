@@ -59,11 +59,8 @@ pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Action) ->
     let tolerated = usize::from(summary.moment.session.scenario().bound().down);
     if tolerated > 0 && down > tolerated && active_fault.is_some() {
         let hint = "Nothing commits without a quorum.".to_owned();
-        return next(
-            Action::Heal,
-            "Heal the fault. How soon are requests served?".to_owned(),
-            hint,
-        );
+        let asks = "Heal the fault. How soon are requests served?".to_owned();
+        return next(Action::Heal, asks, hint);
     }
     if summary.gap.is_some_and(|(_, end)| end.is_none()) {
         let hint = "Step through it one event at a time.".to_owned();

@@ -264,16 +264,17 @@ impl Figure<'_> {
         }
         let nodes = cluster::min_height(run.scene.nodes.len());
         let has_chain = self.has_chain();
-        let mut height = rows.remaining.height.saturating_sub(if has_chain {
-            fault_error_failure_strip::HEIGHT
-        } else {
-            0
-        });
+        let strip = if has_chain { fault_error_failure_strip::HEIGHT } else { 0 };
+        let mut height = rows.remaining.height.saturating_sub(strip);
         let plot = |summary: &RunSummary<'_>, area: Rect, buf: &mut Buffer| {
             let area = Rect { height: area.height.min(CHART_MAX), ..area };
             latency_chart::draw_period(summary, &diagnosis, Some(self.axes()), options, area, buf);
         };
         let gutter = latency_chart::gutter(rows.remaining.width, diagnosis.slo.is_some());
+        let alarms = |rows: &mut Rows, buf: &mut Buffer| {
+            let area = rows.top(monitor_vs_clients::HEIGHT);
+            monitor_vs_clients::draw(run, self.period, gutter, options, area, buf);
+        };
         match self.picture {
             Picture::Messages if rows.remaining.width < DIAGRAM_WIDTH_MIN => {}
             Picture::Messages => {
@@ -281,25 +282,11 @@ impl Figure<'_> {
             }
             Picture::Symptoms => {
                 let blind = RunView { faults: &[], ..*run };
-                monitor_vs_clients::draw(
-                    run,
-                    self.period,
-                    gutter,
-                    options,
-                    rows.top(monitor_vs_clients::HEIGHT),
-                    buf,
-                );
+                alarms(&mut rows, buf);
                 return plot(&RunSummary::read(&blind), rows.remaining, buf);
             }
             Picture::Alarms => {
-                monitor_vs_clients::draw(
-                    run,
-                    self.period,
-                    gutter,
-                    options,
-                    rows.top(monitor_vs_clients::HEIGHT),
-                    buf,
-                );
+                alarms(&mut rows, buf);
                 rows.top(1);
                 height = rows.remaining.height;
             }
@@ -322,8 +309,7 @@ impl Figure<'_> {
             self.nodes(summary, options, at, buf, hits);
         }
         if has_chain {
-            let (at, verdict) =
-                (rows.top(fault_error_failure_strip::HEIGHT), Headline::read(summary));
+            let (at, verdict) = (rows.top(strip), Headline::read(summary));
             fault_error_failure_strip::draw(summary, &diagnosis, &verdict, options, at, buf, hits);
         }
         let is_plotted = self.picture == Picture::Latency || run.scene.clients == 0;

@@ -1,14 +1,14 @@
 //! The live service graph: services from traffic sources to storage, and the calls between them.
 //!
 //! `graph_state` reads the state of the services and edges, and `subgraph` chooses which of them
-//! fit. `layers` and `layout` position them. `edge_glyphs`, `call_edge` and `service_box` draw
+//! fit. `layers` and `layout` position them. `edge_glyphs`, `edge_labels` and `service_box` draw
 //! them.
 //!
 //! A service's error rate and its health check status are always shown separately, because the user
 //! needs to see when they disagree.
 
-mod call_edge;
 mod edge_glyphs;
+mod edge_labels;
 mod graph_state;
 mod layers;
 mod layout;
@@ -76,7 +76,7 @@ pub(super) fn draw(
     let mut canvas = Canvas { buf, theme: options.theme, area };
     let (graph_state, mut rows) = (GraphState::read(summary, flow), Rows { remaining: area });
     if area.height >= EDGE_LIST_MIN_HEIGHT {
-        call_edge::list(&graph_state, rows.bottom(1), &mut canvas);
+        edge_labels::list(&graph_state, rows.bottom(1), &mut canvas);
     }
     let chosen = if let Selection::Member(who) = options.target { Some(who) } else { target };
     let selected = target.and(chosen).and_then(|who| flow.part(who));
@@ -154,7 +154,7 @@ fn paint(
     }
     for (route, emphasis) in routes {
         let edge = &graph_state.edges[view.edges[route.edge]];
-        call_edge::label(edge, emphasis == Emphasis::Failing, route, canvas);
+        edge_labels::label(edge, emphasis == Emphasis::Failing, route, canvas);
     }
     for (node, at) in view.nodes.iter().zip(&view.placement.nodes) {
         let end = node.draw(*at, canvas);

@@ -5,6 +5,8 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::Page;
+#[doc(hidden)]
+pub use crate::compat::types::tui_overview_slide_caption::*;
 use crate::talks::audience_votes::label;
 use crate::tui::overview::Rows;
 use crate::tui::views::view_inputs::ViewOptions;
@@ -27,14 +29,14 @@ pub struct Card {
     /// The main statement or question.
     pub says: String,
     /// The answers that the audience votes on.
-    pub answers: Vec<Line>,
+    pub answers: Vec<AnswerOption>,
     /// A slide that replaces the overview, if any.
     pub page: Option<Page>,
 }
 
 /// One answer option of a multiple-choice question in a talk.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Line {
+pub struct AnswerOption {
     /// The answer text.
     pub text: String,
     /// The audience's votes for this answer, as text. Empty while showing them could bias the vote.
@@ -46,7 +48,7 @@ pub struct Line {
     pub behind: String,
 }
 
-impl Line {
+impl AnswerOption {
     /// Returns the style and the prefix, such as `✓ B  `, for the answer option with index
     /// `answer`.
     pub(super) fn margin(&self, answer: usize) -> (StyleRole, String) {
@@ -71,7 +73,7 @@ impl Card {
     /// the width allows.
     pub(super) fn answer_rows(&self, width: usize) -> Vec<super::Row> {
         let room = width.saturating_sub(MARGIN);
-        let column = |of: fn(&Line) -> &str| {
+        let column = |of: fn(&AnswerOption) -> &str| {
             let widest = self.answers.iter().map(|line| of(line).width()).max().unwrap_or(0);
             if widest == 0 { 0 } else { widest + GAP }
         };
@@ -141,7 +143,7 @@ mod tests {
 
     #[test]
     fn answers_are_aligned_in_columns() {
-        let line = |text: &str, hands: &str, right, behind: &str| Line {
+        let line = |text: &str, hands: &str, right, behind: &str| AnswerOption {
             text: text.to_owned(),
             hands: hands.to_owned(),
             right: Some(right),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ratatui::layout::Rect;
 
-use crate::sim::Place;
+use crate::sim::NodeLocation;
 
 /// The level of detail at which each node is drawn in the cluster pane.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,8 +75,8 @@ impl GridLayout {
 }
 
 /// Groups nodes by region, zone and rack, sorted by name.
-pub(super) fn groups(places: &[Place], nodes: usize) -> Vec<Group> {
-    static UNPLACED: Place = Place {
+pub(super) fn groups(places: &[NodeLocation], nodes: usize) -> Vec<Group> {
+    static UNPLACED: NodeLocation = NodeLocation {
         region: String::new(),
         zone: String::new(),
         rack: String::new(),
@@ -108,7 +108,7 @@ pub(super) fn groups(places: &[Place], nodes: usize) -> Vec<Group> {
     chunks.collect()
 }
 
-fn label(place: &Place, by_rack: bool) -> String {
+fn label(place: &NodeLocation, by_rack: bool) -> String {
     let rack = if by_rack { place.rack.as_str() } else { "" };
     let parts = [place.region.as_str(), place.zone.as_str(), rack];
     let parts: Vec<&str> = parts.into_iter().filter(|part| !part.is_empty()).collect();
@@ -190,11 +190,11 @@ fn lines(groups: &[Group], density: Density, width: u16, area: Rect) -> GridLayo
 mod tests {
     use super::*;
 
-    fn spread(nodes: usize, zones: &[&str]) -> Vec<Place> {
-        let place = |k: usize| Place {
+    fn spread(nodes: usize, zones: &[&str]) -> Vec<NodeLocation> {
+        let place = |k: usize| NodeLocation {
             zone: zones[k % zones.len()].to_owned(),
             rack: (k / zones.len() + 1).to_string(),
-            ..Place::default()
+            ..NodeLocation::default()
         };
         (0..nodes).map(place).collect()
     }

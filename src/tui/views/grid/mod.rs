@@ -1,7 +1,7 @@
 //! The cluster pane: nodes by zone and rack, and the messages in flight between them.
 //!
-//! `layout` positions the nodes, `node_card` draws one, `node_facts` gathers what other nodes and links
-//! indicate about each, and `leaderless_status` classifies nodes in leaderless protocols. The
+//! `layout` positions the nodes, `node_card` draws one, `node_facts` gathers what other nodes and
+//! links indicate about each, and `leaderless_status` classifies nodes in leaderless protocols. The
 //! inspector shows one node in full.
 //!
 //! To show more about a node, add a row in `node_card::Node::rows`, which is ordered by importance.

@@ -11,7 +11,7 @@ use super::quorum_counts::Count;
 use super::rows::{DiagramRow, Message, RowContent};
 use super::select_rows::{Line, is_crash};
 use super::trace_window::TraceWindow;
-use crate::lab::query::message_paths::{End, MessagePath, Spot};
+use crate::lab::query::message_paths::{DropPoint, End, MessagePath};
 use crate::lab::text::message_label;
 use crate::lab::text::service_events::is_service_graph;
 use crate::sim::{
@@ -351,7 +351,7 @@ impl Paint<'_> {
                 let is_down = self.is_down(one.to, record);
                 match one.end {
                     End::Lost { .. } if is_down => (*x, '╳', true),
-                    End::Lost { place: Spot::Sender, .. } => (near(from, 0), '╳', true),
+                    End::Lost { place: DropPoint::Sender, .. } => (near(from, 0), '╳', true),
                     End::Lost { .. } if reached.len() == 1 => (near(*x, 3), '╳', true),
                     End::Lost { .. } => (near(*x, 1), '╳', true),
                     End::Open { .. } => {

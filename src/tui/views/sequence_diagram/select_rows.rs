@@ -279,7 +279,7 @@ pub(super) fn is_crash(row: &DiagramRow<'_>) -> bool {
 /// Returns whether a row is a crash or a fault injection.
 fn is_fault(row: &DiagramRow<'_>) -> bool {
     is_crash(row)
-        || matches!(&row.content, RowContent::Annotation(remark) if remark.style == StyleRole::Active)
+        || matches!(&row.content, RowContent::Annotation(note) if note.style == StyleRole::Active)
 }
 
 /// A group of causally related rows: all those caused by one initiating event, such as a client

@@ -3,7 +3,7 @@
 
 mod lease;
 mod operator_actions;
-mod replication;
+mod replica_failover;
 mod staged_updates;
 
 use super::Step;
@@ -117,7 +117,7 @@ pub(crate) struct Recovery {
     /// Number of consecutive failed lease renewals.
     failed_renewals: u32,
     response: operator_actions::IncidentResponse,
-    replication: replication::Replication,
+    replication: replica_failover::Replication,
     rollout: staged_updates::Rollout,
 }
 

@@ -10,7 +10,7 @@ use crate::talks::{Phase, Votes, audience_votes};
 use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::keymap::Keymap;
 use crate::tui::input::paste_detection::Arrival;
-use crate::tui::input::{Code, Event, Held, Key};
+use crate::tui::input::{Code, Event, Key, Modifiers};
 use crate::tui::talk::presenter_commands;
 
 /// How long to wait for the talk to read a command. After that, queued commands are dropped, so
@@ -72,7 +72,7 @@ impl Controls {
             }
             _ => return,
         };
-        if key == (Key { code: Code::Char('c'), held: Held::CONTROL }) {
+        if key == (Key { code: Code::Char('c'), held: Modifiers::CONTROL }) {
             self.quit = true;
         } else if !self.edit(key, answers) {
             self.command(notes, key, answers);

@@ -3,7 +3,7 @@
 use super::fix_settings::Edge;
 use super::request_rates::streams;
 use crate::lab::service_levels::Group;
-use crate::protocols::mesh::{Kind, Layout, Part};
+use crate::protocols::mesh::{Kind, Layout, ResolvedService};
 
 /// Lists the optional dependencies through which the requests of a group reach `service`. The list
 /// is empty if some of them also reach it through required dependencies alone.
@@ -28,7 +28,7 @@ pub(super) fn optional_edges_to(layout: &Layout, group: Group, service: usize) -
 
 /// Iterates over the indices in `part.needs` of the dependencies that a request of type `kind`
 /// calls.
-fn calls(part: &Part, kind: Kind) -> impl Iterator<Item = usize> {
+fn calls(part: &ResolvedService, kind: Kind) -> impl Iterator<Item = usize> {
     (0..part.needs.len()).filter(move |place| !part.times(*place, kind).is_never())
 }
 

@@ -1,8 +1,8 @@
 //! Validation of leases, replication, updates and the actions of operators.
 
-use super::Place::{Field, Item};
+use super::PathSegment::{Field, Item};
 use super::optional_features::{reject_on_traffic_source, require_dependency};
-use super::{Checked, INTERVAL_MIN, Place, check_duration, check_range, require, unknown};
+use super::{Checked, INTERVAL_MIN, PathSegment, check_duration, check_range, require, unknown};
 use crate::protocols::mesh::value_types::ServiceTime;
 use crate::protocols::mesh::{Action, ActionSpec, MeshSpec, PartSpec};
 use crate::sim::Span;
@@ -31,9 +31,9 @@ pub(super) fn check(graph: &MeshSpec, part: &PartSpec) -> Checked {
 
 fn service<'a>(
     graph: &'a MeshSpec,
-    path: &[Place],
+    path: &[PathSegment],
     name: &str,
-) -> Result<&'a PartSpec, super::Misfit> {
+) -> Result<&'a PartSpec, super::InvalidGraph> {
     let inside = || graph.parts.iter().filter(|(_, part)| part.calls.is_none());
     let known: Vec<&str> = inside().map(|(name, _)| name).collect();
     let found = inside().find(|(known, _)| *known == name).map(|(_, part)| part);
