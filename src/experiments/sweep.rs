@@ -280,13 +280,13 @@ mod tests {
         assert!(first.good_percent < 40.0 && first.fails["served"] == 1, "{first:?}");
     }
 
-    /// With one participant down, two-phase commit answers every transaction with an abort.
+    /// With one participant down, two-phase commit aborts the writes: half of all requests.
     #[test]
     fn aborted_requests_are_not_successes() {
         let text = r#"(title: "abort", protocol: TwoPhaseCommit(), nodes: 3, until: "10s",
             faults: [(id: "down", at: "1s", fault: CrashStop(node: Node("n3")))])"#;
         let run = Run::of(&read_scenario("abort", text).expect("it is valid"), 1);
-        assert!(!run.latencies.is_empty() && run.good < run.all / 2, "{} of {}", run.good, run.all);
+        assert!((40..60).contains(&(run.good * 100 / run.all)), "{} of {}", run.good, run.all);
     }
 
     #[test]
