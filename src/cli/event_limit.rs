@@ -13,8 +13,8 @@ const EVENTS_PER_STEP: u64 = 200_000;
 /// Safety factor: a run is rejected early only if it is predicted to need this many times the event
 /// limit.
 const MARGIN: f64 = 1.1;
-/// A run counts as steady if this many consecutive batches of events have rates within a factor of
-/// `STEADY_FACTOR`.
+/// Number of predictions of when the run reaches the event limit that must agree, within
+/// `STEADY_FACTOR`, before the run is rejected early.
 const STEADY_STEPS: usize = 3;
 const STEADY_FACTOR: f64 = 1.1;
 const ADVICE: &str = "shorten the run with --until, or lower the request rate or the node count";
@@ -48,9 +48,9 @@ pub(super) fn advance(session: &mut Session, name: &str, until: Instant) -> Resu
     Ok(Some(format!("`{name}` reached {limit} at {}; {ADVICE}", session.clock())))
 }
 
-/// Returns the latest predicted time of reaching the event limit, if there are enough predictions
-/// and they agree. A run that is still filling its queues may slow down later and stay within the
-/// limit.
+/// Returns the latest of several predictions of when the run reaches the event limit. Returns
+/// `None` if there are too few or they disagree, since a run whose event rate is still changing may
+/// yet stay within the limit.
 fn agreed(predictions: &[Instant]) -> Option<Instant> {
     let (first, last) = (predictions.iter().min()?, predictions.iter().max()?);
     let is_steady = last.0 as f64 <= first.0 as f64 * STEADY_FACTOR;

@@ -24,14 +24,16 @@ const CHAINS_MAX: usize = 16;
 /// largest are chosen.
 const EPISODES_PER_HARM_MAX: usize = 4;
 
-/// Event count above which a run is considered long, which halves `EPISODES_PER_HARM_MAX`.
+/// In a run with more events than this, only half of `EPISODES_PER_HARM_MAX` episodes are
+/// explained.
 const LONG_RUN_EVENTS: u64 = 100_000;
 
-/// Minimum number of failed requests for which a cause chain is reported if no fault caused them.
+/// Failed requests that no fault caused get their own cause chain only if there are at least this
+/// many.
 const BACKGROUND_MIN: usize = 10;
 
-/// Maximum number of follow-up analyses of the failures in an outage that its first cause chain
-/// does not explain.
+/// If a cause chain explains only some of an outage's failures, the rest are analysed again, at
+/// most this many times.
 const FOLLOW_UPS_MAX: usize = 2;
 
 /// Maximum number of failures, oldest first, for which the turning point is computed: the time at
@@ -41,7 +43,8 @@ const TURNING_POINTS_MAX: usize = 4;
 /// Number of events simulated between two updates of the progress line.
 const EVENTS_PER_UPDATE: u64 = 200_000;
 
-/// A cause chain, with the end times of its errors and the failure's probability over time.
+/// A cause chain (fault, error, failure), plus when each error cleared and how the failure's
+/// probability changed during the run.
 #[derive(Debug)]
 pub struct Explained {
     pub chain: Chain,
@@ -60,11 +63,13 @@ pub fn chains(session: &Session) -> Vec<Explained> {
     for episode in worst {
         let analysis = CauseAnalysis::of_episode(session, &episode.finding, &episode.also);
         let (mut explained, mut rest) = explain(analysis);
-        // Failures that still occur in a rerun without the blamed faults get their own cause chain.
+        // `rest` holds the failures that remain in a rerun without the blamed faults. They have
+        // another cause, so give them their own cause chain.
         for _ in 0..FOLLOW_UPS_MAX {
             let Some(other) = rest.take() else { break };
             let (next, more) = explain(CauseAnalysis::of_rest(session, &other));
-            // Ignore a handful of failed requests that no fault caused, since any run has some.
+            // Any run has a few failed requests. If no fault caused the remaining failures and they
+            // are few, do not give them a cause chain.
             let is_few =
                 other.also.len() < BACKGROUND_MIN && other.finding.subject != Subject::World;
             if next.chain.faults.is_empty() && is_few {
@@ -78,7 +83,8 @@ pub fn chains(session: &Session) -> Vec<Explained> {
     }
     chains.sort_by_key(|explained| explained.chain.finding.event);
     merge_similar_chains(&mut chains);
-    // Drop the cause chain of a tolerated error if one of its faults also caused a failure.
+    // Some cause chains end in a tolerated error instead of a failure. Drop such a chain if one of
+    // its faults is also blamed for a failure.
     let is_error = |explained: &Explained| explained.chain.finding.grade == Severity::Deviation;
     let failed = chains.iter().filter(|explained| !is_error(explained));
     let failed: BTreeSet<FaultId> =
@@ -88,9 +94,9 @@ pub fn chains(session: &Session) -> Vec<Explained> {
         !is_error(explained) || !faults.any(|named| failed.contains(&named.fault))
     });
     let named = faults(&chains).collect();
-    // Add cause chains for the remaining faults whose effects were contained, meaning that removing
-    // the fault saves no requests. Skip this if some failures were not analysed, since any fault
-    // may have caused them.
+    // Also add cause chains for contained faults: those that no chain names yet, and whose removal
+    // saves no requests in a rerun. Skip this if some failures were not analysed, since any fault
+    // may have caused those.
     let candidates = if is_complete { contained(session, &named) } else { Vec::new() };
     let pinned = if candidates.is_empty() { Vec::new() } else { pinned(session) };
     let is_contained = |episode: &Episode| {
@@ -105,8 +111,9 @@ pub fn chains(session: &Session) -> Vec<Explained> {
         let chain =
             Explained { chain: analysis.finish(), ends: analysis.ends(), probability: None };
         let faults = faults(std::slice::from_ref(&chain)).collect::<BTreeSet<_>>();
-        // Skip this cause chain if reruns blame a different fault, if its faults already have a
-        // chain, or if the containing mechanism fires routinely even without faults.
+        // Skip this cause chain in three cases: the analysis blames none of the episode's faults,
+        // the same faults already have a chain, or the mechanism that contained the error also
+        // triggers routinely without faults.
         let is_redundant = faults.is_disjoint(&stopped) || reported.contains(&faults);
         if !is_redundant && !analysis.is_of_every_day() {
             reported.push(faults);
@@ -160,8 +167,8 @@ fn merge_similar_chains(chains: &mut Vec<Explained>) {
     *chains = reported;
 }
 
-/// Returns the faults named in the cause chains, plus any configuration fault that switched on a
-/// mechanism that contained an error.
+/// Returns the faults named in the cause chains. Also includes any configuration fault that enabled
+/// a mechanism, if that mechanism stopped an error from spreading.
 pub fn involved(session: &Session, chains: &[Explained]) -> BTreeSet<FaultId> {
     let held = chains.iter().flat_map(|explained| &explained.chain.containment);
     let held: BTreeSet<&str> = held.map(|containment| containment.by).collect();
@@ -175,7 +182,8 @@ pub fn involved(session: &Session, chains: &[Explained]) -> BTreeSet<FaultId> {
     faults(chains).chain(all.filter(|fault| helps(&fault.spec)).map(|fault| fault.id)).collect()
 }
 
-/// Runs a cause analysis to completion. Also returns the failures that it leaves unexplained.
+/// Runs a cause analysis to completion. Returns its cause chain, and any failures that this chain
+/// does not explain.
 fn explain(mut analysis: CauseAnalysis) -> (Explained, Option<Episode>) {
     let name = display_names::for_property(analysis.chain().finding.property).violation;
     run_with_progress(&format!("Finding the cause ({name})"), |events| analysis.work(events));

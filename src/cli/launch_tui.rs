@@ -97,7 +97,7 @@ pub fn options(own: Vec<PathBuf>, look: DisplayOptions) -> Options {
             notice = Some(error.to_string());
             None
         });
-        // Pass the path even if the file does not exist, so that the help can show it.
+        // Return the keymap's path even if the file does not exist, so that the help can show it.
         (file.display().to_string(), text.unwrap_or_default())
     });
     Options {
@@ -133,7 +133,8 @@ fn share(session: &Session) -> std::result::Result<Shared, String> {
     Ok(Shared { token: replay.to_token(), file: Some(path.display().to_string()) })
 }
 
-/// Builds a portable file name from the first words of a run's title and its digest.
+/// Builds a portable file name for a replay from the first words of the run's title, followed by
+/// the run's digest.
 fn replay_file_name(title: &str, digest: u64) -> String {
     let title = title.to_lowercase();
     let words = title.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
@@ -153,8 +154,8 @@ fn load_progress(lesson: &str) -> std::result::Result<LessonProgress, String> {
 
 /// Saves the progress of one lesson.
 fn save_progress(lesson: &str, progress: &LessonProgress) -> std::result::Result<(), String> {
-    // Without a data directory, do nothing. The user was already told about it when the lesson was
-    // opened.
+    // If there is no data directory, skip saving without an error. `load_progress` already reported
+    // the missing directory when the lesson was opened.
     files::data_folder().map_or(Ok(()), |folder| progress_file::keep(&folder, lesson, progress))
 }
 

@@ -267,8 +267,8 @@ fn print_error(message: &impl Display) {
 
 /// Writes text to standard output, replacing control characters.
 ///
-/// If the next program in a pipeline has read enough, the text is discarded and the command goes
-/// on, so that its exit code stays right.
+/// A broken pipe, as in `faultlab … | head`, is not an error. The text is discarded and the command
+/// continues, so that its exit code still reflects the result.
 fn print(text: impl Display) -> Result<()> {
     let (mut out, text) = (io::stdout().lock(), printable(&text.to_string()));
     match output::progress_line::hidden(|| {

@@ -36,8 +36,8 @@ fn find(folder: &Path) -> Found {
     for path in [folder.join(PROGRESS)].into_iter().chain(fallbacks) {
         let (progress, notice) = read(&path);
         found.notice = found.notice.or(notice);
-        // Write to the first file that was readable or does not exist. A damaged file counts as
-        // missing, because it has been moved aside.
+        // Choose where to save updates: the first file that was readable or does not exist. A
+        // damaged file no longer exists at this point, because `read` moved it aside.
         if found.write_path.is_none()
             && (progress.is_some() || path.try_exists().is_ok_and(|is| !is))
         {
@@ -101,8 +101,8 @@ pub fn keep(folder: &Path, lesson: &str, update: &LessonProgress) -> Result<(), 
     let Some(path) = write_path else { return Err(notice.unwrap_or_default()) };
     files::write(&path, &progress.write()).map_err(|error| error.to_string())?;
     read.iter().filter(|read| **read != path).for_each(|read| files::remove(read));
-    // Report the warning only if the main progress file was written. If a fallback file was used,
-    // the user was already warned when the lesson was opened.
+    // Pass on a warning about a damaged file only if the main progress file was written. If a
+    // fallback file was written, the user already saw the warning when the lesson was opened.
     notice.filter(|_| path.ends_with(PROGRESS)).map_or(Ok(()), Err)
 }
 

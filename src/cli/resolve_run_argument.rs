@@ -30,7 +30,8 @@ impl RunSource {
         requested.or(incident.map(|incident| incident.seed))
     }
 
-    /// Applies the `--set` overrides and drops the scenario file's `what_if` expectations.
+    /// Applies the `--set` overrides. If there are any, drops the file's `what_if` expectations,
+    /// which were written for the unmodified scenario.
     ///
     /// # Errors
     /// Fails if a setting is unknown or invalid, or if the source is a replay, whose settings are
@@ -52,8 +53,9 @@ impl RunSource {
     }
 }
 
-/// Applies `--set` overrides to `scenario`. If it is a built-in scenario that rejects them and an
-/// earlier version accepts them, uses that version with a warning, so that old scripts still work.
+/// Calls `apply` to apply the `--set` overrides to `scenario`. If that fails for a built-in
+/// scenario, tries earlier versions of the scenario so that old scripts still work, and warns if
+/// one is used.
 pub(super) fn current_or_former<T, E>(
     name: &str,
     scenario: &Scenario,
@@ -61,7 +63,8 @@ pub(super) fn current_or_former<T, E>(
 ) -> std::result::Result<T, E> {
     apply(scenario).or_else(|error| {
         let read = |text| read_scenario(name, text).ok();
-        // Fall back only for a real built-in scenario, not for a user's file with the same name.
+        // The settings were rejected. Try earlier versions of the scenario only if it is the
+        // built-in one, and not a user's file with the same name.
         if builtin::find(name).and_then(read).as_ref() != Some(scenario) {
             return Err(error);
         }
@@ -75,8 +78,9 @@ pub(super) fn current_or_former<T, E>(
     })
 }
 
-/// Applies comma-separated settings. `NAME=true` or `NAME=false` also sets a mechanism's switch
-/// from the start of the run, if no field of that name accepts the value.
+/// Applies comma-separated `NAME=VALUE` settings to a scenario. If no scenario field accepts
+/// `NAME=true` or `NAME=false`, the setting turns the mechanism switch `NAME` on or off from the
+/// start of the run.
 pub fn with_settings(
     scenario: &Scenario,
     settings: &str,
@@ -113,8 +117,9 @@ pub fn with_settings(
     })
 }
 
-/// Resolves an argument to a replay token, a built-in scenario, a protocol's default scenario or a
-/// file. If the argument could be a file, a built-in name must match it exactly to take precedence.
+/// Resolves a command-line argument to a run: a replay token, a built-in scenario, a protocol's
+/// default scenario or a file. Built-in names take precedence over files. They are matched loosely
+/// (ignoring case and separators) unless the argument looks like a file path.
 pub fn given(argument: &str) -> Result<RunSource> {
     Ok(read(argument)?.0)
 }

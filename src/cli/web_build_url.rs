@@ -30,8 +30,8 @@ pub(super) fn find(given: Option<&str>) -> Result<String> {
     })
 }
 
-/// Returns the first URL outside comments. If none has a scheme, a line such as `example.org/lab/`
-/// counts too.
+/// Returns the first URL in `text`, ignoring comment lines. If no URL has a scheme such as
+/// `https://`, accepts a line such as `example.org/lab/`.
 fn first_url(text: &str) -> Option<&str> {
     let is_comment = |line: &&str| COMMENT_MARKS.iter().any(|mark| line.starts_with(mark));
     let lines = text.lines().map(|line| line.trim_matches(is_blank));

@@ -43,12 +43,12 @@ pub enum Model {
 }
 
 impl Model {
-    /// Returns the display name.
+    /// Returns the failure class's display name, such as `crash` or `Byzantine`.
     pub(crate) const fn title(self) -> &'static str {
         if matches!(self, Model::Byzantine) { "Byzantine" } else { self.word() }
     }
 
-    /// Returns the lowercase identifier.
+    /// Returns the failure class's lowercase identifier, such as `byzantine`.
     pub const fn word(self) -> &'static str {
         match self {
             Model::Crash => "crash",
@@ -65,12 +65,12 @@ impl Model {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Claim {
-    /// The first failure class can simulate the second: only the faulty node can tell them apart.
+    /// Failure class `by` can simulate class `of`: only the faulty node can tell them apart.
     Imitates,
-    /// The first failure class can violate a property that the second also violates.
+    /// Failure class `by` can violate the same property as class `of`.
     Harms,
-    /// The first failure class cannot simulate the second, which violates a property that the first
-    /// never does.
+    /// Failure class `by` cannot simulate class `of`, because `of` violates a property that `by`
+    /// never violates.
     CannotImitate,
 }
 
@@ -105,16 +105,16 @@ enum Proof {
     /// Runs the faults of both classes with the same seeds. The runs must be indistinguishable to
     /// all but the faulty node.
     Indistinguishable {
-        /// Faults of the failure class to be simulated, in scenario file syntax.
+        /// The faults to be simulated by those in `by`, in scenario file syntax.
         of: &'static str,
-        /// Faults of the failure class that simulates the other, in scenario file syntax.
+        /// The faults that must be indistinguishable from those in `of`, in scenario file syntax.
         by: &'static str,
-        /// Whether the scenario includes clients. It must not if the fault affects only traffic
-        /// between nodes, because a client could then tell the two faults apart.
+        /// Whether the test scenario includes clients. Must be `false` if a fault affects only
+        /// traffic between nodes, because a client could then tell the faults `of` and `by` apart.
         clients: bool,
     },
-    /// A scenario of one failure class violates a property, and random faults of the other class
-    /// never do.
+    /// Shows that `by` cannot simulate `of`: a scenario of failure class `of` violates a property,
+    /// and random faults of class `by` never do.
     Separation {
         /// Name of a built-in scenario with a fault of the class that cannot be simulated.
         scenario: &'static str,
@@ -123,11 +123,13 @@ enum Proof {
         /// The failure class of the random faults that must not violate `property`.
         random_class: &'static str,
     },
-    /// A scenario of each class violates the same property.
+    /// Shows that two failure classes can violate the same property, with one scenario for each.
     SameViolation {
-        /// Name of a built-in scenario with a fault of the weaker failure class.
+        /// Name of a built-in scenario in which a fault of the claim's class `of` violates
+        /// `property`.
         of: &'static str,
-        /// Name of a built-in scenario with a fault of the stronger failure class.
+        /// Name of a built-in scenario in which a fault of the claim's class `by` violates
+        /// `property`.
         by: &'static str,
         /// The property that both scenarios violate.
         property: &'static str,

@@ -55,8 +55,8 @@ pub struct SweepResults {
 pub struct Point {
     /// The value of the setting.
     pub value: String,
-    /// Percentage of requests whose response was neither partial nor stale, counted from the first
-    /// fault.
+    /// Percentage of requests that succeeded with a complete, fresh response. Only requests sent
+    /// after the first fault began are counted.
     pub good_percent: f64,
     /// The p99 latency, in milliseconds.
     pub slowest_ms: f64,
@@ -86,8 +86,8 @@ impl Sweep {
         for setting in grouped(&settings.join(", ")) {
             let (setting_path, text) =
                 overrides::parts(&setting).map_err(|why| wrong(&setting, why))?;
-            // Try the text as a single value first. Some settings take a range of durations, and
-            // for those `a..b` is one value rather than a range to sweep.
+            // First try to apply the setting as a single value, and sweep it only if that fails.
+            // For a setting that takes a range of durations, `a..b` is one value.
             let alone = overrides::set(&fixed, &setting);
             let several = text.contains("..") || overrides::settings(text).count() > 1;
             match alone {

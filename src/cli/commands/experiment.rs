@@ -87,8 +87,8 @@ fn as_text(title: &str, outcome: &Outcome) -> String {
     text
 }
 
-/// Returns the standard term to print for a column or value that has a non-standard name in the
-/// JSON output, or `None` if the name is fine as it is.
+/// Translates a column name or value from the JSON output into the standard term shown in text
+/// tables, such as `calls` into `requests`. Returns `None` if no translation is needed.
 fn standard_term(name: &str) -> Option<&'static str> {
     Some(match name {
         "calls" => "requests",

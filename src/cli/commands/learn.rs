@@ -29,8 +29,8 @@ pub struct Args {
     pub look: launch_tui::DisplayOptions,
 }
 
-/// Returns the user's lesson directory as a list of zero or one paths. Fails if the directory
-/// contains no lessons.
+/// Returns a list that holds the user's lesson directory `named`, or an empty list if none was
+/// given. Fails if the directory contains no lessons.
 pub fn folders(named: Option<PathBuf>) -> Result<Vec<PathBuf>> {
     let folders: Vec<PathBuf> = named.into_iter().collect();
     for folder in &folders {

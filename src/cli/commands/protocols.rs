@@ -191,7 +191,8 @@ impl ProtocolDescription {
     }
 }
 
-/// The variant names of `LieKind`, in the order of `Entry::lies`.
+/// The names of the kinds of lie that a Byzantine node can tell (`LieKind`), in the same order as
+/// their descriptions in `Entry::lies`.
 const LIE_KINDS: [&str; 3] = ["Contrary", "Value", "Denial"];
 
 /// Lists the properties that a scenario of this protocol can use in `expect`.

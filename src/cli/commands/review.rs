@@ -1,4 +1,5 @@
-//! `faultlab review`: reviews the lesson questions that are due, each with its own run.
+//! `faultlab review`: asks the lesson questions that are due for review, and shows each with the
+//! simulation that it is about.
 
 use std::time::SystemTime;
 

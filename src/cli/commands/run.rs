@@ -278,7 +278,7 @@ fn print_incident(incident: &'static Incident, session: &Session, share: bool) -
     Ok(exit_code(unmet.is_empty()))
 }
 
-/// Prints the verdicts for the part of a run that was simulated.
+/// Prints the report of a run that stopped early, without cause analysis.
 fn print_unfinished(name: &str, session: &Session) -> Result<()> {
     let (chains, spellings) = (Vec::new(), &Spellings::read(""));
     let source =
@@ -294,9 +294,9 @@ fn warn(args: &Args, run_source: &RunSource) {
     let in_file = read_scenario(&args.what, &text)
         .map(|written| warnings(&written, &text))
         .unwrap_or_default();
-    // The warning about an ineffective `idempotency: true` appears only if the scenario text
-    // contains that setting. If it came from `--set`, use the text from `to_ron`, which writes out
-    // every field.
+    // `warnings` flags an ineffective `idempotency: true` only if it appears in the scenario text.
+    // A value from `--set` is not in the file, so in that case pass the text from `to_ron`, which
+    // includes every field.
     let sets_idempotency = args.set.iter().any(|setting| setting.contains("idempotency"));
     let explicit = if sets_idempotency { &overridden.scenario.to_ron() } else { &text };
     for problem in warnings(&overridden.scenario, explicit) {

@@ -73,7 +73,7 @@ fn as_text(title: &str, SweepResults { setting, seeds, points, cliff }: &SweepRe
     let _ = writeln!(text, "{:1$}  p99 latency  violated", "success rate", BAR + 9);
     for Point { value, good_percent, slowest_ms, fails } in points {
         let bar = bar(*good_percent);
-        // Without a single response there is no latency to report.
+        // A p99 of zero means that no request got a response, so print a dash instead.
         let slowest = if *slowest_ms > 0.0 {
             exact(Span::millis(libm::round(*slowest_ms) as u64))
         } else {

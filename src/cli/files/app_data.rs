@@ -11,8 +11,8 @@ use tempfile::NamedTempFile;
 
 use super::{FILE_MAX_BYTES, FileError, bytes, describe_io_error, file_error, text};
 
-/// Maximum number of numbered files with the same base name: damaged copies, or runs with the same
-/// title.
+/// Highest number that is added to a file name to make it unique. Numbers are needed for copies of
+/// a damaged file, and for saved runs with the same title.
 const NUMBERED_FILES_MAX: u32 = 100;
 /// Maximum length of a symlink chain. Operating systems follow no more than this.
 const LINKS_MAX: usize = 40;
@@ -35,8 +35,8 @@ pub fn write(path: &Path, text: &str) -> Result<(), FileError> {
     Ok(())
 }
 
-/// Writes a file under the first unused name of `stem.ending`, `stem-2.ending` and so on. Reuses an
-/// existing file if it has the same contents.
+/// Writes `text` to `<stem>.<ending>` in `folder`. If that name is taken, tries `<stem>-2.<ending>`
+/// and so on. Reuses an existing file that has the same contents.
 ///
 /// # Errors
 /// Fails if the file cannot be written or all names are taken.

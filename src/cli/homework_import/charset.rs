@@ -33,7 +33,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<(String, Option<&'static str>), Str
         return Err(format!("the file isn't text: it contains NUL bytes; {advice}"));
     }
     let text = text.replace("\r\n", "\n").replace(['\r', '\u{85}', '\u{2028}', '\u{2029}'], "\n");
-    // Concatenated files have byte order marks in the middle.
+    // Remove every byte order mark, since concatenated files also have them in the middle.
     Ok((without_colours(&text.replace('\u{feff}', "")), guessed))
 }
 
@@ -54,14 +54,16 @@ fn decode_legacy(bytes: &[u8]) -> (String, Option<&'static str>) {
     let lines = || bytes.split_inclusive(|byte| b"\r\n".contains(byte));
     let (valid, invalid): (Vec<&[u8]>, Vec<&[u8]>) =
         lines().filter(|line| !line.is_ascii()).partition(|line| str::from_utf8(line).is_ok());
-    // A file pasted together from several sources can mix UTF-8 lines with a legacy code page.
+    // A file pasted together from several sources can mix encodings. If at least half of the
+    // non-ASCII lines are valid UTF-8, keep those and guess the encoding of only the others.
     let is_mixed = valid.len() >= invalid.len();
     let encoding = if bytes.contains(&b'\n') || !bytes.contains(&b'\r') {
         let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
         detector.feed(&if is_mixed { invalid.concat() } else { bytes.to_vec() }, true);
         detector.guess(None, Utf8Detection::Deny)
     } else {
-        // Excel's "CSV (Macintosh)" has CR line endings. The detector does not know its code page.
+        // Bare CR line endings indicate Excel's "CSV (Macintosh)" format, whose code page the
+        // encoding detector cannot recognise.
         MACINTOSH
     };
     let text = lines().map(|line| match str::from_utf8(line) {

@@ -101,7 +101,7 @@ pub(super) fn column(heading: &str) -> Option<Column> {
     };
     Some(match column {
         Column::FirstName if has(Column::LastName) => Column::Name,
-        // `Last modified` and `First submission` are not names.
+        // Headings such as `Last modified` and `First submission` do not mark name columns.
         Column::FirstName | Column::LastName if has(Column::Other) => Column::Other,
         Column::FirstName | Column::LastName if has(Column::Token) => Column::Token,
         column => column,
@@ -112,7 +112,7 @@ pub(super) fn column(heading: &str) -> Option<Column> {
 pub(super) fn is_remark(text: &str) -> bool {
     let first = text.split_whitespace().next().unwrap_or_default();
     let first = first.trim_matches(|c: char| !c.is_alphanumeric());
-    // `Na` and `No` are also names.
+    // `Na` and `No` are in `REMARKS`, but can also be a person's name, as in `No, Jin`.
     let is_name = first == "Na" || text.starts_with("No,");
     !is_name && contains(REMARKS, &first.to_lowercase())
 }

@@ -34,7 +34,7 @@ fn without_tags(cell: &str) -> String {
     let mut parts = cell.split('<');
     let mut text = parts.next().unwrap_or_default().to_owned();
     for part in parts {
-        // An address in angle brackets is not a tag.
+        // Keep text in angle brackets that is not an HTML tag, such as `<ada@example.org>`.
         let is_tag = |(tag, _): &(&str, &str)| {
             let name = tag.trim_matches('/').split_whitespace().next().unwrap_or_default();
             let is_name = name.bytes().all(|byte| byte.is_ascii_alphanumeric());
@@ -54,7 +54,7 @@ fn without_tags(cell: &str) -> String {
 pub(super) fn trim(text: &str) -> &str {
     let is_decoration = |c: char| c.is_whitespace() || DECORATION.contains(c);
     let trimmed = text.trim_matches(is_decoration);
-    // The closing quote of `Bob "B."` belongs to the name.
+    // If trimming removed the closing quote of a nickname, as in `Bob "B."`, restore that quote.
     let end = text.len() - text.trim_start_matches(is_decoration).len() + trimmed.len();
     let is_open = trimmed.matches('"').count() % 2 == 1 && text[end..].starts_with('"');
     if is_open { &text[end - trimmed.len()..=end] } else { trimmed }
@@ -121,8 +121,8 @@ pub(super) fn is_name(text: &str) -> bool {
         && keywords::column(text).is_none()
 }
 
-/// Returns whether a text is a title or a summary row, such as `Homework 1` or `Total`. The test is
-/// looser if `is_above` says that the row precedes the first submission.
+/// Returns whether a text is a title or a summary row, such as `Homework 1` or `Total`. `is_above`
+/// means that the row precedes the first submission, where more texts count as titles.
 pub(super) fn is_title(text: &str, is_above: bool, names_have_digits: bool) -> bool {
     let is_numbered = has_digit(text) && text.contains(' ') && !names_have_digits;
     let has_keyword = keywords::is_title(text);

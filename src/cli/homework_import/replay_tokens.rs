@@ -38,7 +38,7 @@ const REWRITES: [&[(&str, &str)]; 5] = [
     &[("—", "--")],
     &[("–", "--"), ("—", "--")],
     &[("–", "--"), ("—", "---")],
-    // Proofpoint's URL rewriting escapes `-` and `_` this way.
+    // The Proofpoint email filter rewrites `-` in URLs as `-2D`, and `_` as `-5F`.
     &[("-2D", "-"), ("-5F", "_")],
 ];
 /// The HTML tags and entities that an editor puts between the lines of a wrapped token.
@@ -168,7 +168,8 @@ impl<'a> Cursor<'a> {
         is_intact.then_some(Found { token: Token { text: self.token, is_intact }, spans })
     }
 
-    /// Reads a token that is unbroken, or has only line breaks between its pieces.
+    /// Reads a replay token that is in one piece or was wrapped over several lines. Returns `None`
+    /// if its checksum fails.
     fn wrapped(mut self) -> Option<Found> {
         let start = self.at;
         self.join_pieces(LENGTH_PREFIX_CHARS);
@@ -177,7 +178,8 @@ impl<'a> Cursor<'a> {
         self.confirm(vec![span])
     }
 
-    /// Reads a token that was pasted into a spreadsheet, where each piece became a row.
+    /// Reads a line-wrapped replay token that was pasted into a spreadsheet, so that each of its
+    /// lines became a separate row.
     fn in_column(mut self) -> Option<Found> {
         let start = self.at;
         self.read_piece(usize::MAX);
@@ -198,13 +200,13 @@ impl<'a> Cursor<'a> {
         self.confirm(spans)
     }
 
-    /// Reads a token whose checksum fails. Continues across line breaks only if the next piece
-    /// cannot be a student's name.
+    /// Reads a replay token whose checksum fails. Text on the next line is treated as part of the
+    /// token only if it cannot be a student's name.
     fn damaged(mut self) -> Option<Found> {
         let start = self.at;
         self.read_piece(usize::MAX);
-        // Reject lookalikes: `FL3-B` may be a room number, `FL1-intro` a course code, and a bare
-        // `FL3-` part of an instruction.
+        // Reject text that only resembles a replay token: `FL3-B` may be a room number, `FL1-intro`
+        // a course code, and a bare `FL3-` part of the instructions.
         let (prefix, data) = self.token.split_at_checked(PREFIX_CHARS)?;
         if !(data.starts_with("AA") || (USUAL_START.starts_with(prefix) && is_random(data))) {
             return None;

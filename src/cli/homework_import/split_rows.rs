@@ -45,8 +45,8 @@ impl Row {
             let found: Vec<&Token> =
                 tokens.by_ref().take(raw.matches(TOKEN_MARK).count()).collect();
             for (mark, token) in found.iter().enumerate() {
-                // Skip truncated duplicates: a hyperlink has the token in both its URL and its
-                // text, which may be shortened.
+                // Skip a token that is a truncated copy of another in the same cell. A hyperlink
+                // has the token in both its URL and its text, and the text may be shortened.
                 let is_shortened = !token.is_intact
                     && found.iter().any(|it| it.is_intact && it.text.starts_with(&token.text));
                 if !is_shortened && row.tokens.iter().all(|known| known.text != token.text) {
@@ -61,7 +61,8 @@ impl Row {
         row
     }
 
-    /// Treats a long run of base64, or a word that only starts like a token, as a damaged token.
+    /// Looks for a damaged replay token in the row's cells, and records it as the row's token. A
+    /// word qualifies if it is long and looks like base64, or if it starts with the token prefix.
     fn take_fragment(&mut self) {
         let is_fragment = |word: &&str| {
             let is_data = word.len() >= FRAGMENT_CHARS_MIN && name_detection::is_random(word);
@@ -94,8 +95,8 @@ impl Row {
         self.tokens.is_empty() && self.filled().next().is_none()
     }
 
-    /// Returns whether the row is a comment. In a list whose submissions start with `#`, such as
-    /// `#1024,Ada`, a comment needs a space after the `#`.
+    /// Returns whether the row is a comment, which starts with `#`. An ID such as `#1024` is not a
+    /// comment. If `has_hash_ids` says that submissions start with `#`, neither is `#ada`.
     pub(super) fn is_comment(&self, has_hash_ids: bool) -> bool {
         let comment = self.cell(0).strip_prefix('#').filter(|_| self.tokens.is_empty());
         comment.is_some_and(|text| {
@@ -105,8 +106,9 @@ impl Row {
         })
     }
 
-    /// Returns whether the row could be a header: it has two known headings, a name heading, or one
-    /// other heading and no person's name. So `Eve,link` and `Link,Tom` are student rows.
+    /// Returns whether the row could be a table header. It must have no replay token, and either
+    /// several known headings or a name heading. Any other single heading counts only if no cell
+    /// looks like a person's name, so `Eve,link` and `Link,Tom` are student rows.
     pub(super) fn is_header(&self) -> bool {
         let columns: Vec<Column> = self.filled().filter_map(keywords::column).collect();
         let is_header = match columns[..] {
@@ -118,7 +120,7 @@ impl Row {
         self.tokens.is_empty() && is_header
     }
 
-    /// Returns whether all of the row's cells are known headings.
+    /// Returns whether all of the row's cells are known column headings, such as `Name` or `Email`.
     pub(super) fn has_only_headings(&self) -> bool {
         self.is_header() && self.filled().all(|cell| keywords::column(cell).is_some())
     }
@@ -141,7 +143,8 @@ pub(super) fn lines(text: &str, tokens: &[Token]) -> Vec<Row> {
     (1..).zip(text.lines()).map(|(line, text)| Row::new(line, [text].into_iter(), tokens)).collect()
 }
 
-/// Parses the text as a table. Returns `None` if no separator divides names from tokens.
+/// Parses the text as an HTML or CSV table. Returns `None` if no column separator puts the student
+/// names and the replay tokens in different cells.
 pub(super) fn table(text: &str, tokens: &[Token]) -> Option<Vec<Row>> {
     if text.trim_start().starts_with('<') && text.to_ascii_lowercase().contains("<td") {
         return Some(html_table(text, tokens));

@@ -38,8 +38,8 @@ impl Layout {
         };
         let [first, last, name] =
             [Column::FirstName, Column::LastName, Column::Name].map(|column| all(column).next());
-        // If there is also a first name column, a plain `Name` column is the last name, and vice
-        // versa.
+        // A plain `Name` column holds the last name if there is a `First name` column, and the
+        // first name if there is only a `Last name` column.
         let parts = match (first, last) {
             (Some(first), last) => Some(first).zip(last.or(name)),
             (None, last) => name.zip(last),
@@ -78,7 +78,8 @@ impl Layout {
         let ids: Vec<usize> = emails.chain(numbers).collect();
         let mut names: Vec<usize> =
             columns().filter(|at| mostly(*at, &name_detection::could_be_name)).collect();
-        // Under an unknown heading, lower-case text is more likely a comment than a name.
+        // If the table has a header, these columns have unknown headings. Keep only those with
+        // capitalised names, since lower-case text is more likely a comment.
         names.retain(|at| header.is_none() || mostly(*at, &name_detection::is_name));
         // Rank constant columns last: the same text in every row is more likely a course title than
         // a name.
@@ -117,7 +118,7 @@ fn is_value(cell: &str) -> bool {
     name_detection::has_content(cell) && !cell.contains(TOKEN_MARK) && cell != "anonymous"
 }
 
-/// Returns the rows that have a replay token and the most common number of cells.
+/// Among the rows with a replay token, returns those whose cell count is the most common.
 fn typical_rows(rows: &[Row]) -> Vec<&Row> {
     let mut submitted: Vec<&Row> = rows.iter().filter(|row| !row.tokens.is_empty()).collect();
     submitted.sort_by_key(|row| row.cells.len());
@@ -125,8 +126,9 @@ fn typical_rows(rows: &[Row]) -> Vec<&Row> {
     groups.rev().max_by_key(|group| group.len()).unwrap_or_default().to_vec()
 }
 
-/// Returns whether `row` looks like a header in an unknown language: it has words above the replay
-/// tokens, and above a column that otherwise holds only numbers or email addresses.
+/// Returns whether `row` looks like a header in an unknown language. It must have words in two
+/// places: in the column of replay tokens, and in a column whose `typical` rows all hold numbers or
+/// email addresses.
 fn is_foreign_header(row: &Row, typical: &[&Row]) -> bool {
     let is_data = |cell: &str| name_detection::has_digit(cell) || cell.contains('@');
     let is_heading = |column: usize| name_detection::could_be_name(row.cell(column));
@@ -192,7 +194,8 @@ impl<'a> Table<'a> {
             && self.rows.get(self.first + 1).is_none_or(|second| {
                 !is_spacer(second) && second.line == self.rows[self.first].line + 1
             });
-        // Single-cell rows may be prose around the table, such as an email greeting.
+        // A row with a single cell, or a lone value above the first submission, may be prose around
+        // the table, such as an email greeting.
         let is_loose = self.rows[index].cells.len() == 1 || is_above;
         let is_other_text = name.is_empty()
             || is_set_apart
@@ -214,7 +217,8 @@ pub(super) fn read(rows: &[Row], list: &mut SubmissionList) -> Result<(), String
         let is_repeated = table.header.is_some_and(|at| rows[at].cells == row.cells);
         let is_new_header = row.has_only_headings() && row.filled().count() > 1;
         if is_repeated || is_new_header {
-            // Switch to the new header, which appears when several exports are concatenated.
+            // A file made of several concatenated exports has several headers. Use this row as the
+            // header for the rows below it.
             (table.header, table.layout) = (Some(index), Layout::new(&table.typical, Some(row)));
             continue;
         }
@@ -223,7 +227,8 @@ pub(super) fn read(rows: &[Row], list: &mut SubmissionList) -> Result<(), String
         let above = list.entries.last_mut().filter(|it| it.line + 1 == row.line);
         match (&row.tokens[..], above) {
             ([], _) if !table.is_student(index, &name, id) => list.skip(row),
-            // A token alone on a line belongs to the student above, whose long link was wrapped.
+            // A replay token alone on a line is the wrapped end of the previous row, so credit it
+            // to the student on that row.
             ([token], Some(above)) if is_bare && row.cells.len() == 1 && above.token.is_none() => {
                 (above.line, above.token) = (row.line, Some(token.text.clone()));
             }
@@ -258,8 +263,8 @@ fn any_name(row: &Row) -> String {
     names.find(|name| !name.is_empty()).unwrap_or_default()
 }
 
-/// Adds a submission for each of the replay tokens in a row. A name between two tokens starts
-/// another student.
+/// Adds a submission for each replay token in a row. If the cell before a later token holds a
+/// different name, that token is credited to the student named there.
 fn add_side_by_side(row: &Row, name: &str, id: &str, list: &mut SubmissionList) {
     let is_name_first = row.tokens[0].cell > 0;
     let (mut name, mut id) = (name, id);

@@ -60,7 +60,8 @@ fn read_lines(lines: &[&Row], list: &mut SubmissionList) {
     // Detect the layout in which each student's name is on the line below their token.
     let is_name_below = lines.chunks(2).all(|it| matches!(it, [a, b] if is_bare(a) && is_label(b)));
     let mut rest = lines;
-    // Skip the first line as a title if a blank line follows it but none separates the students.
+    // Treat the first line as a title, and skip it, if a blank line follows it while the next two
+    // lines have no blank line between them.
     if let [title, a, b, ..] = lines
         && title.tokens.is_empty()
         && title.cells[0].contains(' ')
@@ -92,8 +93,8 @@ fn read_lines(lines: &[&Row], list: &mut SubmissionList) {
     }
 }
 
-/// Adds a submission for each replay token on a line. A name between two tokens starts another
-/// student.
+/// Adds a submission for each replay token on a line. If a name appears between two tokens, the
+/// second token is credited to that student.
 fn add_line(line: &Row, list: &mut SubmissionList) {
     let (mut name, mut id) = (name(line), id(line));
     let parts: Vec<&str> = line.cells[0].split(TOKEN_MARK).collect();
@@ -125,7 +126,8 @@ fn is_header(line: &Row) -> bool {
     keywords::column(&line.cells[0]).is_some()
 }
 
-/// Returns whether a line without a token is something other than a student.
+/// Returns whether a line without a replay token is a header, prose or part of a link, and so does
+/// not name a student.
 fn is_other_text(line: &Row) -> bool {
     let (text, name) = (&line.cells[0], name(line));
     let is_capitalised = name.rsplit(' ').next().is_some_and(name_detection::is_name);

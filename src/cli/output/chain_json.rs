@@ -42,18 +42,19 @@ pub struct ChainJson {
 #[derive(Debug, Serialize)]
 struct RemedyJson {
     change: String,
-    /// The name of the mechanism switch, if the remedy toggles one. `on` is its new state.
+    /// The name of the mechanism switch that the remedy toggles, if any. The field `on` holds the
+    /// switch's new state.
     switch: Option<&'static str>,
     on: Option<bool>,
     outcome: &'static str,
-    /// Number of the chain's failures that remain with this remedy, out of the original number
-    /// `of`.
+    /// Number of the causal chain's failures that still occur with this remedy. The field `of`
+    /// holds the number without it.
     left: u32,
     of: u32,
     /// Guarantees that held in the original run but are violated in the rerun with this change.
     breaks: Vec<&'static str>,
-    /// Total cost of the failures in the rerun with this change. An unanswered request counts as
-    /// four failures.
+    /// A score for the failures that remain in the rerun with this remedy; lower is better. A
+    /// request without a response counts as four failures.
     price: u32,
     /// Replay token of the rerun with this remedy applied.
     token: String,
@@ -69,7 +70,8 @@ struct ErrorJson {
 
 #[derive(Debug, Serialize)]
 struct FailureProbabilityJson {
-    /// The time by which the failure probability had risen the most; null if there is no such time.
+    /// The sample time that ends the largest rise in failure probability; null if no rise reaches
+    /// one third.
     at_us: Option<u64>,
     /// For each sampled time, how many reruns that continue from that time with other random seeds
     /// also fail.

@@ -64,8 +64,9 @@ impl Summary<'_> {
         all.into_iter().map(|id| (id, self.seeds(|it| it.violated.contains(&id)))).collect()
     }
 
-    /// Returns the command for the worst seed of the first objective or expectation that was not
-    /// met, or else for the first seed with a violation.
+    /// Returns a shell command that reruns one failing seed. Picks the worst seed of the first
+    /// missed SLO, or else the first seed with an unmet expectation, or else the first with a
+    /// violation.
     fn reproduce(&self) -> Option<String> {
         let missed = self.objectives().into_iter().find(|it| !it.unmet.is_empty());
         let unmet = self.results.iter().find(|it| !it.is_met());

@@ -75,11 +75,11 @@ struct MonitorViewJson {
     node: String,
     cell: &'static str,
     well_us: u64,
-    /// Time for which only the monitor saw the node as unhealthy (false alarm).
+    /// Time for which the monitor saw the node as unhealthy but the clients did not (false alarm).
     alarm_us: u64,
-    /// Time for which only the clients saw the node as unhealthy (gray failure).
+    /// Time for which the clients saw the node as unhealthy but the monitor did not (gray failure).
     gray_us: u64,
-    /// Time for which both saw the node as unhealthy.
+    /// Time for which both the clients and the monitor saw the node as unhealthy.
     detected_us: u64,
 }
 
@@ -181,8 +181,8 @@ impl Outcome {
     }
 }
 
-/// Returns whether the faults degraded a service graph without violating a guarantee. No cause
-/// analysis runs in that case, so activated faults cannot be reported as harmless.
+/// Returns whether the faults degraded a service graph without violating a guarantee. Cause
+/// analysis then does not run, so it is unknown which faults were harmless.
 fn is_harm_unexplained(session: &Session) -> bool {
     let is_violation = |it: &Verdict| it.grade != Severity::Deviation && it.count > 0;
     session.service_levels().is_some_and(|recorder| {

@@ -13,7 +13,8 @@ use crate::tui::overview::slide::Page;
 
 /// Total number of blank answer lines, divided among the questions. They fill about half a page.
 const ANSWER_LINES_TOTAL: usize = 14;
-/// Number of blank answer lines to omit to make room for an incident's timeline table.
+/// Height of an incident's timeline table, counted in answer lines. A question sheet with such a
+/// table gets this many fewer blank answer lines.
 const TIMELINE_TABLE_LINES: usize = 5;
 /// Maximum number of blank answer lines per question.
 const LINES_MAX: usize = 4;
@@ -153,7 +154,8 @@ impl Handout<'_> {
             let texts = rows.iter().map(|row| row.iter().map(|(_, text)| text.clone()).collect());
             return format!("{}\n\n{caption}", table(&texts.collect::<Vec<_>>()));
         }
-        // Omit the verdict if the talk compares several runs here, since it describes only one.
+        // The verdict describes a single run, so show it only if this step does not compare several
+        // runs side by side.
         if step.beside.is_empty() {
             format!("*{}*: {caption}", escape(&shown.verdict))
         } else {

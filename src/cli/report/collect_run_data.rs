@@ -68,15 +68,17 @@ pub struct Measured {
     /// The acknowledged writes lost in each failover, keyed by the failover's event. Findings name
     /// only a few of these writes.
     lost_in_failover: BTreeMap<EventId, BTreeSet<(Address, u32)>>,
-    /// Elections of a leader that lacked acknowledged writes: time, node and term.
+    /// The elections in which the new leader's log lacked acknowledged writes. Each value is the
+    /// election's time, the new leader and its term.
     lossy_elections: BTreeMap<EventId, (Instant, Address, u64)>,
-    /// The writes in the final leader's log. Collected only if an election lost writes, to detect
-    /// those that were later restored.
+    /// The writes in the last leader's log, used to detect lost writes that were later restored.
+    /// Empty unless some leader was elected without all acknowledged writes.
     pub final_log_writes: BTreeSet<(Address, u32)>,
     /// The nodes that each fault affected.
     pub targets: BTreeMap<FaultId, BTreeSet<Address>>,
     leaders: BTreeMap<Address, Role>,
-    /// Calls between services, keyed by the event that caused them: callee and send time.
+    /// The callee and send time of each call between services, keyed by the event that caused the
+    /// call.
     calls: BTreeMap<EventId, (Address, Instant)>,
     history: History,
 }
@@ -85,7 +87,8 @@ impl Measured {
     /// Measures the run of a session by replaying it.
     pub fn of_session(session: &Session) -> Measured {
         let (scenario, journal) = (session.scenario(), session.journal().to_vec());
-        // Calls between services appear only in the full trace.
+        // A service graph needs the full trace, since only that includes the calls between
+        // services.
         let keep = if scenario.services().is_some() {
             TraceLevel::Everything
         } else {
@@ -161,8 +164,8 @@ impl Measured {
         }
     }
 
-    /// Records calls between services that time out. They must be inferred from sends and timers,
-    /// because only clients report their own attempts.
+    /// Records the calls between services that time out. Unlike clients, services do not report
+    /// their attempts, so timeouts are inferred from message sends and timer events.
     fn observe_call(&mut self, record: &Record) {
         let Some(caller) = record.who.filter(|who| who.is_node()) else { return };
         let Some(cause) = record.because.first().map(|cause| cause.id()) else { return };
@@ -235,8 +238,8 @@ impl Measured {
             let lost = missing.filter_map(|(_, decision)| CallId::of_key(decision.entry.value));
             self.lost_in_failover.insert(*event, lost.collect());
         }
-        // Collect the final leader's log, since it may contain writes that an earlier leader
-        // lacked.
+        // Record the writes in the last leader's log. A write that an earlier leader lacked may be
+        // there, in which case it was not lost permanently.
         if !self.lossy_elections.is_empty() {
             trial.run(self.end, |_, _| ControlFlow::Continue(()));
             let truth = trial.oracles().truth();
@@ -260,8 +263,8 @@ impl Measured {
         self.lost_in_failover.get(&finding.event).into_iter().flatten().copied()
     }
 
-    /// Returns whether an oracle reported this property as violated during the run, rather than
-    /// only in its final verdict.
+    /// Returns whether the property of `finding` was reported as violated while the run was in
+    /// progress. If not, the violation appears only in the final verdict.
     pub fn is_signalled(&self, finding: &Finding) -> bool {
         self.verdicts.iter().any(|it| it.property == finding.property && it.count > 0)
     }

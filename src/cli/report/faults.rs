@@ -123,8 +123,8 @@ impl<'a> Injected<'a> {
         if let Some(ended) = self.activity.and_then(|activity| activity.ended) {
             let _ = write!(text, ", until {ended}");
         }
-        // The heading already says everything about these kinds of fault, so their parameters are
-        // not appended.
+        // For the kinds of fault below, the heading is a complete description. Other kinds get
+        // their parameters appended.
         let is_plain = matches!(
             self.fault.spec.inner(),
             FaultSpec::CrashStop { .. }

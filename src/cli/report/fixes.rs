@@ -32,8 +32,8 @@ impl<'a> FixSelector<'a> {
         let (remedies, scenario) = (self.remedies, self.remedies.scenario());
         let worst = incident.chains.first().filter(|_| incident.is_safety());
         let latent = worst.and_then(|chain| remedies.dormant(chain, &remedies.of(chain)).pop());
-        // Take the best fix of each causal chain before the second best of any. Skip chains for
-        // lesser harms, since reducing slow requests does not fix an outage.
+        // Suggest the best fix of every causal chain first, then the second best of each, and so
+        // on. Skip chains about lesser harms: a fix for slow requests does not fix an outage.
         let worst = incident.chains.first().and_then(|chain| Harm::of(&chain.finding));
         let matters = |chain: &&&Chain| {
             Harm::of(&chain.finding).is_some_and(|it| !it.is_counted() || Some(it) == worst)

@@ -99,8 +99,8 @@ impl Context<'_> {
         self.disagreement(gray_failure::KIND.property, Cell::Gray).is_some()
     }
 
-    /// Returns the nodes about which health checks and clients disagreed, and the longest time for
-    /// which they did.
+    /// Returns the nodes whose health the clients and the health checks judged differently, and the
+    /// longest duration of such a disagreement. `cell` selects gray failures or false alarms.
     fn disagreement(&self, property: &str, cell: Cell) -> Option<(Vec<Address>, Span)> {
         let truth = self.session.panel().truth();
         let found = self.session.signals().filter_map(oracles::Signal::raised);
@@ -163,7 +163,8 @@ impl Context<'_> {
         kinds.into_iter().filter_map(note).collect()
     }
 
-    /// Names the internal errors that occurred. They violate no guarantee.
+    /// Returns a note that lists the run's internal errors: abnormal behaviour that violated no
+    /// guarantee.
     fn internal_errors(&self) -> Option<Note> {
         let own_line = [gray_failure::KIND.property, false_alarm::KIND.property];
         let seen = self.run.verdicts.iter().filter(|verdict| {

@@ -44,9 +44,10 @@ fn period(chain: &Chain) -> (Instant, Instant) {
     findings(chain).fold((at, at), |(first, last), found| (first.min(found.at), last.max(found.at)))
 }
 
-/// Returns whether the causal chain `lesser` belongs to the same incident as `worst`: its faults
-/// are a subset of those of `worst`. For liveness violations, a proper subset must also overlap in
-/// time; safety violations have lasting effects, so they need not.
+/// Returns whether the causal chain `lesser` belongs to the same incident as the chain `worst`.
+///
+/// It does if both blame the same faults. If `lesser` blames only some of the faults of `worst`,
+/// the chains must also overlap in time, unless `worst` is a safety violation, whose effects last.
 fn is_same_incident(lesser: &Chain, worst: &Chain) -> bool {
     let overlap = period(lesser).0 <= period(worst).1 && period(worst).0 <= period(lesser).1;
     let (own, all) = (faults(lesser), faults(worst));
@@ -94,8 +95,8 @@ pub fn incidents<'a>(run: &'a Measured, chains: &[&'a Chain]) -> Vec<Incident<'a
     incidents
 }
 
-/// Assigns each violation to the incident whose causal chains list it. Chains do not list every
-/// violation, so the rest go to the latest incident with a chain for the same property.
+/// Assigns each violation to the incident whose causal chains list it. An unlisted violation joins
+/// the latest eligible incident, preferably one about the same property, or else starts a new one.
 fn assign<'a>(run: &'a Measured, groups: &mut Vec<Group<'a>>) {
     let key = |finding: &Finding| (finding.property, finding.subject, finding.event);
     let listed = |group: &Group| group.chains.iter().flat_map(|c| findings(c)).map(key).collect();
@@ -108,8 +109,8 @@ fn assign<'a>(run: &'a Measured, groups: &mut Vec<Group<'a>>) {
             ranks.max()
         };
         let nearest = || {
-            // Restrict which incidents an unlisted violation may join, so that a failure that was
-            // not analysed is not attributed to another's cause.
+            // This violation is in no causal chain. Let it join an existing incident only in the
+            // cases below, so that it is not blamed on the cause of an unrelated failure.
             let may_join = |group: &Group| {
                 let is_like = |chain: &&Chain| chain.finding.property == finding.property;
                 finding.grade == Severity::Stall && !run.is_signalled(finding)

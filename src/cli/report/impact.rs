@@ -54,9 +54,10 @@ pub struct Impact<'a> {
     rejected: u64,
 }
 
-/// Groups `findings` by property and counts the impact of each group, worst first. The end of
-/// `period` limits which incorrect reads count, and its start limits which requests count for
-/// sliding-window properties such as success rate.
+/// Groups `findings` by property and counts the impact of each group, worst first.
+///
+/// Incorrect reads after the end of `period` are not counted. For sliding-window properties such as
+/// success rate, requests are counted from the start of `period`.
 pub fn impacts<'a>(
     run: &Measured,
     findings: &[&'a Finding],
@@ -70,8 +71,8 @@ pub fn impacts<'a>(
         these.sort_by_key(|finding| finding.at);
         impacts.extend(of_property(run, &these, period));
     }
-    // Sort by seriousness. Among impacts of the same `Unit`, put invariant violations after
-    // failures that clients saw, and a general lack of progress after more specific stalls.
+    // Sort the most serious `Unit` first. Within a unit, failures that clients saw precede
+    // invariant violations, and specific stalls precede a general lack of progress.
     impacts.sort_by_key(|impact| {
         let first = impact.first;
         (impact.unit, first.grade == Severity::Breach, impact.is_no_progress(), first.at)
@@ -118,8 +119,8 @@ fn of_property<'a>(
             counted(Unit::SlowRequest, findings.len())
         });
     } else if first.grade == Severity::Failure && !calls.is_empty() {
-        // Every other failure that refers to a specific request is a kind of lost write, so count
-        // the distinct writes.
+        // Any remaining failure that names a specific request is a lost write. Count each write
+        // once, even if several findings name it.
         let lost = findings.iter().flat_map(|finding| run.lost_with(finding)).chain(calls);
         let lost: BTreeSet<_> = lost.collect();
         let permanently_lost =
@@ -141,8 +142,8 @@ fn call(finding: &Finding) -> Option<(Address, u32)> {
     }
 }
 
-/// For findings that judge a sliding window of requests, such as a low success rate, returns the
-/// failed, partial or stale requests that they cover.
+/// Returns the bad requests (failed, partial, slow or stale) behind findings of a sliding-window
+/// property such as success rate. Returns `None` for other properties.
 fn in_windows<'a>(run: &'a Measured, findings: &[&Finding]) -> Option<(Unit, Vec<&'a Request>)> {
     let kinds = [
         (SERVED.property, Unit::FailedRequest, None),
@@ -153,8 +154,8 @@ fn in_windows<'a>(run: &'a Measured, findings: &[&Finding]) -> Option<(Unit, Vec
     let property = findings.first()?.property;
     let is_slowdown = property == FAST.property;
     let (_, unit, bad) = kinds.into_iter().find(|(name, ..)| *name == property)?;
-    // Rare requests may take longer than a window to add up to a violation, so count from the end
-    // of the previous violation.
+    // Count requests from the end of the previous violation, not just from the last window. At low
+    // request rates, the bad requests behind a violation can span more than one window.
     let (first, last) = (findings.first()?, findings.last()?);
     let earlier = run.violations.iter().filter(|it| it.property == property && it.at < first.at);
     let begin = earlier.filter_map(|it| run.recovery(it)).filter(|at| *at <= first.at).max();
@@ -182,7 +183,8 @@ impl Impact<'_> {
         self.first.property == consensus_progress::KIND.property
     }
 
-    /// Returns the failure class that clients observe, or else the category of the property.
+    /// Returns the name of the failure class that clients observe. If the property has none,
+    /// returns its category instead, such as `safety violation`.
     pub fn class(&self) -> String {
         let names = self.names();
         let unobserved = || format!("{} violation", names.category().title());

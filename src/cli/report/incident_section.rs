@@ -70,8 +70,8 @@ impl Context<'_> {
                 guarantees.push(guarantee);
             }
         }
-        // Title the incident after a specific stall, such as a blocked transaction, if there is
-        // one. Failed requests are only its symptom.
+        // If the incident includes a specific stall, such as a blocked transaction, use it for the
+        // title. Failed requests are only a symptom of the stall.
         let is_specific = |impact: &&Impact| {
             impact.unit == Unit::Stall
                 && !impact.is_no_progress()
@@ -85,8 +85,8 @@ impl Context<'_> {
         IncidentSection { title: capitalised(&title), steps, notes, fixes: Vec::new() }
     }
 
-    /// Returns a note that no client observed a violation. Returns `None` if one may have: reads
-    /// are not checked, or some were incorrect.
+    /// Returns a note saying that no client observed the violation. Returns `None` if that is not
+    /// certain, because reads were not checked or some were incorrect.
     fn unobserved(&self) -> Option<&'static str> {
         if self.run.total() == 0 {
             return Some("this run has no clients that could observe the violation");
@@ -157,8 +157,9 @@ impl Context<'_> {
             step.example = Some(format!("{label}{}", first.text));
             if matches!(impact.unit, Unit::StaleRead | Unit::WrongRead) {
                 step.history = self.witnesses(first);
-                // Replace the linearizability checker's cycle proof with a lead-in to the list of
-                // requests, which is easier to read.
+                // The linearizability checker explains a violation as a cycle in the request order,
+                // which is hard to read. Show a sentence that introduces the list of requests
+                // instead.
                 if self.session.evidence(first).bad_read().is_none() && step.history.len() > 2 {
                     step.example = Some(
                         "no single order of these requests explains what they returned:".to_owned(),

@@ -35,8 +35,8 @@ pub fn bad_reads(run: &Measured) -> BadReads<'_> {
         let Some((key, value)) = read(request) else { continue };
         let of_key = writes.range((key, 0)..=(key, u64::MAX));
         let visible = match value {
-            // If the key was ever deleted, do not judge a read that found no value, since any of
-            // several deletes could explain it.
+            // Skip a read that found no value if its key was ever deleted. Any of several deletes
+            // could explain the result, so it cannot be judged stale.
             None if writes.contains_key(&(key, DELETED)) => continue,
             None => Some(Instant::ZERO),
             Some(value) if !writes.contains_key(&(key, value)) => {
@@ -56,7 +56,7 @@ pub fn bad_reads(run: &Measured) -> BadReads<'_> {
     bad
 }
 
-/// Returns the key and the result of a successful read.
+/// Returns the key and the value read, or `None` if `request` is not a successful read.
 fn read(request: &Request) -> Option<(u64, Option<u64>)> {
     match (request.operation.op, request.operation.returned?) {
         (Op::Read { key }, (_, Outcome::Read(value))) => Some((key, value)),

@@ -46,7 +46,7 @@ pub struct Report {
     /// The scenario, its protocol and its seed.
     heading: String,
     requests: Requests,
-    /// `None` unless the scenario is a service graph.
+    /// The service levels and SLO results. `None` unless the scenario is a service graph.
     services: Option<Services>,
     /// One report section per incident (a group of violations with a common cause), worst first.
     blocks: Vec<IncidentSection>,
@@ -70,7 +70,7 @@ pub struct Source<'a> {
     pub is_replay: bool,
 }
 
-/// Request totals.
+/// The number of client requests with each outcome, and their latency.
 #[derive(Debug)]
 struct Requests {
     ok: u64,

@@ -51,8 +51,9 @@ impl Context<'_> {
         lines.map(|(label, names)| Note::new(label, names.join(", ")))
     }
 
-    /// Returns whether to omit a lenient built-in property from the passed checks, because the
-    /// service graph was degraded or missed an SLO. Listing it would contradict the summary.
+    /// Returns whether to omit a property from the report's passed checks, because listing it would
+    /// contradict the summary. For example, the lenient built-in success rate check can pass even
+    /// though the service graph missed its SLO.
     fn is_superseded(&self, verdict: &Verdict) -> bool {
         let loose = [&success_rate::SERVED, &success_rate::WHOLE, &success_rate::FAST];
         let is_lasting = |it: &Services| it.levels.overall().recovery == Recovery::NotRecovered;

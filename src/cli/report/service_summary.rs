@@ -46,7 +46,7 @@ impl Scope {
 }
 
 impl Services {
-    /// Returns whether a fault caused more failed, partial or slow requests than before it.
+    /// Returns whether failed, partial or slow requests became more frequent after a fault began.
     pub fn is_affected(&self) -> bool {
         self.levels.overall().recovery > Recovery::Unaffected
     }
@@ -62,8 +62,8 @@ impl Services {
         self.levels.levels.iter().any(is_down)
     }
 
-    /// Returns the period, during or after the faults, in which the requests counted by `bad`
-    /// became more frequent, if any.
+    /// Returns the period (during or after the faults) in which bad requests were clearly more
+    /// frequent than before the faults, if any. `bad` counts the bad requests, such as failed ones.
     fn rise(&self, bad: fn(&Stats) -> u64) -> Option<Scope> {
         let [during, after] = match self.levels.faults.len() {
             1 => [" during the fault", " after the fault"],
@@ -75,8 +75,8 @@ impl Services {
         let affected =
             || self.levels.levels.iter().filter(|it| it.recovery != Recovery::Unaffected);
         let rose = |scope: &Scope| affected().any(|it| scope.rate(it) > 1.5 * before.rate(it));
-        // Prefer the period after the fault if it is much worse, since a short fault can trigger a
-        // lasting outage.
+        // A short fault can trigger a lasting outage. So if many more requests are bad after the
+        // fault than during it, report the period after the fault.
         let worst = |scope: Scope| affected().map(|it| scope.rate(it)).fold(0.0, f64::max);
         let all = self.levels.overall();
         let is_worse_after =
@@ -88,8 +88,9 @@ impl Services {
         self.rise(bad).unwrap_or(Scope { period: "", stats: |it| it.whole_run, bad })
     }
 
-    /// Selects the symptom to report: that of the worst violation, or else the worst that a fault
-    /// caused, or else the worst that occurred.
+    /// Selects the symptom for the summary line. In order of preference: an outage, the violated
+    /// guarantee's symptom (`violated`), the worst symptom that a fault made more frequent, and the
+    /// worst that occurred at all.
     pub fn symptom(&self, violated: Option<Unit>) -> Option<Unit> {
         let total = self.levels.overall().whole_run;
         let candidates = [
@@ -134,8 +135,9 @@ impl Services {
         groups.max_by(|a, b| scope.rate(a).total_cmp(&scope.rate(b))).unwrap_or(all)
     }
 
-    /// Returns alternative sentences about the rise in latency, longest first. They describe the
-    /// worst-hit request group if the overall median did not double.
+    /// Returns alternative sentences about the rise in latency, longest first. They describe all
+    /// requests if the overall median at least doubled, and otherwise the worst-hit request type or
+    /// traffic source.
     fn slowdown(&self) -> Option<Vec<String>> {
         let factor = |before: Option<Span>, during: Option<Span>| {
             before.zip(during).map_or(0, |(before, during)| during.0 * 100 / before.0.max(1))

@@ -73,8 +73,8 @@ impl Context<'_> {
         (status, self.fitting(status, &effects, &causes, &unmet))
     }
 
-    /// Summarises the run's failed requests or stall if the main summary line is about a safety
-    /// violation, and so does not mention them.
+    /// Returns a second summary line, about failed requests or a stall. It is needed only if the
+    /// main summary line reports a safety violation, and so does not mention the outage.
     pub fn outage(&self, incidents: &[Incident]) -> Option<String> {
         let violations: Vec<&Finding> = self.run.violations.iter().collect();
         let impacts = impacts(self.run, &violations, (Instant::ZERO, self.run.end));
@@ -87,7 +87,8 @@ impl Context<'_> {
         Some(self.fitting(Status::Unsafe, &effects, &causes, ""))
     }
 
-    /// Joins the most detailed effect and cause that fit on one line after the status.
+    /// Builds a summary line from one of `effects` and one of `causes`, both ordered longest first.
+    /// Picks the first combination that fits on one line after the status, or else the shortest.
     fn fitting(
         &self,
         status: Status,
@@ -109,8 +110,8 @@ impl Context<'_> {
     /// Returns alternative sentences that describe the worst impact, longest first.
     fn effects(&self, worst: &Impact) -> Vec<String> {
         let (full, short) = (worst.sentence(Some(self.run.total())), worst.sentence(None));
-        // If the worst impact is only slow requests, also mention rejected ones. Rejections violate
-        // no guarantee, but they matter more to clients than latency does.
+        // If the worst impact is no worse than slow requests, also mention any rejected requests.
+        // Rejections violate no guarantee, but they matter more to clients than latency does.
         if let Some(rejected) = self.rejections().filter(|_| worst.unit >= Unit::SlowRequest) {
             return [full, short].map(|slow| format!("{slow}; {rejected}")).to_vec();
         }
@@ -136,8 +137,8 @@ impl Context<'_> {
 
     /// Returns alternative sentences that name the cause of the worst impact, longest first.
     fn causes(&self, incidents: &[Incident], worst: &Impact) -> Vec<String> {
-        // The impact is counted over the whole run, so the cause must cover every incident that
-        // contributes to it.
+        // `worst` counts violations over the whole run, so name the faults of every incident that
+        // violated the same property.
         let adds = |incident: &&Incident| {
             incident.impacts.iter().any(|impact| impact.first.property == worst.first.property)
         };
@@ -179,8 +180,8 @@ impl Context<'_> {
             + self.slow()
     }
 
-    /// Returns whether a fault degraded a service graph, or an SLO was missed. Neither needs a
-    /// guarantee to be violated.
+    /// Returns whether the scenario is a service graph that a fault degraded or that missed an SLO.
+    /// This can be true even if no guarantee was violated.
     pub fn is_degraded_graph(&self) -> bool {
         self.services.is_some_and(|services| services.is_affected() || services.misses_slo())
     }
@@ -191,8 +192,8 @@ impl Context<'_> {
         })
     }
 
-    /// Counts the slow requests if the run had a gray failure, and otherwise returns 0. This covers
-    /// service graphs, where slow responses violate no latency guarantee.
+    /// Counts the slow requests if the run had a gray failure, and otherwise returns 0. Service
+    /// graphs need this count, because their slow responses are not reported as violations.
     fn slow(&self) -> u64 {
         if !self.has_gray_failure() {
             return 0;

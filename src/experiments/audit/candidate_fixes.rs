@@ -57,8 +57,8 @@ impl Remedy {
         Remedy::OneMoreReplica,
     ];
 
-    /// Returns whether the remedy can help against a fault. Trying the others would only waste
-    /// time, or pass by chance.
+    /// Returns whether this remedy can plausibly help against `fault`. Unsuitable remedies are not
+    /// tried, since they would waste time or meet the SLO only by chance.
     const fn suits(self, fault: FaultKind) -> bool {
         use FaultKind::{Crash, Errors, Hang, ReplicaLoss, Slowdown};
         match self {
@@ -81,14 +81,14 @@ pub(super) struct Candidates<'a> {
 }
 
 impl Candidates<'_> {
-    /// Lists the candidate fixes, smallest first: single remedies, pairs, then a timeout and a
-    /// retry plus one more. Fixes that make the dependency optional come last, because they change
-    /// what users get.
+    /// Lists the candidate fixes, smallest first: single remedies, then pairs, then triples that
+    /// include a timeout and a retry. Fixes that make the dependency optional come last, because
+    /// users then get partial responses.
     pub fn list(&self) -> Vec<Change> {
         let is_loss = self.fault.kind == FaultKind::ReplicaLoss;
         let is_single_instance = is_loss && self.service().min_instances == 1;
-        // For a single-instance service, leave out `OneMoreReplica` here: it is added to every
-        // candidate below, since nothing else helps without it.
+        // Nothing helps a service that loses its only instance unless it gets a replica. In that
+        // case every candidate includes `OneMoreReplica`, so do not also try it separately.
         let is_tried = |remedy: &Remedy| {
             remedy.suits(self.fault.kind)
                 && !(is_single_instance && *remedy == Remedy::OneMoreReplica)
@@ -118,8 +118,9 @@ impl Candidates<'_> {
         changes
     }
 
-    /// Expands each recipe (a list of remedies) into every combination of its remedies' concrete
-    /// settings, each appended to `base`.
+    /// Turns each recipe (a list of remedies) into candidate fixes. A remedy has several variants,
+    /// such as 2 or 3 attempts, and each combination of variants gives one candidate. Every
+    /// candidate also includes the settings in `base`.
     fn combine(&self, base: &[Setting], recipes: &[Vec<Remedy>]) -> Vec<Change> {
         let add = |changes: Vec<Change>, remedy: &Remedy| {
             let variants = self.variants(*remedy);
@@ -186,9 +187,9 @@ impl Candidates<'_> {
 
     fn shorter_timeouts(&self, derive: impl Fn(Latency) -> Span) -> Change {
         self.on_callers(|edge, dependency| {
-            // Leave the timeouts of end users alone, since operators do not control them. The
-            // exception is a lost replica, which their load balancer can time out and retry
-            // elsewhere.
+            // Do not change the timeouts of end users, since operators do not control them. The
+            // exception is a replica loss, where the users' load balancer can time out and retry on
+            // another replica.
             let is_allowed =
                 !self.caller(edge).is_outside() || self.fault.kind == FaultKind::ReplicaLoss;
             let timeout = derive(self.latency(edge)?);
@@ -196,8 +197,8 @@ impl Candidates<'_> {
         })
     }
 
-    /// Raises each timeout on the paths to the slow service that is too short for `calls` slowed
-    /// calls in sequence.
+    /// Raises the timeouts of the calls that lead to the slowed service. Each timeout becomes long
+    /// enough for that service to be called `calls` times in sequence.
     fn longer_timeouts(&self, calls: u64) -> Change {
         let FaultKind::Slowdown(by) = self.fault.kind else { return Vec::new() };
         let raise = |edge: Edge| {
@@ -241,8 +242,8 @@ impl Candidates<'_> {
         self.on_affected(|part| Some(ServiceValue::Workers(part.spec.workers * factor)))
     }
 
-    /// Makes the faulty service an optional dependency of its callers. Skips callers with no other
-    /// dependency, which would have nothing to respond with.
+    /// Makes the faulty service an optional dependency of its callers. Skips a caller that depends
+    /// on nothing else, because it would have no data for a partial response.
     fn optional(&self) -> Change {
         self.on_callers(|edge, dependency| {
             let caller = self.caller(edge);
@@ -281,7 +282,8 @@ impl Candidates<'_> {
         service == self.fault.service || self.layout.parts[service].reaches[self.fault.service]
     }
 
-    /// Iterates over the dependencies on all paths to the faulty service.
+    /// Iterates over the dependencies (caller-to-callee edges) that lead to the faulty service,
+    /// directly or indirectly.
     fn paths(&self) -> impl Iterator<Item = Edge> {
         let parts = self.layout.parts.iter().enumerate();
         let edges =

@@ -51,8 +51,8 @@ impl Schedule {
         let sampling = groups.filter_map(|(group, _)| time_for(layout, group, REQUESTS_WANTED));
         let needed = sampling.fold(longest(reaction_time) + timeout, Span::max);
         let duration = chosen.unwrap_or(ceil(needed.clamp(DURATION_MIN, DURATION_MAX), 10));
-        // Scale the time before and after the fault with its duration, so that rare request types
-        // have enough samples to detect recovery.
+        // Run for at least a quarter of the fault's duration before and after the fault, so that
+        // rare request types have enough samples to detect recovery.
         let margin = Span(duration.0 / 4);
         let start = margin.max(WARM_UP_MIN + longest(scaling_time));
         let recovery = scenario.slo.iter().filter_map(|(_, objectives)| objectives.recovery);
@@ -85,7 +85,8 @@ impl Schedule {
     }
 }
 
-/// Returns how long a service takes to eject, restart or add an instance.
+/// Returns the longest time that a service's automation needs to react to a fault, by ejecting,
+/// restarting or adding an instance.
 fn reaction_time(spec: &PartSpec) -> Span {
     let restart = spec.liveness.as_ref().map_or(Span::ZERO, |probe| {
         Span(probe.interval.0 * u64::from(probe.failure_threshold)) + probe.timeout + spec.startup

@@ -5,8 +5,9 @@ use super::request_rates::streams;
 use crate::lab::service_levels::Group;
 use crate::protocols::mesh::{Kind, Layout, ResolvedService};
 
-/// Lists the optional dependencies through which the requests of a group reach `service`. The list
-/// is empty if some of them also reach it through required dependencies alone.
+/// Lists the optional dependencies through which a request type or traffic source (`group`) reaches
+/// `service`. Returns an empty list if any of its requests also reach `service` by a path with no
+/// optional dependency.
 pub(super) fn optional_edges_to(layout: &Layout, group: Group, service: usize) -> Vec<Edge> {
     let mut barriers = Vec::new();
     for stream in streams(layout).filter(|it| group.contains(it.source, it.kind)) {

@@ -34,7 +34,7 @@ impl Fix {
     }
 }
 
-/// The result of a search.
+/// The result of searching for a fix for one fault.
 #[derive(Clone, Debug)]
 pub(crate) enum Search {
     Found(Fix),

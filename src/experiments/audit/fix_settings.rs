@@ -135,8 +135,8 @@ impl Setting {
                 let (caller, part) = &spec.parts.0[caller];
                 let (callee, value) = (&part.needs.0[dependency_index].0, value.text());
                 let short = format!("{caller}.{callee}.{value}");
-                // Use the explicit `depends_on` path if the dependency's name clashes with a field,
-                // such as `queue`.
+                // Prefer the short path `web.db.timeout`. If it does not have the intended effect,
+                // as when a dependency is named like the field `queue`, spell out `depends_on`.
                 if overrides::set(scenario, &short).ok() == changed(scenario, &[self]) {
                     short
                 } else {

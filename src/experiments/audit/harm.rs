@@ -9,9 +9,9 @@ const LOSS_MIN: f64 = 3.0;
 /// The harm that a fault does. Fields are in order of importance, and greater is worse.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Harm {
-    /// The fraction of all requests that failed, plus that of the worst-hit request type or traffic
-    /// source, in thousandths. The second term keeps an outage of a rare type from vanishing in the
-    /// total.
+    /// A score for failed requests, in thousandths: the overall failure rate plus the failure rate
+    /// of the worst-hit request type or traffic source. Adding the latter keeps an outage of a rare
+    /// request type from vanishing in the total.
     lost: u64,
     /// The score for partial responses, computed in the same way as `lost`.
     partial: u64,
@@ -35,14 +35,16 @@ impl Harm {
     }
 }
 
-/// Returns how far `count` exceeds the fault-free baseline, as a fraction of the requests during
-/// the fault. It can exceed 1 if an outage outlasts the fault.
+/// Returns how many extra bad requests the fault caused, as a fraction of the requests made during
+/// the fault. `count` defines what is bad, such as failed. The result can exceed 1 if the outage
+/// outlasts the fault.
 fn share(faulty: &Level, healthy: &Level, count: fn(&Stats) -> u64) -> f64 {
     let excess = |stats: &Stats| excess(stats, &healthy.whole_run, count);
     (excess(&faulty.during) + excess(&faulty.after)) / faulty.during.requests.max(1) as f64
 }
 
-/// Returns by how much `count` exceeds its usual value, or 0 if chance can explain the difference.
+/// Returns how many more bad requests `stats` has than the rate in `usual` predicts, or 0 if chance
+/// can explain the difference. `count` defines what is bad, such as failed.
 fn excess(stats: &Stats, usual: &Stats, count: fn(&Stats) -> u64) -> f64 {
     let expected = (count(usual) * stats.requests) as f64 / usual.requests.max(1) as f64;
     let excess = count(stats) as f64 - expected;
@@ -56,8 +58,9 @@ pub(super) fn loses_requests(faulty: &Level, healthy: &Level) -> bool {
     excess(&faulty.during, &healthy.whole_run, Stats::failed) >= LOSS_MIN
 }
 
-/// Returns whether a change makes the healthy system worse for any group: over 0.1% more failures
-/// or partial responses, or twice the median latency.
+/// Returns whether a change makes the fault-free system worse for any request type or traffic
+/// source. Worse means that over 0.1% more requests fail or get partial responses, or that the
+/// median latency more than doubles.
 pub(super) fn is_regression(changed: &ServiceLevels, healthy: &ServiceLevels) -> bool {
     changed.levels.iter().zip(&healthy.levels).any(|(changed, healthy)| {
         let (now, before) = (&changed.whole_run, &healthy.whole_run);

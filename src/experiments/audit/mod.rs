@@ -37,13 +37,14 @@ use crate::lab::service_levels::{Group, Judgement, Level, REQUESTS_MIN, ServiceL
 use crate::protocols::mesh::Layout;
 use crate::sim::{Span, TraceLevel};
 
-/// Time and event limits of the pilot run, which measures the number of events per simulated
-/// second.
+/// Maximum simulated duration of the pilot run, a short run that measures the number of events per
+/// simulated second. `PILOT_EVENTS_MAX` limits its events.
 const PILOT_TIME: Span = Span::secs(20);
 const PILOT_EVENTS_MAX: u64 = 500_000;
 /// Maximum total number of events in the runs of all faults.
 const FAULT_EVENTS_MAX: u64 = 1_000_000_000;
-/// Event budgets for fix searches: for one fault, and for all faults together.
+/// The most events that the search for one fault's fix may simulate. `ALL_SEARCH_EVENTS_MAX` limits
+/// the total for all faults.
 const SEARCH_EVENTS_MAX: u64 = 50_000_000;
 const ALL_SEARCH_EVENTS_MAX: u64 = 2_000_000_000;
 
@@ -95,8 +96,8 @@ pub(crate) struct Row {
     pub is_cut_short: bool,
     /// The result of the search for a fix, or `None` if there was no search.
     pub search: Option<Search>,
-    /// If the fault hangs a single-instance service, a fix that adds a replica and tolerates the
-    /// loss of one.
+    /// A second fix, which adds a replica so that the service tolerates losing one instance. It is
+    /// searched for only if the fault hangs a single-instance service.
     pub replica_fix: Option<Fix>,
     /// Total number of events simulated for this fault, including the searches for a fix.
     pub events: u64,

@@ -41,8 +41,8 @@ pub(super) fn default_slo(layout: &Layout, healthy: &ServiceLevels, duration: Sp
     Named(levels.filter(is_unique).map(entry).collect())
 }
 
-/// Lists the objectives that a run missed. One with too few samples counts as missed only if enough
-/// requests were sent, so that it was responses that were lacking.
+/// Lists the objectives that a run missed. An objective with too few responses to judge also counts
+/// as missed if enough requests were sent, since those requests went unanswered.
 pub(super) fn missed(levels: &ServiceLevels, slo: &Slo) -> Vec<Judgement> {
     let is_missed = |it: &Judgement| match it.status {
         Status::Met => false,
@@ -54,8 +54,9 @@ pub(super) fn missed(levels: &ServiceLevels, slo: &Slo) -> Vec<Judgement> {
     levels.judge(slo).into_iter().filter(is_missed).collect()
 }
 
-/// Returns whether an unfinished run has already exhausted an error budget. Budgets are computed
-/// from the request count of the whole `healthy` run, which is an upper bound.
+/// Returns whether an unfinished run already has more bad requests than the SLO allows (its error
+/// budget). The budget assumes as many requests as the complete fault-free run `healthy`, which is
+/// an upper bound.
 pub(super) fn has_spent_budget(so_far: &ServiceLevels, healthy: &ServiceLevels, slo: &Slo) -> bool {
     so_far.levels.iter().zip(&healthy.levels).any(|(level, whole)| {
         let Some(objectives) = slo.get(&level.name) else { return false };
@@ -64,7 +65,7 @@ pub(super) fn has_spent_budget(so_far: &ServiceLevels, healthy: &ServiceLevels, 
             let allowed = target.map(|it| u64::from(Rate::ALWAYS.as_ppm() - it.as_ppm()));
             allowed.is_some_and(|ppm| bad * 1_000_000 > ppm * whole.whole_run.started())
         };
-        // Do not count overdue requests as failed yet, since they may still get a response.
+        // `failed()` includes overdue requests. Subtract them, since they may still get a response.
         let failed = level.during.failed() - overdue;
         let is_median_slow = objectives.p99.is_some_and(|target| p50 > Some(target));
         exceeds(failed, objectives.success)

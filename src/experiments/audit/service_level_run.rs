@@ -1,5 +1,5 @@
-//! A run that records service levels and nothing else. It has no oracles, which would take much of
-//! the time.
+//! A simulation that records only service levels. It skips the oracles (property checkers), which
+//! would take much of the running time.
 
 use crate::lab::scenario::build;
 use crate::lab::service_levels::{Recorder, ServiceLevels};

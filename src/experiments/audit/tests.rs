@@ -83,7 +83,8 @@ fn a_hung_optional_dependency_is_pointed_out_and_needs_one_timeout() {
 
 #[test]
 fn retries_are_the_fewest_that_meet_the_objective() {
-    // With 15% errors, two attempts lose 2.25% of the requests and three lose 0.34%.
+    // The injected fault fails 15% of the calls to `db`. With two attempts per call, 2.25% of the
+    // requests fail; with three, 0.34%.
     let services = r#""users": (rate: "30/s", depends_on: ["api"]), "api": (depends_on: ["db"]),
         "db": ()"#;
     for (success, attempts) in [("0.95", 2), ("0.99", 3)] {
@@ -117,8 +118,8 @@ fn optional_is_a_product_decision_and_respects_a_completeness_objective() {
 
 #[test]
 fn a_change_that_hurts_the_healthy_system_is_rejected() {
-    // Only a timeout below the SLO's 500 ms can help, but it would fail `report` requests, which
-    // normally take 2 s.
+    // The only fix for a slow `search` is a timeout below the SLO's 500 ms. That timeout would also
+    // fail healthy `report` requests, which take 2 s.
     let services = r#"
         "users": (rate: "20/s", mix: {"report": 0.005}, depends_on: ["web"]),
         "web": (depends_on: {"search": (optional: true)}),
@@ -147,7 +148,8 @@ fn a_fix_leaves_out_the_callers_that_do_not_need_it() {
 
 #[test]
 fn every_setting_reads_back_as_what_was_tried() {
-    // Name the dependencies after fields, such as `queue`, to test ambiguous setting paths.
+    // A dependency is deliberately named `queue`, which is also a field of a service, to test
+    // ambiguous setting paths.
     let services = r#"
         "users": (rate: "5/s", depends_on: ["web"]),
         "web": (
@@ -185,10 +187,10 @@ fn the_schedule_suits_rare_kinds_slow_checks_and_heavy_graphs() {
         let layout = scenario.service_graph().expect("it is one");
         Schedule::new(&scenario, &layout, None, events_per_second)
     };
-    // The rare request type arrives at 0.25 per second, so 50 requests take 200 s.
+    // The fault must last for 50 requests of the rare type. At 0.25 per second, that takes 200 s.
     assert_eq!(schedule(r#"rate: "25/s", mix: {"rare": 0.01}"#, "", 100).duration, Span::secs(200));
-    // The fault must outlast three 30 s health checks, their timeout and the user's timeout: 100 s
-    // when rounded up.
+    // The fault must outlast failure detection: three health checks 30 s apart, plus the check's
+    // timeout and the user's timeout. Rounded up, that is 100 s.
     let slow_check = r#"health_check: (interval: "30s")"#;
     assert_eq!(schedule(r#"rate: "25/s""#, slow_check, 100).duration, Span::secs(100));
     let heavy = schedule(r#"rate: "25/s""#, slow_check, 40_000);

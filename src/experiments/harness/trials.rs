@@ -61,7 +61,8 @@ pub(crate) fn parallel_map<T: Send>(
         }
     };
     if threads <= 1 {
-        // Run on the current thread, because a browser cannot spawn threads.
+        // With one thread, run the jobs directly. The web build relies on this, because it cannot
+        // spawn threads.
         return work().into_iter().map(|(_, result)| result).collect();
     }
     let mut done: Vec<(usize, T)> = std::thread::scope(|scope| {

@@ -28,16 +28,16 @@ pub struct CellResult {
     pub title: String,
     /// Whether the protocol is expected to tolerate the faults or to fail.
     pub demand: ExpectedOutcome,
-    /// The verdict of the scripted run, which is the scenario as written, with a fixed seed.
+    /// The verdict of running the scenario as written, with a fixed seed.
     pub verdict: &'static str,
-    /// The property that did not hold in the scripted run, if any.
+    /// The property that did not hold when the scenario was run as written, if any.
     pub property: Option<&'static str>,
-    /// Whether the scripted run met all of the scenario's expectations.
+    /// Whether the scenario met all of its expectations when run as written.
     pub as_expected: bool,
     /// Results of rerunning the scenario with other seeds, if that was requested.
     pub sweep: Option<SweepSummary>,
-    /// Replay token of the scenario as written, or of a failing randomised run if those had an
-    /// unexpected outcome.
+    /// Replay token of the scenario as written. If the randomised runs had an unexpected outcome,
+    /// this is the token of a failing randomised run instead.
     pub token: String,
 }
 
@@ -54,8 +54,9 @@ pub struct SweepSummary {
     pub stalled: u64,
     /// Number of failing runs, by property name.
     pub properties: BTreeMap<&'static str, u64>,
-    /// Whether the runs had the expected outcome: all held if the protocol must tolerate the
-    /// faults, or else at least one failed, and only on expected properties.
+    /// Whether the runs had the expected outcome. If the protocol must tolerate the faults, no run
+    /// may fail. Otherwise at least one must fail, and only on properties that are expected to
+    /// fail.
     pub as_demanded: bool,
     /// Seed of the failing run that is reported as an example.
     pub telling_seed: Option<u64>,

@@ -41,9 +41,10 @@ pub struct Counterexample {
     pub state: State,
     /// The property that did not hold.
     pub property: Option<&'static str>,
-    /// Number of faults before and after shrinking.
+    /// The number of faults in the failing run, and the number left after removing those that the
+    /// failure does not need.
     pub faults: (usize, usize),
-    /// Replay token of the shrunk run.
+    /// Replay token of the failing run, with only the faults that the failure needs.
     pub token: String,
 }
 
@@ -124,8 +125,8 @@ impl Sweep {
         }
     }
 
-    /// Returns the example of a failing run, but only if the sweep did not have the outcome that
-    /// the cell expects.
+    /// Returns the sweep's example of a failing run if the sweep's outcome is not what `cell`
+    /// expects. Otherwise returns `None`.
     pub(super) fn unexpected_example(&self, cell: &Cell) -> Option<&Counterexample> {
         self.telling.as_ref().filter(|_| !self.is_as_demanded(cell))
     }

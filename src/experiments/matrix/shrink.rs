@@ -12,8 +12,8 @@ pub fn shrink(scenario: &Scenario, seed: u64, found: &Played) -> (Scenario, Play
         (found.state, found.property, found.as_expected)
     };
     let (mut smallest, mut run) = (scenario.clone(), found.clone());
-    // The index of the next fault to try, and the number of consecutive faults that could not be
-    // removed.
+    // `next` is the index of the next fault to try removing. `needed` counts the consecutive faults
+    // that could not be removed.
     let (mut next, mut needed) = (0, 0);
     while needed < smallest.faults.len() {
         next %= smallest.faults.len();

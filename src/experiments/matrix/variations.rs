@@ -12,15 +12,16 @@ use crate::sim::{Address, Span};
 
 /// Upper bound on the random delay that a variation adds to all of the scenario's faults.
 const DELAY_MAX: Span = Span::millis(500);
-/// The part of a run, in tenths, to which random faults are confined, so that liveness can be
-/// checked in the remainder.
+/// Random faults must end within this many tenths of the run's length, so that liveness can be
+/// checked in the rest of the run.
 const RANDOM_FAULT_TENTHS: u64 = 5;
 
 /// Returns a copy of `scenario` randomised by `seed`: its faults are delayed, and random faults are
 /// added if its `cell` field asks for them.
 pub fn vary(scenario: &Scenario, seed: u64) -> Scenario {
     let mut varied = scenario.clone();
-    // Faults at time zero set up the initial state, so such a script cannot be delayed.
+    // Delay all faults by the same random time, unless one starts at time zero. Such a fault sets
+    // up the initial state and must not move.
     let has_initial_faults = scenario.faults.iter().any(|fault| fault.at == Span::ZERO);
     let later_max = if has_initial_faults { Span::ZERO } else { DELAY_MAX };
     let later = KeyedRng::new(seed).span(Identity(seed), Purpose::Own, &(Span::ZERO..=later_max));

@@ -10,9 +10,9 @@ use crate::oracles::failures::no_lost_write;
 use crate::oracles::{Severity, Signal, State, Verdict};
 use crate::sim::{Instant, TraceLevel};
 
-/// Properties that affect the verdict only if the scenario has an expectation about them. No
-/// protocol can prevent a fault from failing or delaying a few requests, and two-phase commit does
-/// not claim to be non-blocking.
+/// Properties that no protocol guarantees, so they affect a run's verdict only if the scenario has
+/// an expectation about them. A fault can always fail or delay a few requests, and two-phase commit
+/// does not claim to be non-blocking.
 const NEVER_GUARANTEED: [&str; 3] = ["available", "on time", "non-blocking"];
 
 /// The outcome of one run.
@@ -20,8 +20,8 @@ const NEVER_GUARANTEED: [&str; 3] = ["available", "on time", "non-blocking"];
 pub struct Judgement {
     /// The overall verdict: every property held, one was violated, or the run stalled.
     pub state: State,
-    /// The most severe property that did not hold. Ties go to a property that the scenario expects
-    /// to fail.
+    /// The most severe property that did not hold. Among equally severe properties, one that the
+    /// scenario expects to fail is preferred.
     pub property: Option<&'static str>,
     /// When `property` first failed.
     pub at: Option<Instant>,
@@ -90,9 +90,9 @@ pub fn judge_soon(scenario: &Scenario, seed: u64) -> Judgement {
     judgement(scenario, &trial.oracles().verdicts(now))
 }
 
-/// Returns whether the scenario expects `property` to be violated. Excludes properties that no
-/// protocol guarantees: their violation may be the first symptom of a stall, which takes longer to
-/// detect.
+/// Returns whether the scenario expects `property` to be violated. Always `false` for the
+/// properties in `NEVER_GUARANTEED`, whose violation may be only the first symptom of a stall that
+/// is detected later.
 fn is_expected_violation(scenario: &Scenario, property: &str) -> bool {
     let violated = |expected: &Expectation| matches!(expected, Expectation::Violated(_));
     !NEVER_GUARANTEED.contains(&property)
@@ -107,7 +107,8 @@ pub fn judgement(scenario: &Scenario, verdicts: &[Verdict]) -> Judgement {
     let as_expected = scenario.expect.iter().all(|expected| expected.is_met(verdicts));
     let worst = verdicts.iter().filter(|verdict| counts(scenario, verdict)).min_by_key(|verdict| {
         let rank = match verdict.state {
-            // Failed or late requests are often a symptom of a stall, so they rank below a stall.
+            // Failed or late requests are often just a symptom of a stall, so report the stall in
+            // preference to them. The lowest rank wins.
             State::Violated if NEVER_GUARANTEED.contains(&verdict.property) => 2,
             State::Violated => 0,
             State::Stalled => 1,
@@ -157,9 +158,9 @@ pub(super) fn expects_failure(scenario: &Scenario, property: &str) -> bool {
     })
 }
 
-/// Returns whether a mere deviation (an error that violates no guarantee) in `property` counts as
-/// the run's failure. It does if the scenario must fail (its ID starts with `V`), expects this
-/// deviation, and expects no violation or stall.
+/// Returns whether a deviation (an error that violates no guarantee) in `property` counts as the
+/// run's failure. Three conditions must hold: the scenario is meant to fail (its ID starts with
+/// `V`), it expects this deviation, and it expects no violation or stall.
 fn breaks_by_deviation(scenario: &Scenario, property: &str) -> bool {
     let must_break = scenario.cell.as_ref().is_some_and(|cell| cell.id.starts_with('V'));
     let graver = scenario

@@ -19,9 +19,9 @@ pub fn stated(servers: u64, failed: u64, latency: Bounds) -> Option<Row> {
     Some(Row(vec![("p_split", Cell::Number(*share))]))
 }
 
-/// Returns the probability of a split vote with a fixed latency (dissertation, §9.2). This is the
-/// probability that the first `c` available servers time out within one latency of each other,
-/// where `c` is the number of candidates that leaves the first one short of a majority.
+/// Returns the probability of a split vote with a fixed latency (Ongaro's dissertation, §9.2). The
+/// vote splits if so many servers time out within one latency of the first candidate that it can no
+/// longer win a majority.
 ///
 /// `latency` is the one-way latency as a fraction of the election timeout range, from 0 to 1.
 pub fn chance(servers: u64, failed: u64, latency: f64) -> f64 {
@@ -61,7 +61,8 @@ mod tests {
 
     #[test]
     fn formula_matches_known_special_cases() {
-        // Two servers split the vote iff their timeouts are within one latency: 1 − (1 − l)².
+        // Two servers split the vote exactly when their timeouts differ by less than the latency
+        // `l`. The probability of that is 1 − (1 − l)².
         assert!((chance(2, 0, 0.3) - 0.51).abs() < 1e-12);
         assert!((chance(1, 0, 0.5) - 0.0).abs() < 1e-12);
         assert!((chance(5, 3, 0.1) - 1.0).abs() < 1e-12);

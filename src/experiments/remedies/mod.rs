@@ -153,8 +153,8 @@ impl Runs {
         let scene = begun.world().scene();
         let leads = scene.nodes.iter().any(|node| node.glance.role.leads());
         let target = if leads { Target::Leader } else { Target::Node(Address::Node(1)) };
-        // Overload runs add request queues to the nodes. Include the switches of those queues,
-        // which the base scenario lacks.
+        // Runs that inject overload add request queues to the nodes, and the queues have their own
+        // mechanism switches. Add those switches to the base scenario's.
         let queued = Trial::new(&with_queues(base.clone()), trials.seed, TraceLevel::Nothing);
         let mut switches = scene.switches.clone();
         for switch in queued.world().scene().switches {
@@ -172,8 +172,8 @@ impl Runs {
     pub fn named(protocol: &str, trials: Trials) -> Result<Runs, String> {
         let found = protocols::find(protocol).ok_or_else(|| format!("no protocol `{protocol}`"))?;
         if found.name == "mesh" {
-            // A service graph has no switches to toggle: its protections are settings that differ
-            // from one graph to the next.
+            // `mesh` is the service graph protocol. It has no mechanism switches to compare,
+            // because each graph configures its own protections.
             let advice = "A service graph has no mechanism switches. Inject a fault, and the \
                           explanation lists the settings that would have helped.";
             return Err(advice.to_owned());
@@ -186,7 +186,8 @@ impl Runs {
         self.runs_per_group() * GROUPS_PER_SEED * self.trials.count as usize
     }
 
-    /// Returns the number of runs per group: the default, plus one for each mechanism.
+    /// Returns the number of runs for each seed and failure class: one with the default switches,
+    /// plus one with each mechanism toggled.
     fn runs_per_group(&self) -> usize {
         self.switches.len() + 1
     }
@@ -301,7 +302,8 @@ impl Runs {
         (0..all.len()).filter(|k| injected.contains(k)).map(|k| &all[k]).collect()
     }
 
-    /// Returns whether the cost of a mechanism was measured in a run without faults.
+    /// Returns whether a mechanism's overhead is known, that is, whether a pair of fault-free runs
+    /// with and without it has finished.
     pub(crate) fn has_cost(&self, runs: &[Played], mechanism: usize) -> bool {
         !self.pairs(runs, mechanism, 0).is_empty()
     }
@@ -415,7 +417,7 @@ fn with_queues(mut scenario: Scenario) -> Scenario {
     scenario
 }
 
-/// Returns the percentage by which the first number exceeds the second.
+/// Returns the percentage by which `one` exceeds `other`. It is negative if `one` is smaller.
 fn percent((one, other): (u64, u64)) -> i64 {
     if other == 0 { 100 * one.min(1) as i64 } else { one as i64 * 100 / other as i64 - 100 }
 }

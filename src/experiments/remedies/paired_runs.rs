@@ -13,8 +13,8 @@ const REQUEST_NOISE: u64 = 3;
 /// Minimum number of pairs of runs (with and without a mechanism) that must show the same effect
 /// before it is reported.
 const AGREEING_PAIRS_MIN: usize = 3;
-/// For each pair of runs that shows the opposite effect, this many more pairs must agree before an
-/// effect is reported.
+/// Each pair of runs that contradicts a mechanism's effect raises the required number of agreeing
+/// pairs (`AGREEING_PAIRS_MIN`) by this much.
 const PER_OPPOSITE: usize = 4;
 
 /// A quantity measured in each run, from most to least serious.
@@ -53,7 +53,8 @@ impl Metric {
         }
     }
 
-    /// Returns whether `low` is below `high` by more than timing noise and by more than `percent`.
+    /// Returns whether the measurement `low` is clearly below `high`. The gap must exceed both the
+    /// metric's random noise and `percent` percent of `high`.
     fn is_below(self, low: u64, high: u64, percent: u64) -> bool {
         let noise = match self {
             Metric::UnsafeRuns | Metric::StalledRuns => 0,
@@ -67,9 +68,9 @@ impl Metric {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Trend {
-    /// Consistently lower with the mechanism.
+    /// The metric is consistently lower with the mechanism enabled.
     Better,
-    /// Consistently higher with the mechanism.
+    /// The metric is consistently higher with the mechanism enabled.
     Worse,
     /// The metric differs in some pairs of runs, but too few agree on the direction.
     Inconclusive,
@@ -110,9 +111,9 @@ impl Difference {
         let worse = pairs.iter().filter(|pair| raises(pair, 25)).count();
         let with = pairs.iter().map(|pair| values(pair).0).sum();
         let without = pairs.iter().map(|pair| values(pair).1).sum();
-        // A mechanism may affect only one variant of a failure class, leaving too few pairs that
-        // agree. Accept such an effect if that variant has at least two pairs of runs and all
-        // differ by over 75%.
+        // A mechanism may affect only one kind of fault in a failure class, so that too few pairs
+        // of runs agree overall. Still accept the effect if that kind has at least two pairs, and
+        // the runs in each of them differ by over 75%.
         let in_one_variant = |differs: &dyn Fn(&Pair, u64) -> bool| {
             pairs.iter().any(|first| {
                 let mut same = pairs.iter().filter(|pair| pair.variant == first.variant);
@@ -172,8 +173,8 @@ impl Comparison {
         let Some(finding) = self.finding() else {
             return if self.is_harmless() { Effect::Harmless } else { Effect::None };
         };
-        // Count failed and slow requests together. A mechanism that only turns failed requests into
-        // slow ones helps, but does not contain the fault.
+        // Add up failed and slow requests, so that a mechanism that only turns failed requests into
+        // slow ones is rated `Helps`, not `Contains`.
         let [.., failed, slow] = &self.differences;
         let (with, without) = match finding.metric {
             Metric::UnsafeRuns => (finding.with, finding.without),

@@ -50,8 +50,9 @@ const PARAMETERS: &[Parameter] = &[
 
 /// Deadline for the first response. Long enough for several elections.
 const UNTIL: Span = Span::secs(10);
-/// Key for the random draw of the common-cause failure. It exceeds every server number, so that the
-/// draw is independent of each server's own.
+/// Key of the random draw that decides whether a common-cause failure occurs. Each server's own
+/// draw is keyed by its number, so this key is larger than any of them to keep the draws
+/// independent.
 const COMMON_CAUSE_KEY: u64 = 64;
 
 #[expect(clippy::unnecessary_wraps, reason = "what every experiment returns")]

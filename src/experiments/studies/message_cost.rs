@@ -67,15 +67,16 @@ struct Count {
     /// Number of requests sent by the client. `answers` counts the responses.
     calls: u64,
     answers: u64,
-    /// Message delays from the request to the response that completed it.
+    /// Number of message delays (sequential network hops) from the request to its response.
     delays: Option<u64>,
-    /// Message delays from the request to the last delivery that it caused.
+    /// Number of message delays (sequential network hops) from the request to the last delivery
+    /// that it caused.
     longest: u64,
 }
 
 impl Count {
-    /// Returns the message delays until the response or, if no response is sent, until the last
-    /// delivery.
+    /// Returns the number of message delays until the response. If the protocol sends no response,
+    /// counts up to the last message delivery instead.
     fn delays(&self) -> Option<u64> {
         self.delays.or(Some(self.longest).filter(|_| self.answers == 0 && self.longest > 0))
     }
@@ -109,8 +110,9 @@ fn variants(entry: &Entry) -> Vec<(&'static str, ProtocolSpec)> {
             ProtocolSpec::ThreePhaseCommit(ThreePhaseCommitSpec { acks, ..spec.clone() })
         }),
         ProtocolSpec::Generals(spec) => {
-            // Use the shortest rounds that this network allows. Sixteen generals need fifteen
-            // rounds, and longer rounds would make the client retry before the last one ends.
+            // Use the shortest round duration that this network allows. With 16 generals the
+            // protocol takes 15 rounds, and if they were longer the client would retry before the
+            // end.
             let spec = GeneralsSpec { round: SpanRange::millis(12, 12), ..spec };
             let signed = GeneralsSpec { signatures: true, ..spec.clone() };
             vec![
@@ -135,7 +137,8 @@ fn acknowledged(make: impl Fn(bool) -> ProtocolSpec) -> Vec<(&'static str, Proto
     vec![("without acknowledgements", make(false)), ("with acknowledgements", make(true))]
 }
 
-/// Converts the literature's `n` to a node count. In 2PC and 3PC, `n` excludes the coordinator.
+/// Returns the number of nodes for a cluster of size `n` as papers define it. In 2PC and 3PC, `n`
+/// counts only the participants, so the coordinator is added.
 const fn nodes(spec: &ProtocolSpec, n: u16) -> u16 {
     match spec {
         ProtocolSpec::TwoPhaseCommit(_) | ProtocolSpec::ThreePhaseCommit(_) => n + 1,
@@ -184,7 +187,8 @@ struct Trace {
     /// Timers that already fired before the measured request, such as heartbeats. They are
     /// background activity and are not counted.
     background_timers: BTreeSet<(Option<Address>, &'static str)>,
-    /// The events caused by the request, each with its depth in message delays.
+    /// The events caused by the measured request, each with the number of message delays (network
+    /// hops) between the request and the event.
     caused: BTreeMap<EventId, u64>,
 }
 
@@ -213,7 +217,8 @@ impl Trace {
         ControlFlow::Continue(())
     }
 
-    /// Handles a record that precedes the measured request.
+    /// Handles a trace record from before the measured request: notes background timers, and
+    /// detects the start of that request.
     fn wait(&mut self, record: &Record) {
         match &record.what {
             EventKind::Fired { timer } => {

@@ -101,8 +101,8 @@ const DETECTORS: [(&str, Detector); 3] =
     [("normal", Detector::Normal), ("akka", Detector::Akka), ("cassandra", Detector::Cassandra)];
 /// Warm-up time in which the sampling window fills and false suspicions are not counted.
 const WARM_UP: Span = Span::secs(5);
-/// Number of heartbeat intervals for which a trial continues after the crash, so that the detector
-/// has time to notice it. Twice the acceptable pause is added to this.
+/// A trial continues for this many heartbeat intervals after the crash, plus twice the acceptable
+/// heartbeat pause, so that the detector has time to notice the crash.
 const INTERVALS_MAX: u64 = 1_000;
 
 /// The monitoring node. `WATCHED` is the node that it monitors.
@@ -196,8 +196,8 @@ fn watch(scenario: &Scenario, seed: u64) -> Detection {
             (EventKind::Life(ProcessState::Down), Some(WATCHED)) => crashed = Some(record.at),
             _ => {}
         }
-        // Heartbeats in flight at the crash can still arrive and clear an early suspicion, so only
-        // the last suspicion counts.
+        // Measure the detection time to the last suspicion. A heartbeat sent before the crash can
+        // still arrive and clear an earlier suspicion.
         match crashed {
             Some(at) if suspected && seen.detected.is_none() => {
                 seen.detected = Some(record.at.since(at));

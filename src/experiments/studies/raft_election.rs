@@ -258,9 +258,9 @@ impl Trial<'_> {
         }
     }
 
-    /// Elects the initial leader. If all servers have the same election timeout, no election would
-    /// ever succeed, so the first server runs alone until it becomes a candidate. Its log is
-    /// complete enough to win, and the others restart in time to vote for it.
+    /// Elects the first server as the initial leader. With identical election timeouts no election
+    /// would ever succeed, so the other servers are kept down until the first becomes a candidate.
+    /// They restart in time to vote, and its log is complete enough to win.
     fn elect(&mut self) -> Option<Address> {
         let others: Vec<Address> = self.nodes().skip(1).collect();
         let down =

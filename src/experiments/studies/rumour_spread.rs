@@ -166,9 +166,9 @@ fn mean(tallies: &[Tally], of: impl Fn(&Tally) -> u64) -> f64 {
     tallies.iter().map(of).sum::<u64>() as f64 / tallies.len() as f64
 }
 
-/// Builds the result row for rumour mongering, with the predictions of Demers et al. where they
-/// apply: residue = e^-traffic only for push, and their differential equation only for push with
-/// feedback.
+/// Builds the result row for rumour mongering, including two predictions of Demers et al. The
+/// formula residue = e^-traffic is shown only for push. The solution of their differential equation
+/// is shown only for push with feedback.
 fn rumour_row(sites: u64, k: u64, tallies: &[Tally], pushed: bool, feedback: bool) -> Row {
     let residue = mean(tallies, |tally| tally.unreached) / sites as f64;
     let traffic = mean(tallies, |tally| tally.sent) / sites as f64;

@@ -181,9 +181,8 @@ impl Group {
                 world.advance(sink);
             }
         };
-        // Crash at the boundary after the requested number of protocol periods. The first period
-        // starts at time `PERIOD`, hence the `+ 1`. Events due exactly at the boundary run after
-        // the crash.
+        // Crash the last member after `self.periods` protocol periods. The first period starts at
+        // time `PERIOD`, hence the `+ 1`. Events due exactly at the crash time run after the crash.
         let crash = Instant((self.periods + 1) * PERIOD.0);
         run_to(&mut world, &mut sink, crash);
         let mut tally =
@@ -199,8 +198,8 @@ impl Group {
         let plan = Plan { steps: vec![(StartCondition::NOW, primitive)], ..Plan::default() };
         world.apply(crash, &Input::Inject(FaultId(1), plan), &mut sink);
         for period in 1..=PERIODS_MAX {
-            // The crash counts as detected when a member first probes the crashed one. Suspicions
-            // from before the crash do not count.
+            // First detection is the first period in which any member probes the crashed member.
+            // Suspicions from before the crash do not count.
             run_to(&mut world, &mut sink, crash + Span(period * PERIOD.0));
             let probes = |k| world.state(Address::Node(k)).probe.map(|probe| probe.target);
             if tally.first_detection == 0

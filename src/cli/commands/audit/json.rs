@@ -39,7 +39,8 @@ fn row(audit: &Audit, row: &Row, rank: usize) -> Value {
         Search::Exhausted => "exhausted",
         Search::Unfinished => "unfinished",
     });
-    // Leave the session at time zero, because a replay token saved there replays the whole run.
+    // The session is needed only for its replay token, so do not run it. A token saved at time zero
+    // replays the whole run.
     let session = Session::new(audit.with_fault(&audit.scenario, row.fault), audit.seed);
     let mut object = json!({
         "row": rank,

@@ -169,7 +169,8 @@ fn notes(row: &Row) -> String {
     {
         notes.push(format!("lost: {}", losses(row)));
     }
-    // Name the missed objective if the table's `lost` column does not already show it.
+    // Add a note on the worst missed objective, unless the row already shows it, as the `lost`
+    // column does for the success rate.
     let is_hidden = |it: &&Judgement| match it.indicator {
         Indicator::Success => overall.failed() == 0,
         Indicator::Complete | Indicator::P50 | Indicator::P99 => true,

@@ -63,8 +63,8 @@ impl Controls {
             Arrival::Event(Event::Paste(text)) if answers > 0 => return self.paste(&text),
             Arrival::Burst(text) if answers > 0 => {
                 self.paste(&text);
-                // Submit on a trailing newline, because a script sends the vote counts and Enter in
-                // one burst.
+                // A script sends the vote counts and Enter as one burst of text, so treat a
+                // trailing newline as Enter and submit the counts.
                 if text.ends_with('\n') {
                     self.submit(answers);
                 }
@@ -127,8 +127,9 @@ impl Controls {
         }
     }
 
-    /// Queues an action for the talk, after any typed vote counts. Invalid counts block the action
-    /// once, as they do in the talk's own window.
+    /// Queues an action for the talk, first submitting any vote counts that were typed. If the
+    /// counts are invalid, shows the error instead, and a second key press discards them. The
+    /// talk's own window behaves the same way.
     fn perform(&mut self, action: TalkAction, answers: usize) {
         let Some(command) = presenter_commands::of(action) else {
             self.counts.get_or_insert_default();

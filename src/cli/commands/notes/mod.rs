@@ -72,7 +72,8 @@ fn terminal(error: io::Error) -> CliError {
 async fn follow(mut controls: Controls) -> Result<u8> {
     let mut signals = Signals::listen().map_err(terminal)?;
     set_up_terminal(false).map_err(terminal)?;
-    // Never drop ratatui's terminal, because that panics if the window has been closed.
+    // Wrap ratatui's `Terminal` in `ManuallyDrop`, because dropping it panics if the window has
+    // been closed.
     let screen = Terminal::new(CrosstermBackend::new(io::stdout()));
     let mut screen = ManuallyDrop::new(screen.map_err(terminal)?);
     let has_keys = io::stdin().is_terminal();
@@ -80,7 +81,8 @@ async fn follow(mut controls: Controls) -> Result<u8> {
         has_keys.then(|| Input::open(controls.keymap())).transpose().map_err(terminal)?;
     let lines = (!has_keys).then(piped_lines);
     if !has_keys {
-        // Nothing reads the keyboard, so let the terminal turn Ctrl-c into a signal.
+        // Standard input is not a terminal, so no keys are read. Leave raw mode so that Ctrl-c
+        // still sends a signal.
         crossterm::terminal::disable_raw_mode().map_err(terminal)?;
     }
     let (mut notes, mut events) = (None, Vec::new());

@@ -56,8 +56,8 @@ pub(crate) fn chart(levels: &ServiceLevels) -> String {
     lay_out(&lines)
 }
 
-/// Describes how a group of requests recovered from the faults. If none failed, also names the
-/// symptom: slow or partial responses.
+/// Describes how a request type or traffic source recovered from the faults. If it was affected but
+/// no request failed, the text starts with the symptom: `slow` or `partial`.
 fn outcome(level: &Level) -> String {
     let is_hidden = level.recovery > Recovery::Unaffected && level.whole_run.failed() == 0;
     let symptom = match level.during.partial {
@@ -91,7 +91,8 @@ fn step(end: Instant) -> Span {
     Span(steps.find(|step| end.0.div_ceil(*step) <= COLUMNS_MAX).expect("the steps are unbounded"))
 }
 
-/// Draws one bar for each value. Only zero and the maximum get the lowest and the highest bar.
+/// Draws one bar for each value. The lowest bar is reserved for zero and the highest for `max`, so
+/// that values close to either remain distinguishable from them.
 fn bars(values: impl Iterator<Item = Option<u64>>, max: u64) -> String {
     let between = BARS.len() as u64 - 2;
     let bar = |value: u64| if value == 0 { 0 } else { 1 + value * between / max };

@@ -30,7 +30,7 @@ struct Queue {
     drained_at_us: Option<u64>,
     /// Number of unacknowledged messages at the end of the run.
     backlog: u64,
-    /// Time from enqueueing to acknowledgement.
+    /// Median time from enqueueing a message to its acknowledgement.
     age_p50_us: Option<u64>,
     age_p99_us: Option<u64>,
     #[serde(skip)]

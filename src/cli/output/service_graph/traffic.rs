@@ -25,7 +25,7 @@ struct Dependency {
     /// Attempts sent per second before the first fault.
     #[serde(rename = "usual")]
     baseline: f64,
-    /// Attempts sent per second in the busiest window.
+    /// Call attempts per second in the busiest sliding window of length `WINDOW`.
     #[serde(rename = "most")]
     peak: f64,
     /// Attempts that were sent and timed out.

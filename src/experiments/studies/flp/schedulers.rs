@@ -36,13 +36,13 @@ impl<P: SteppedProtocol> Scheduler<P> for Adversary {
 pub(super) struct RandomScheduler {
     rng: KeyedRng,
     draws: u64,
-    /// While messages are in flight, a step fires a timer with a probability of one in this number.
+    /// While messages are in flight, each step fires a timer with probability `1 / timer_one_in`.
     timer_one_in: usize,
 }
 
-/// The random scheduler fires a timer on average once in this many steps times the number of nodes.
-/// A round of requests and responses takes more steps in a larger cluster, and must be able to
-/// finish before a timer starts the next one.
+/// The mean number of steps between two timers of the random scheduler is this value times the
+/// cluster size. A larger cluster needs more steps to finish a round of messages before a timer
+/// starts the next round.
 const TIMER_STEPS_PER_NODE: usize = 7;
 
 impl RandomScheduler {

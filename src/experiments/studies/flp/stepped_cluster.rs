@@ -21,10 +21,11 @@ pub(super) trait SteppedProtocol: Protocol<State: Debug> {
     /// Returns the nodes that receive a client request at the start of the run.
     fn initial_request_nodes(nodes: u16) -> Vec<u16>;
 
-    /// Returns whether a message must be delayed to prevent a decision.
+    /// Returns whether the adversary must delay this message in order to prevent a decision.
     fn is_dangerous(cluster: &SteppedCluster<Self>, flight: &InFlight<Self::Msg>) -> bool;
 
-    /// Returns a timer that must fire before the next delivery to prevent a decision, if any.
+    /// Returns a node and a timer that the adversary must fire before the next delivery in order to
+    /// prevent a decision, if there is one.
     fn urgent(cluster: &SteppedCluster<Self>) -> Option<(u16, Self::Timer)>;
 }
 
@@ -188,8 +189,9 @@ impl SteppedProtocol for Paxos {
         vec![1, 2]
     }
 
-    /// Delays an `Accept` that would succeed until the acceptor has promised a higher ballot. No
-    /// other message brings a decision closer.
+    /// Returns `true` for an `Accept` that its acceptor would accept, so that the adversary delays
+    /// it until the acceptor has promised a higher ballot. No other message brings a decision
+    /// closer.
     fn is_dangerous(
         cluster: &SteppedCluster<Paxos>,
         flight: &InFlight<crate::protocols::paxos::single::Message>,
@@ -219,8 +221,8 @@ impl SteppedProtocol for Raft {
         false
     }
 
-    /// Times out every node that has not reached the newest term before it receives a
-    /// `RequestVote`. Each node then votes for itself, so none wins.
+    /// Returns the election timer of a node that is behind the newest term. Firing it before a
+    /// `RequestVote` arrives makes every node vote for itself, so no candidate wins.
     fn urgent(cluster: &SteppedCluster<Raft>) -> Option<(u16, Timer)> {
         let newest = cluster.states().map(|(_, state)| state.term).max()?;
         let mut behind = cluster.states().filter(|(_, state)| state.term < newest);

@@ -82,10 +82,12 @@ fn at_random(storm: &Scenario, seed: u64, joint: bool) -> Configurations {
 /// members and one spare node.
 const TARGETED_NODES_MIN: u16 = 5;
 
-/// Builds a schedule that repeatedly replaces an unreachable member. The member and a spare node
-/// are partitioned from the rest, and the spare node is added to the cluster. The rest then remove
-/// the member. As soon as they elect a leader, one of them crashes; it restarts on the member's
-/// side of the next partition.
+/// Builds a schedule that repeatedly replaces an unreachable cluster member. In each round:
+///
+/// 1. A partition isolates a minority that includes this member, along with a spare node.
+/// 2. One membership change adds the spare node, and a second removes the member.
+/// 3. As soon as a new leader is elected, a node on the other side of the partition crashes.
+/// 4. That node restarts on the member's side of the next partition.
 fn replacing(storm: &Scenario, drawn: u64) -> (Configurations, Vec<PlannedFault>) {
     // Start with an even number of members. Only then can a configuration with one member added and
     // another with one member removed have disjoint majorities.
