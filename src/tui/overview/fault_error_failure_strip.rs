@@ -120,8 +120,8 @@ fn fault(summary: &RunSummary<'_>, shown: Option<&ShownFault<'_>>, width: u16) -
     let is_short = name.width() <= usize::from(width);
     let variant = if is_short { "" } else { faults::variant(spec).title() };
     let short = if is_short { "" } else { fault_descriptions::mark(spec) };
-    // For an active crash-recovery fault with a durable disk, "restarts in …" already describes the
-    // fault, so its subtype name is the first text to drop when space is short.
+    // While a crash-recovery fault with a durable disk is active, the text "restarts in …" already
+    // says what it is. So if space is short, drop the fault's subtype name first.
     let is_plain = matches!(spec, FaultSpec::CrashRecovery { disk: CrashDurability::Durable, .. });
     let is_implied = is_plain && shown_fault.stage == FaultStatus::Active;
     let is_other = |(fault, stage): &&(Fault, FaultStatus)| {
@@ -229,8 +229,9 @@ fn error(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Column {
     }
 }
 
-/// Returns the ERROR column's detail text if a crash wiped a node's disk. The lost data takes
-/// priority over later errors, which are only its timing-dependent consequences.
+/// If a crash wiped a node's disk, returns text about the lost data for the ERROR column. It is
+/// shown in preference to later errors, which are only consequences of that loss and depend on
+/// timing.
 fn lost_state(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<String> {
     let cause = summary.corrupting_fault(diagnosis.violation());
     let fault = cause.as_ref().or(summary.fault.as_ref())?;

@@ -23,7 +23,8 @@ const GUTTER: u16 = 11;
 const NARROW_GUTTER: u16 = 4;
 /// Candidate bucket sizes, in milliseconds. Each column of the chart shows one bucket.
 const BUCKETS: [u64; 10] = [20, 25, 50, 100, 200, 250, 500, 1_000, 2_000, 5_000];
-/// Lower and upper bounds on the time range that the chart aims to cover.
+/// The (minimum, maximum) length of simulated time that the chart covers, before it is rounded up
+/// to a whole bucket size.
 const PERIOD: (Span, Span) = (Span::millis(4_250), Span::secs(60));
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -70,7 +71,8 @@ impl Series {
         let period = (session.scenario().until.0 / 5).clamp(PERIOD.0.0, PERIOD.1.0);
         let step = BUCKETS.into_iter().map(Span::millis).find(|step| step.0 * columns >= period);
         let step = step.unwrap_or(Span::secs(10));
-        // Buckets are aligned to the clock, so that bars scroll without changing their height.
+        // Start the time buckets at multiples of `step`, so that a bar keeps its height as the
+        // chart scrolls.
         let start = Instant((now.0 / step.0 + 1).saturating_sub(columns) * step.0);
         let (start, step) = fixed.map_or((start, step), |Axes { start, end, .. }| {
             (start, Span::millis(end.since(start).0 / 1_000 / columns + 1))

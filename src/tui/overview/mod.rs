@@ -57,8 +57,8 @@ const TALL_MIN_SIZE: (u16, u16) = (100, 28);
 /// Minimum screen size, as (columns, rows), for drawing the headline in the largest block letters.
 /// A long headline still uses smaller letters, to leave room for its explanation.
 const HUGE_MIN_SIZE: (u16, u16) = (150, 44);
-/// Minimum number of free rows needed to show the bar of failure classes. The bar is omitted if a
-/// lesson's text leaves fewer.
+/// Minimum number of free rows needed to show the footer bar that lists the failure classes. A
+/// lesson's text may leave fewer, in which case the bar is omitted.
 const CLASS_BAR_MIN_ROWS: u16 = 14;
 /// Minimum screen height at which blank rows are inserted between the sections of the overview.
 const SPACED_MIN_HEIGHT: u16 = 32;
@@ -72,8 +72,8 @@ pub enum Picture {
     /// The current state of the cluster.
     #[default]
     Cluster,
-    /// The sequence diagram, with time running downwards. Holds the event that identifies the
-    /// collapsed group of messages that the user has expanded, if any.
+    /// The sequence diagram, with time running downwards. If the user has expanded a group of
+    /// collapsed rows, holds the id of an event in that group.
     SpaceTime(Option<EventId>),
     /// The table of success rates, latencies and SLOs for a service graph.
     ServiceLevels,
@@ -147,8 +147,8 @@ pub fn draw(
     footer(&summary, options, controls, &mut rows, buf);
     rows.bottom(gap);
     let levels = summary.levels.as_ref().filter(|_| controls.picture == Picture::ServiceLevels);
-    // On a short screen, omit the fault → error → failure strip if the service level table is
-    // shown, because the table needs those rows.
+    // Draw the fault → error → failure strip, unless a question is open or the service level table
+    // needs the strip's rows on a short screen.
     if !options.asks && (levels.is_none() || gap > 0) {
         let at = rows.bottom(fault_error_failure_strip::HEIGHT);
         fault_error_failure_strip::draw(&summary, &diagnosis, &verdict, options, at, buf, hits);
@@ -177,8 +177,8 @@ fn footer(
     buf: &mut Buffer,
 ) {
     let width = usize::from(rows.remaining.width);
-    // A status message that wraps to two rows replaces the row of key hints, so that the rest of
-    // the screen does not move.
+    // If the status message needs two rows, omit the row of key hints to make room, so that the
+    // rest of the screen does not move.
     let is_long =
         controls.said.as_ref().is_some_and(|said| options.theme.tell(said).width() > width);
     if !is_long {
@@ -281,8 +281,8 @@ fn services_body(
         height: area.height.saturating_sub(below),
         ..area
     };
-    // Subtract the sidebar's width a second time when testing the fit, so that a sidebar is shown
-    // only if the graph also has room for its edge labels.
+    // Test each layout with extra width set aside, as much again as its sidebar takes. A sidebar is
+    // thus shown only if the graph also has room for its edge labels.
     let areas = choices.map(|choice| {
         let at = graph(choice);
         (Rect { width: at.width.saturating_sub(choice.1), ..at }, choice.2)
@@ -444,7 +444,8 @@ fn headline(
     area: Rect,
     buf: &mut Buffer,
 ) {
-    // A headline too long for the largest letters uses smaller ones, centred vertically.
+    // If the headline is too wide in `Size::Huge` letters, draw it in `Size::Tall` letters, centred
+    // vertically.
     let is_long =
         |size| super::widgets::big_text::width(&verdict.word, size) > area.width * 13 / 20;
     let (size, area) = match size {
@@ -456,7 +457,8 @@ fn headline(
     let mut canvas = Canvas { buf, theme: options.theme, area };
     let mut x = area.x;
     if options.theme.ascii {
-        // Without block characters, use a frame and spaced capitals for emphasis.
+        // An ASCII theme cannot draw block letters, so draw the headline as spaced capitals in a
+        // frame.
         let word: Vec<String> = verdict.word.chars().map(String::from).collect();
         let word = format!("| {} |", word.join(" "));
         let rule = "=".repeat(word.width());
@@ -473,8 +475,8 @@ fn headline(
     let room = usize::from(area.right().saturating_sub(x));
     let says = verdict.says.each_ref().map(|text| options.theme.tell(text).into_owned());
     let lines = wrap_explanation(&says, room, usize::from(area.height));
-    // Position the explanation vertically: centre it beside the largest letters, and otherwise
-    // start one row down if possible, because the block letters fill only half of their top row.
+    // Centre the explanation vertically beside `Size::Huge` letters. Beside smaller letters, start
+    // it one row down if it fits, because they fill only the lower half of their top row.
     let free = area.height.saturating_sub(lines.len() as u16);
     let top = if size == Size::Huge { free.div_ceil(2) } else { free.min(1) };
     for (row, (style, line)) in (top..area.height).zip(lines) {
@@ -482,8 +484,8 @@ fn headline(
     }
 }
 
-/// Wraps the headline's explanation into rows. If it does not fit, shortens the second part to one
-/// sentence, then drops it. Never truncates a sentence.
+/// Wraps the two parts of the headline's explanation into at most `rows` rows. If they do not fit,
+/// cuts `second` to its first sentence, or else omits it. Never truncates a sentence.
 fn wrap_explanation(
     [first, second]: &[String; 2],
     room: usize,

@@ -37,7 +37,8 @@ pub struct ObserverGroup {
     pub told: String,
 }
 
-/// Draws the run over the whole area, as observed by the member `who`.
+/// Draws the run over the whole area, showing only what `who` (a node, client or monitor) can
+/// observe.
 pub fn whole(
     run: RunView<'_>,
     who: Address,
@@ -73,8 +74,8 @@ pub fn side_by_side(
     header(&RunSummary::read(&first.moment), options, controls, rows.top(1), buf);
     rows.top(1);
     keys(controls, options, rows.bottom(1), buf);
-    // Pass no faults to the bar of failure classes. Highlighting the injected class would reveal
-    // something that the observers cannot know.
+    // Draw the bar of failure classes with an empty list of faults. Highlighting the injected
+    // fault's class would reveal something that the observers cannot know.
     super::classes(&[], options, controls, &mut rows, buf);
     let notice =
         controls.said.as_deref().filter(|notice| !notice.is_empty()).unwrap_or(&observers.told);
@@ -148,8 +149,8 @@ pub(super) fn draw(
         put_fitting(&mut canvas, (area.x + NAMES.min(area.width / 6), y), text, style);
         y += 1;
     }
-    // List each observer's client status, except for a monitor that is the only observer: its
-    // health reports already appear beside each node.
+    // Add a status row for each observer that is a client or a monitor. Skip a monitor that is the
+    // only observer, because its reports already appear beside each node.
     let is_listed = |status: &client_status::ClientStatus| {
         members.contains(&status.client) && !(monitor.is_some() && members.len() == 1)
     };
@@ -170,8 +171,8 @@ pub(super) fn draw(
     draw_recent_events(session, members, &mut canvas, Rect { y: y + 1, ..area });
 }
 
-/// Returns the label for a node from which no message was found. If only recent records were
-/// searched, the label names that period instead of claiming that no message ever arrived.
+/// Returns alternative labels for a node from which the observers have received nothing. If only
+/// recent records were searched, the labels say so, as in "no recent message".
 fn silence_text(session: &Session) -> Vec<String> {
     let Some(since) = received_messages::horizon(session) else {
         return vec!["?  no message received".to_owned()];

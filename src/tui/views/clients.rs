@@ -13,7 +13,8 @@ use crate::tui::widgets::{event_text, text};
 /// Number of recent requests that count towards a client's success rate.
 pub(super) const RECENT: usize = 8;
 
-/// Minimum row width at which the success count is followed by the word "completed".
+/// Minimum row width for writing a client's success count as "7 of 8 completed" instead of "7 of
+/// 8".
 const COMPLETED_LABEL_MIN_WIDTH: usize = 90;
 /// A request that has been pending for at least this long is listed first in its client's row,
 /// ahead of the last finished request.

@@ -37,7 +37,8 @@ enum Line<'a> {
     Routine(RoutineCounts),
 }
 
-/// Counts of consecutive routine records.
+/// Counts, by kind, of consecutive routine trace records (such as probes and timers) that the event
+/// list collapses into one row.
 #[derive(Clone, Copy, Debug, Default)]
 struct RoutineCounts {
     at: Instant,
@@ -115,8 +116,8 @@ fn first_shown(lines: &[Line<'_>], event: Option<EventId>, scroll: usize, height
 /// the selected event.
 fn lines(session: &Session, selected: Option<EventId>, enough: usize) -> Vec<Line<'_>> {
     let next = session.next_record();
-    // If the selected event is too old for one frame's read limit, read the records around it
-    // instead.
+    // Only `RECORDS_READ_MAX` records are read per frame. If the selected event is far in the past,
+    // start reading just after it instead of at the newest record.
     let far = |id: &EventId| next.0.saturating_sub(id.0) > RECORDS_READ_MAX as u32 / 2;
     let from = selected.filter(far).map_or(next.0, |id| id.0 + AFTER_SELECTED);
     let mut found = found_so_far(session).skip_while(|(id, _)| id.0 >= from).peekable();
@@ -147,8 +148,8 @@ fn lines(session: &Session, selected: Option<EventId>, enough: usize) -> Vec<Lin
     lines
 }
 
-/// Returns rows for the milestones (notable events) before the record `oldest`. They continue the
-/// event list beyond the limit on trace records read per frame.
+/// Returns event list rows for the milestones (notable events) before the record `oldest`. Each
+/// frame reads only a limited number of trace records, so older history comes from milestones.
 fn earlier(session: &Session, oldest: EventId) -> impl Iterator<Item = Line<'_>> {
     let milestones =
         milestones_so_far(session).skip_while(move |milestone| milestone.record >= oldest);
@@ -186,15 +187,15 @@ fn is_notable(record: &Record) -> bool {
         EventKind::Delivered { detail, .. } | EventKind::Withheld { detail, .. } => {
             detail.kind.nature == MessageClass::Control
         }
-        // Show a timeout that was caused by a missing message, because it is the only visible sign
-        // of that message. SWIM's period timer fires whether or not a reply arrived, so it is
-        // skipped and the resulting suspicion is shown instead.
+        // List a timeout caused by a missing message, since nothing else shows that the message is
+        // missing. Skip SWIM's "period" timer, which fires regardless; the suspicion that follows
+        // is listed instead.
         EventKind::Fired { timer } => {
             let by_node = record.who.is_some_and(crate::sim::Address::is_node);
             is_caused_by_absence(record) && by_node && *timer != "period"
         }
-        // The proposer role rotates every round, so list only the new proposer and not each change
-        // back to validator.
+        // In protocols such as Tendermint, the proposer changes every round. List only the node
+        // that becomes proposer, not the one that goes back to being a validator.
         EventKind::Noted(ProtocolEvent::Role { role: Role::Validator, .. }) => false,
         EventKind::Noted(note) => {
             use ProtocolEvent::{Appended, Contained, Decided, Holds, Prepared, Stored};
@@ -215,7 +216,7 @@ fn is_caused_by_absence(record: &Record) -> bool {
 }
 
 impl RoutineCounts {
-    /// Counts one record. Records must be added newest first.
+    /// Adds a trace record to the count for its kind. Records must be added newest first.
     fn add(&mut self, record: &Record) {
         if self.total() == 0 {
             (self.at, self.newest) = (record.at, record.id);
@@ -332,8 +333,8 @@ impl Line<'_> {
                 let is_classified =
                     matches!(milestone.what, MilestoneEvent::Found(_, Severity::Failure, _));
                 let (style, word) = match milestone.kind() {
-                    // The text of a client-visible failure already begins with its failure class,
-                    // so it needs no prefix.
+                    // The description of this finding already starts with its failure class, so do
+                    // not prefix it with "failure: ".
                     Kind::Failure if is_classified => (StyleRole::Failure, ""),
                     Kind::Failure => (StyleRole::Failure, "failure: "),
                     // A gray failure's description is self-explanatory, so it gets no "error: "

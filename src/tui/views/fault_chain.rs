@@ -24,7 +24,8 @@ use crate::{causes, faults, mechanisms};
 const LANES_MIN_WIDTH: u16 = 60;
 /// Maximum number of faults listed, newest first.
 const FAULTS_MAX: usize = 32;
-/// Maximum number of recent findings searched for an error that has ended.
+/// Maximum number of recent findings that `past_error` searches for the latest error that has
+/// ended.
 const FINDINGS_MAX: usize = 2_000;
 /// Number of rows per fault: one for its failure class, and one for its subtype and target.
 const FAULT_ROWS: usize = 2;
@@ -79,7 +80,7 @@ impl Entry {
     }
 }
 
-/// The contents of the pane's fault, error and failure columns, each from top to bottom.
+/// The contents of the pane's three columns (faults, errors and failures), each from top to bottom.
 type Lanes = [Vec<Entry>; 3];
 
 impl View for Chain {
@@ -322,11 +323,12 @@ fn note(text: &str) -> Entry {
     Entry::new(StyleRole::Muted, [text.to_owned()], Selection::Nothing)
 }
 
-/// Appends findings that no causal chain explains to a column, aligned with the rows of `faults`. A
-/// finding is never placed beside a fault that was injected after it.
+/// Appends to `lane` (the error or failure column) the findings that no causal chain explains. They
+/// are aligned with the rows of `faults`, so that a finding never appears beside a later fault.
 fn unexplained(findings: &[&Finding], faults: &[&(Fault, FaultStatus)], lane: &mut Vec<Entry>) {
     let is_later = |fault: &Fault, finding: &Finding| fault.at > finding.at;
-    // Group the findings raised between the same two faults, newest group first.
+    // Group the findings by the number of faults injected after them. Each group thus lies between
+    // two consecutive faults, and the newest group comes first.
     let mut by_interval: BTreeMap<usize, Vec<&Finding>> = BTreeMap::new();
     for finding in findings {
         let later = faults.iter().filter(|(fault, _)| is_later(fault, finding)).count();
@@ -452,7 +454,8 @@ fn contained(stop: &Containment) -> [Entry; 2] {
     [Entry::new(StyleRole::Contained, [name], target), rerun(proof, target)]
 }
 
-/// Returns an indented row with the result of a counterfactual rerun, such as "passes without it".
+/// Returns an indented row with the result of rerunning the scenario with one thing changed, such
+/// as "passes without it".
 fn rerun(wordings: [&str; 2], target: Selection) -> Entry {
     Entry::new(StyleRole::Muted, wordings.map(|form| format!("   {form}")), target)
 }

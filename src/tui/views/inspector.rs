@@ -151,8 +151,8 @@ fn node_rows<'a>(
     if scene.life == ProcessState::Down {
         lines.push(heading(options, "last state before the crash"));
     }
-    // List the protocol's own report on the node. It already includes the term, so no separate row
-    // is added for that.
+    // Add a row for each field that the protocol reports about the node. The term is one of those
+    // fields, so it needs no row of its own.
     for (name, value) in &node.report.rows {
         lines.push(pair(options, name, StyleRole::Text, value.clone()));
     }
@@ -363,8 +363,8 @@ fn run_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, size: Size) -> Vec
         let first = verdict.at.map_or_else(String::new, |at| format!(" at {at}"));
         let room = usize::from(size.width).saturating_sub(VERDICTS);
         let fit = |head: String| first_fit([format!("{head}{times}{first}"), head + &times], room);
-        // A check of severity `Deviation` is named after an anomaly, not a guarantee, so its result
-        // is "seen" or "not seen" instead of "held".
+        // A check of severity `Deviation` looks for an anomaly instead of checking a guarantee.
+        // Report it as "seen" or "not seen", since "held" would make no sense.
         let (style, text) = match (verdict.state, verdict.grade) {
             (State::Held, Severity::Deviation) => (StyleRole::Muted, "– not seen".to_owned()),
             (State::Held, _) => (StyleRole::Healthy, "✓ held".to_owned()),

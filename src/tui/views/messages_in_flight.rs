@@ -99,7 +99,8 @@ fn register_row(
     hits.push(Hit { area, pane: Pane::Grid, target: link });
 }
 
-/// Lists the messages in flight, each with the number of messages that its row represents.
+/// Returns one entry per row of the in-flight list, as (message, number of messages merged into
+/// that row).
 ///
 /// Control messages come first, and each class is ordered by arrival time. In a large cluster, a
 /// broadcast takes one row.
@@ -185,8 +186,8 @@ fn flight_row<'a>(
     let track = track(width) / 2 * 2 + 1;
     let whole = flight.due.since(flight.sent_at).0.max(1);
     let gone = now.since(flight.sent_at).0.min(whole);
-    // Compute the message's position on the line. The product fits in 64 bits, because a flight
-    // time is far below 2^64 divided by the line's length.
+    // Convert the elapsed share of the flight time to a position on the line. The multiplication
+    // never saturates, because flight times are far below 2^64 / `track`.
     let slid = (gone.saturating_mul(track as u64 - 1) / whole) as usize;
     let at = if options.reduced_motion { track / 2 } else { slid };
     let mut row = Row::new(options.theme)

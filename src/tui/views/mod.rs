@@ -168,8 +168,8 @@ fn draw_pane_border(
 /// Returns the number of columns available for text to the right of the title on a pane's top
 /// border.
 fn note_width(view: &dyn View, area: Rect) -> usize {
-    // Subtract the title and seven columns of padding: four around the title, two before the note
-    // and one after it.
+    // Subtract the title's width and seven columns of padding: four around the title, and three
+    // around the right-aligned text.
     usize::from(area.width).saturating_sub(view.title().len() + 7)
 }
 

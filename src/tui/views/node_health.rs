@@ -23,10 +23,11 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum width at which the health table includes the columns of durations.
 const WIDE: u16 = 79;
-/// The widths of the status column and of each time column in the wide table.
+/// Width of the status column in the wide form of the health table.
 const STATUS: usize = 24;
 const TIME: usize = 8;
-/// Column headings that say who sees a problem with a node, in the order of `Cell::ALL`.
+/// Headings of the health table's four duration columns, in the order of `Cell::ALL`. Each says who
+/// saw a problem with the node during that time.
 const HEADS: [&str; 4] = ["neither", "monitor", "clients", "both"];
 
 /// Returns each node's health as observed by clients and monitors.
@@ -34,8 +35,8 @@ pub(super) fn views<'a>(run: &'a RunView<'_>) -> &'a ObservedHealth {
     run.session.panel().truth().views()
 }
 
-/// Returns the glyph and style role for a combination of the clients' and a monitor's view of a
-/// node.
+/// Returns the glyph and style that show who sees a problem with a node: the clients, the monitor,
+/// both or neither.
 pub(super) const fn mark(cell: Cell) -> (char, StyleRole) {
     match cell {
         Cell::Well => ('○', StyleRole::Muted),
@@ -45,8 +46,8 @@ pub(super) const fn mark(cell: Cell) -> (char, StyleRole) {
     }
 }
 
-/// Returns a sort key for a node's health. It is highest when clients and the failure detector
-/// disagree about the node, and next highest when both consider it failed.
+/// Returns a sort key for a node's health. It is highest if the clients and the monitor disagree
+/// about the node, lower if both see a failure, and lowest if neither does.
 const fn rank(cell: Cell) -> u8 {
     match cell {
         Cell::Well => 0,
@@ -151,8 +152,8 @@ pub(super) fn brief<'a>(
             format!("{word}: monitor {monitor} reports unhealthy")
         }
     };
-    // The short form is "no alert" instead of "undetected", because other nodes may already suspect
-    // a node that the monitor has not noticed.
+    // Shorten `Undetected` to "no alert". The word "undetected" alone could be wrong: other nodes
+    // may already suspect a node that the monitor has not noticed.
     let short = if status == Status::Undetected { "no alert" } else { word };
     let text = first_fit([&long, short], width.saturating_sub(2));
     Some((status, Row::new(options.theme).say(style, format!("{glyph} {text}"))))
@@ -252,8 +253,9 @@ fn heading<'a>(options: &ViewOptions<'a>, name: &str, size: Size) -> Row<'a> {
     row
 }
 
-/// Builds a health table row with a monitor's probe result and the node's status. A wide table adds
-/// how long a problem was seen by neither, the monitor, the clients or both.
+/// Builds a row of the health table: a monitor's probe result and the node's status. A wide table
+/// adds four durations: how long a problem was seen by nobody, only the monitor, only the clients,
+/// and both.
 fn entry<'a>(
     options: &ViewOptions<'a>,
     name: &str,
@@ -284,8 +286,8 @@ fn seconds(span: Span) -> String {
     }
 }
 
-/// The node statuses listed in a monitor's summary row, in display order, each with the text that
-/// follows the probe's name.
+/// The statuses that a monitor's summary row lists, in display order. Each comes with the words
+/// that follow the probe's name, as in "<probe> passes, client requests fail".
 const REPORTS: [(Status, &str); 6] = [
     (Status::Gray, "passes, client requests fail"),
     (Status::Undetected, "has not raised an alarm"),

@@ -25,9 +25,9 @@ pub fn title(area: Rect) -> Rect {
     Rect { height: area.height.min(1), ..area }
 }
 
-/// Returns the panes that fit in an area, with their positions. The narrow layout has room for only
-/// one of the inspector, clients, events and log panes: it shows the focused one, or else the
-/// events pane.
+/// Returns the panes that fit in an area, with their positions. In the narrow layout, the
+/// inspector, clients, events and log panes share one slot. It shows whichever of them has focus,
+/// and the events pane by default.
 pub fn panes(area: Rect, focus: Pane) -> Vec<(Pane, Rect)> {
     if too_small(area) {
         return Vec::new();

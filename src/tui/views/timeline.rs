@@ -34,7 +34,8 @@ impl Axis {
     fn for_session(session: &Session, width: u16) -> Axis {
         let clock = session.clock();
         let end = session.frontier().at.max(clock);
-        // Round up to a multiple of five seconds, so that markers do not drift as time advances.
+        // Round the end of the axis up to a multiple of five seconds, so that the event markers do
+        // not shift on every frame.
         let whole = Span::secs(end.0 / 5_000_000 * 5 + 5);
         let shown = whole.clamp(SHOWN_MIN, SHOWN_MAX);
         let last = Instant(whole.0.saturating_sub(shown.0));
@@ -108,8 +109,8 @@ const fn weight(kind: Kind) -> u8 {
         Kind::Error => 5,
         Kind::Input => 6,
         Kind::Failure => 7,
-        // A gray failure has only one marker, so it ranks highest. Otherwise the many request
-        // failures that it causes would hide it.
+        // Rank a gray failure highest. It has a single marker, which the markers of the many failed
+        // requests that it causes would otherwise hide.
         Kind::Gray => 8,
     }
 }

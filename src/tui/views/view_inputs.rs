@@ -22,11 +22,11 @@ pub struct RunView<'a> {
     pub session: &'a Session,
     /// A snapshot of the current world state.
     pub scene: &'a WorldSnapshot,
-    /// The findings that are currently active.
+    /// The oracles' findings that have been raised and not yet cleared.
     pub standing: &'a [&'a Finding],
     /// The faults injected so far, each with its status.
     pub faults: &'a [(Fault, FaultStatus)],
-    /// The causal chains computed on request or in the background, newest first.
+    /// The causal chains (fault → error → failure) that have been analysed so far, newest first.
     pub chains: &'a [Chain],
 }
 
@@ -150,7 +150,7 @@ pub struct Hit {
     pub target: Selection,
 }
 
-/// A pane that renders one aspect of a run.
+/// The title and drawing code of one pane, which shows one aspect of a run.
 pub trait View: Sync {
     /// Returns the pane that this view fills.
     fn pane(&self) -> Pane;

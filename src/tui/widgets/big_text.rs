@@ -129,7 +129,8 @@ pub fn big(word: &str, size: Size) -> Vec<String> {
         })
         .collect();
     let rows = usize::from(size.rows());
-    // Pixel row 0 is the blank half row at the top.
+    // Build one row of pixels across all the letters. Row 0 is blank padding, so the font's own
+    // rows start at 1.
     let line = |pixels: usize| {
         let mut line = String::new();
         for letter in &letters {

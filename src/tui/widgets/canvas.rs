@@ -58,8 +58,8 @@ impl Canvas<'_> {
         let room = usize::from(area.right() - x);
         let has_words = || text.contains(char::is_alphanumeric);
         if text.width() > room && has_words() {
-            // Report the row as full after clipping, so that the caller does not append more text
-            // after words that were dropped.
+            // Clip the text and return the right edge of the area, even if some cells are still
+            // free. Otherwise the caller would append more text where words were dropped.
             self.buf.set_stringn(x, y, clip(&text, room), room, style);
             return area.right();
         }

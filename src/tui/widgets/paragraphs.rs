@@ -27,7 +27,7 @@ impl<'a> Prose<'a> {
         self.hanging(rank, (style, ""), 0, (style, text));
     }
 
-    /// Adds an empty row.
+    /// Adds an empty row. As with paragraphs, a higher `rank` is omitted first if space is short.
     pub(crate) fn gap(&mut self, rank: u8) {
         self.text(rank, StyleRole::Text, "");
     }
@@ -111,9 +111,9 @@ pub fn wrapped(text: &str, width: usize) -> Vec<String> {
     break_rows(pieces, measure, width, (0, 0)).into_iter().map(join).collect()
 }
 
-/// Fills rows of `width` columns with `pieces`, which are never split. `measure` returns the gap
-/// between a piece and the one before it, and the piece's width. The first row starts at column
-/// `first`, later rows at `others`.
+/// Wraps `pieces` into rows of `width` columns, without splitting a piece. `measure` returns (space
+/// before the piece, width of the piece). The first row is indented by `first` columns, and later
+/// rows by `others`.
 pub(crate) fn break_rows<T>(
     pieces: impl Iterator<Item = T>,
     measure: impl Fn(&T) -> (usize, usize),

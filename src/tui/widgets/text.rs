@@ -126,8 +126,9 @@ pub(crate) fn first_fit<T: AsRef<str>>(
     last.map_or_else(String::new, |form| clip(form.as_ref(), width).into_owned())
 }
 
-/// Returns the longest prefix of whole words that fits in `width` columns, and whether any were
-/// dropped. If so, leaves one column free for an ellipsis. Never separates a number from its unit.
+/// Returns the longest prefix of whole words that fits in `width` columns, and whether any words
+/// were dropped. A shortened text leaves one column free for an ellipsis. A number is never
+/// separated from its unit.
 fn whole_words(text: &str, width: usize) -> (&str, bool) {
     if text.width() <= width {
         return (text, false);

@@ -51,7 +51,7 @@ pub enum StyleRole {
     Error,
     /// A client-visible failure, or a lack of progress.
     Failure,
-    /// A contained error, and the mechanism that contained it.
+    /// An error that a protection mechanism stopped from spreading, or the name of that mechanism.
     Contained,
     /// A message in flight.
     Message,
@@ -193,7 +193,8 @@ impl Theme {
     pub fn without_colour(mut self) -> Theme {
         let background = self.ink(StyleRole::Text).bg;
         for style in &mut self.styles {
-            // Use reverse video for styles that relied on their background colour.
+            // If a style had its own background colour, use reverse video so that it still stands
+            // out.
             if style.bg.is_some() && style.bg != background {
                 *style = style.add_modifier(Modifier::REVERSED);
             }
@@ -227,9 +228,9 @@ impl Theme {
         self
     }
 
-    /// Replaces node IDs in `text` with display names, such as `db` for n7, and a service graph's
-    /// key IDs with the request types that they stand for. This is applied to all drawn text. Call
-    /// it before wrapping text, because a name can be wider than the ID.
+    /// Replaces IDs in `text` with display names: node IDs (`n7` becomes `db`) and, in a service
+    /// graph, key IDs (which become request types). This is applied to all drawn text. Call it
+    /// before wrapping text, because a name can be wider than the ID.
     pub fn tell<'a>(&self, text: impl Into<Cow<'a, str>>) -> Cow<'a, str> {
         let text = text.into();
         if self.names.is_empty() {

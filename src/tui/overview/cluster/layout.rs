@@ -15,8 +15,8 @@ pub(super) const BOXES_MAX: usize = 9;
 /// Widths of a node box in columns: the minimum, the width at which every label fits, and the
 /// maximum.
 pub(super) const BOX_WIDTH: (u16, u16, u16) = (12, 18, 30);
-/// Horizontal gap between adjacent node boxes, as (preferred, maximum). Boxes grow beyond their
-/// normal width only once the preferred gap fits.
+/// The (preferred, maximum) horizontal gap between adjacent node boxes. Spare width goes first to
+/// reaching the preferred gap, and only then to widening the boxes.
 const GAP: (u16, u16) = (8, 34);
 const BAND_MAX: u16 = 11;
 

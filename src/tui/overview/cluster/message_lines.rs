@@ -11,8 +11,8 @@ use super::select_messages::{Message, PROGRESS_MAX};
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
-/// Bit flags for what occupies a screen cell: a horizontal line, a vertical line, or a box or
-/// label.
+/// Bit flag for a screen cell that holds a horizontal line. `DOWN` marks a vertical line, and
+/// `SOLID` a box or a label.
 const ACROSS: u8 = 1;
 const DOWN: u8 = 2;
 const SOLID: u8 = 4;
@@ -80,8 +80,8 @@ impl OccupancyGrid {
 pub(super) fn draw(plan: &ClusterLayout, messages: &[Message], canvas: &mut Canvas<'_>) {
     let mut grid = OccupancyGrid::new(plan, canvas.area);
     for message in messages {
-        // Compute the candidate paths from the lower-numbered node in either case, so that a reply
-        // is drawn along the same path as its request.
+        // Always compute the route from the lower-numbered node to the higher-numbered one, so that
+        // a reply is drawn along the same path as its request.
         let ends = [message.from.min(message.to), message.from.max(message.to)];
         let [Some(one), Some(other)] = ends.map(|node| plan.boxes.get(node.index())) else {
             continue;
@@ -246,8 +246,8 @@ fn line(
     grid: &mut OccupancyGrid,
     canvas: &mut Canvas<'_>,
 ) {
-    // The label contains an arrowhead, so omit the one at the end of the line if the label is
-    // within three cells of it.
+    // The message's label has an arrowhead of its own. If the label is within three cells of the
+    // end of the line, do not draw a second arrowhead there.
     let has_head = !message.lost && !path.iter().rev().take(3).any(|(at, _)| label.contains(*at));
     for (step, (at, runs)) in path.iter().copied().enumerate() {
         let around = neighbours(path, step, message, plan);

@@ -31,8 +31,8 @@ const WIDE: usize = 19;
 /// The maximum number of log entries shown in a node's box.
 const ENTRIES_MAX: usize = 12;
 
-/// The protocol timers that detect failures, as (timer name, label for narrow boxes). A node's box
-/// shows the first of these that is running, or else the timer that expires next.
+/// The protocol timers that detect failures, as (timer name, short label). A node's box shows the
+/// first of these timers that is running. If none is, it shows the timer that expires next.
 const DETECTING_TIMERS: [(&str, &str); 12] = [
     ("election timeout", "timeout"),
     ("view timeout", "timeout"),
@@ -166,8 +166,8 @@ impl<'a> Painter<'a> {
         let is_lagging = terms.length == "log" && self.longest_log >= status.length + LAGGING;
         let behind = self.longest_log - status.length;
         if terms.length == "log" && behind >= cells as u64 && behind > 0 {
-            // The node is so far behind that all of the displayed entries would be missing, so
-            // state the lag in words instead.
+            // The node has none of the newest log entries that its box would draw, so show text
+            // such as "log 40 behind" instead.
             let wordings = [format!("log {behind} entries behind"), format!("log {behind} behind")];
             let style =
                 if node.life == ProcessState::Up { StyleRole::Error } else { StyleRole::Muted };
@@ -295,9 +295,8 @@ impl<'a> Painter<'a> {
         notes
     }
 
-    /// Writes the name of the node's fault on the top border of its box, or the zone if there is no
-    /// fault. If only the fault's class fits there, returns its subtype name as a line to draw
-    /// inside the box.
+    /// Writes the name of the node's fault, or else its zone, on the top border of its box. If only
+    /// the fault's class fits there, returns the fault's subtype as a line to draw inside the box.
     fn top_border(
         &self,
         node: &NodeSnapshot,
@@ -344,14 +343,14 @@ impl<'a> Painter<'a> {
         let zone = muted(if zone.is_empty() { String::new() } else { format!("zone {zone}") });
         let log = (terms.length == "log").then(|| format!("log {}", node.glance.length));
         let (epoch, log) = (muted(terms.epoch(node.glance.epoch)), log.and_then(muted));
-        // If the term and the log length do not both fit, drop the term while the cluster is still
-        // in its first term.
+        // If the row has no room for both the term and the log length, omit the term, but only if
+        // no node has gone past term 1.
         let both: usize = epoch.iter().chain(&log).map(|part| width(part) + 2).sum();
         let is_first_term = self.summary.moment.scene.nodes.iter().all(|it| it.glance.epoch <= 1);
         let omits_epoch = log.is_some() && is_first_term && width(&line) + both > room;
         let state = [epoch.filter(|_| !omits_epoch), log];
-        // The zone, term and log length are sorted before faults and notes, so that they line up in
-        // columns across the rows of all nodes.
+        // Each part of the row gets a sort key: 0 for the zone, 1 for the term and log length, and
+        // 2 for faults and notes. The parts that every node has thus come first and line up.
         let unusual = fault.into_iter().chain(self.notes(node, room));
         let parts = zone.into_iter().map(|part| (0, part)).chain(unusual.map(|part| (2, part)));
         let mut left = room.saturating_sub(width(&line));
@@ -396,8 +395,8 @@ impl<'a> Painter<'a> {
         let running = || self.votes(node, room).or_else(|| self.timer(node, room));
         let running = (node.life == ProcessState::Up).then(running).flatten();
         let notes: Vec<Line> = variant.into_iter().chain(self.notes(node, room)).collect();
-        // If the box has too few rows, drop the timer line and then the log line to make room for
-        // status lines such as "in doubt".
+        // Notes such as "in doubt" take priority over the log and timer lines. If the box is too
+        // short for all of them, drop the timer line first and then the log line.
         let state = self.log(node, room).into_iter().chain(running);
         let state = state.take(rows.saturating_sub(1 + notes.len()));
         // A fault's name replaces the zone on the top border, so show the zone inside the box

@@ -41,8 +41,8 @@ impl Partition {
         let bridge = sides.remove(&BTreeSet::new());
         let mut sides: Vec<Vec<Address>> = sides.into_values().collect();
         sides.sort();
-        // Draw the nodes that have no cut links in the middle, between the two sides that they
-        // bridge.
+        // Nodes with no cut links can reach both sides of the partition, so place them in the
+        // middle.
         if let Some(bridge) = bridge {
             sides.insert(sides.len().min(1), bridge);
         }
@@ -116,8 +116,8 @@ pub(in crate::tui::overview) fn draw(
         let share = if side.len() * 2 > nodes.len() { "majority" } else { "minority" };
         let wordings = [format!(" {share}: {size} "), format!(" {share} "), format!(" {size} ")];
         let inside = frame.inner(Margin::new(1, 1));
-        // If the middle nodes can reach both outer sides, the size of a side does not decide
-        // whether it has a quorum, so omit "majority" and "minority".
+        // If a middle group of nodes can reach both sides, a small side may still form a quorum
+        // with it. In that case, omit the labels "majority" and "minority".
         let is_bridged = count > 2 && !partition.is_cut(0, 1);
         let wordings = &wordings[if is_bridged || side.len() * 2 == nodes.len() { 2 } else { 0 }..];
         canvas.put_first_fit(Rect { y: frame.y, ..inside }, wordings, StyleRole::Title);

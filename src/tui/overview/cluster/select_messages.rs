@@ -15,7 +15,8 @@ use crate::sim::{
 
 /// The maximum number of messages shown in the cluster diagram at once.
 const MESSAGES_MAX: usize = 12;
-/// If both the node count and the message count exceed this, only the leader's messages are shown.
+/// If there are more nodes than this and also more messages, the cluster diagram shows only the
+/// messages to or from the leader.
 const ALL_TO_ALL_MAX: usize = 5;
 /// The length of a message's whole path, in the units of [`Message::progress`].
 pub(super) const PROGRESS_MAX: u64 = 1_000;
@@ -31,8 +32,8 @@ pub(super) struct Message {
     pub lost: bool,
     /// Whether the message is still in flight.
     pub is_in_flight: bool,
-    /// Display priority: (is a control message, rank of its message class, is in flight or lost,
-    /// send time). The highest values are kept.
+    /// Sort key that decides which messages stay on screen if there are too many; higher wins. Its
+    /// parts are (is a control message, rank of its class, is in flight or lost, send time).
     priority: (bool, u8, bool, Instant),
 }
 
@@ -74,7 +75,7 @@ pub(super) fn gather(
     }
     all.sort_by_key(|message| std::cmp::Reverse(message.priority));
     all.truncate(MESSAGES_MAX);
-    // A fixed order keeps each link's line in the same place from frame to frame.
+    // Sort by node pair, so that each link's line is drawn in the same place on every frame.
     all.sort_by_key(|message| (message.from.min(message.to), message.from.max(message.to)));
     all
 }

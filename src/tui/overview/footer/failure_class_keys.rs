@@ -44,7 +44,7 @@ pub(crate) fn height(keymap: &Keymap, width: u16) -> u16 {
     lay_out(keymap, width).last().map_or(0, |item| item.row + 1)
 }
 
-/// Draws the bar, highlighting the classes of the faults that have not been healed.
+/// Draws the footer bar of failure classes, highlighting each class that has an unhealed fault.
 pub(crate) fn draw(
     keymap: &Keymap,
     faults: &[(Fault, FaultStatus)],

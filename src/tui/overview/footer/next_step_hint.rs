@@ -109,7 +109,8 @@ pub fn read(summary: &RunSummary<'_>, selected: &Target, key: &dyn Fn(Action) ->
         selected => selected.to_string(),
     };
     let pressed = key(Action::Class(digit));
-    // If the class has several fault types, its key opens a menu and a second press picks one.
+    // If the failure class has several fault types, its key opens a menu and a second press picks
+    // one. The hint then shows the key twice.
     let twice = action::offered(digit, Some(summary.moment.session.scenario())).nth(1).is_some();
     Next {
         key: if twice { format!("{pressed} {pressed}") } else { pressed },

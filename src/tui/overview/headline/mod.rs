@@ -1,9 +1,9 @@
 //! The headline: the most important fact about the run in at most twelve characters, with two
 //! sentences that explain it.
 //!
-//! It is computed from the oracles' findings and from the same diagnosis as the fault → error →
-//! failure chain on the overview. In particular, it never reports a healthy cluster while that
-//! chain shows a failure.
+//! It is computed from the oracles' findings and from the same `Diagnosis` as the overview's fault
+//! → error → failure strip. It therefore never reports a healthy cluster while that strip shows a
+//! failure.
 
 pub(crate) mod former_names;
 pub(crate) mod oracle_headlines;
@@ -98,8 +98,8 @@ fn active<'a>(summary: &'a RunSummary<'_>) -> Option<&'a ShownFault<'a>> {
 /// Returns the headline for the most serious safety violation in the current diagnosis, if there is
 /// one.
 fn violated(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headline> {
-    // Stop reporting a client-visible violation shortly after the faults are healed, because wrong
-    // responses end then. Permanent damage, such as a lost write, is still reported.
+    // Once the faults are healed, wrong responses stop, so report a violation only for
+    // `RECOVERY_DELAY` after it. Permanent damage, such as a lost write, is still reported.
     let is_over = |finding: &Finding| {
         let is_healed = summary.fault.is_some() && active(summary).is_none();
         is_healed
@@ -147,8 +147,8 @@ fn violated(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headl
 /// ordered from most to least serious.
 fn ongoing_violation(summary: &RunSummary<'_>, kinds: &[Kind]) -> Option<Headline> {
     let session = summary.moment.session;
-    // Any fault that health checks miss can produce a gray failure finding. Ignore that finding if
-    // the active fault is of another class, so that the headline does not name the wrong class.
+    // An oracle reports "gray failure" for any fault that health checks miss. Use that headline
+    // only if the active fault is in the gray class, or it would name the wrong failure class.
     let is_gray = active(summary).is_none_or(|f| faults::class(&f.fault.spec).digit == GRAY.digit);
     let is_shown = |finding: &&&Finding| {
         (is_gray || finding.property != "gray failure")
@@ -203,8 +203,8 @@ fn cause(summary: &RunSummary<'_>) -> Option<String> {
         }
         (FaultStatus::Healed, Some(at)) => format!("the {class} fault ended {}", ago(summary, at)),
         (FaultStatus::Healed, None) => format!("the {class} fault has ended"),
-        // The description of a `Kill` fault includes the node's current state, so do not append how
-        // long ago it happened.
+        // A `Kill` fault's description is in the present tense ("… refuses connections"), so do not
+        // append how long ago it happened.
         (FaultStatus::Active, _) if matches!(shown_fault.fault.spec, FaultSpec::Kill { .. }) => {
             shown_fault.did.clone()
         }
@@ -265,7 +265,8 @@ fn leaderless(summary: &RunSummary<'_>) -> Headline {
             (None, None, Some((_, who, target))) => format!("{who} suspects {target}."),
             (None, None, None) => "No node has noticed yet.".to_owned(),
         };
-    // Before the first election, having no leader is normal.
+    // At startup, before any election or fault, it is normal to have no leader, so report
+    // "STARTING".
     if summary.gap.is_none() && summary.fault.is_none() {
         let nodes = counted(summary.moment.scene.nodes.len(), "node");
         return Headline::new(
@@ -315,8 +316,8 @@ fn failing(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headli
     let (session, counts) = (summary.moment.session, diagnosis.counts);
     diagnosis.failure?;
     let first = cause(summary).unwrap_or_else(|| "No fault has been injected.".to_owned());
-    // Ignore requests that began before a failover or a repair, or so soon after it that their
-    // client still tried the old leader. They do not reflect the current state.
+    // Find the time of the latest heal or failover. Requests that began before it, or within
+    // `FAILOVER_GRACE` after it, are ignored below: they do not reflect the current state.
     let repaired = summary.fault.as_ref().and_then(|shown_fault| shown_fault.healed);
     let repaired = repaired.max(summary.leads.filter(|_| summary.fault.is_some()).map(|led| led.0));
     let began_after_repair =
@@ -358,8 +359,8 @@ fn failing(summary: &RunSummary<'_>, diagnosis: &Diagnosis<'_>) -> Option<Headli
                 ),
             )
         }
-        // Requests may briefly meet the SLO, but the system has not recovered while a long queue
-        // remains.
+        // No request is late right now, but report the run as not yet recovered if a node still has
+        // a long queue.
         None => {
             let Some(Error::Backlog { node, queued }) = backlog(summary) else { return None };
             let word = if active(summary).is_some() { "DEGRADED" } else { "RECOVERING" };
@@ -374,8 +375,8 @@ fn has_overdue_since(summary: &RunSummary<'_>, since: Instant, slo: Span) -> boo
     open.any(|request| request.called_at >= since && summary.ago(request.called_at) > slo)
 }
 
-/// Returns whether a fault causes harm for as long as it is active. A crash or a pause does not,
-/// because the cluster adapts to it once.
+/// Returns whether a fault keeps causing harm for as long as it is active. This is false for a
+/// crash or a pause, because the cluster fails over and then carries on without the node.
 fn keeps_harming(shown_fault: &ShownFault<'_>) -> bool {
     !matches!(Symptom::from_fault(&shown_fault.fault.spec), Symptom::NodesDown | Symptom::Paused)
 }

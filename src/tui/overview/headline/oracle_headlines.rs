@@ -28,12 +28,12 @@ pub(crate) const PERMANENT: [&str; 4] =
 /// Properties that are violated when nodes store different entries at the same log index.
 pub(crate) const LOG_DIVERGENCE: [&str; 5] =
     ["agreement", "state machine safety", "one certificate a number", "IC1", "log matching"];
-/// Properties measured over a service's recent responses. They can hold again after a violation,
-/// and their oracles report when they do.
+/// Properties that are measured as a rate over a service's recent responses. Unlike a safety
+/// violation, a violation of one of these can end, and its oracle reports when it does.
 pub(crate) const RATES: [&str; 4] = ["served", "whole", "fresh", "responsive"];
 
-/// Properties that have no entry in the headline tables above, because their headline is computed
-/// from the state of the run or because they have none.
+/// Properties that are not listed in `BROKEN`, `MILD` or `BELIEFS`. Each either has no headline, or
+/// has one that is computed from the state of the run, such as "NO LEADER".
 pub static TOLD_OTHERWISE: &[&str] = &[
     "available",
     "on time",

@@ -1,5 +1,5 @@
-//! The headline of a service graph whose requests fail or slow down. It follows the service levels,
-//! so that it agrees with their table and with `faultlab run`.
+//! The headline for a service graph whose requests fail or slow down. It is derived from the
+//! measured service levels, so that it agrees with the service level table and `faultlab run`.
 
 use super::{Headline, RECOVERY_DELAY, active, cause, sentence};
 use crate::lab::service_levels::Group;
@@ -17,8 +17,8 @@ pub(super) fn failing(
 ) -> Option<Headline> {
     let session = summary.moment.session;
     let last = session.requests().last_bad(session.next_record());
-    // Treat a recent bad request as a sign of ongoing failure only if no requests failed before the
-    // fault. Otherwise it may be the normal background error rate.
+    // A recent slow or failed request indicates an ongoing failure only if no request failed before
+    // the fault. Otherwise it may be part of the normal error rate.
     let is_unusual = levels.measured.overall().before.failed() == 0;
     let is_recent = |at| summary.fault.is_none() || is_unusual && summary.ago(at) <= RECOVERY_DELAY;
     let fails_now = last.is_some_and(|last| last.at >= summary.since() && is_recent(last.at));
@@ -28,8 +28,8 @@ pub(super) fn failing(
     };
     let ongoing = if active(summary).is_some() { "DEGRADED" } else { "RECOVERING" };
     let (word, second) = match (diagnosis.failure?, backlog(summary)) {
-        // Report the overall count of failed requests, to match the overview's FAILURE column,
-        // unless one request type is worse than the rest.
+        // If no group of requests stands out as worst affected, report the total number of failed
+        // requests, as the overview's FAILURE column does.
         (Failure::TimedOut, _) if levels.is_degraded() && levels.worst().group == Group::All => {
             ("DEGRADED", failed())
         }

@@ -27,14 +27,14 @@ use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::event_text::instant;
 use crate::tui::widgets::theme::StyleRole;
 
-/// Minimum heights, in rows, of the latency chart, the sequence diagram and the service graph.
+/// Minimum height of the latency chart in a lesson figure, in rows.
 const CHART_MIN: u16 = 5;
 const DIAGRAM_MIN: u16 = 7;
 const GRAPH_MIN: u16 = 8;
 /// Minimum panel width for a sequence diagram. A narrower panel shows the cluster diagram instead.
 const DIAGRAM_WIDTH_MIN: u16 = 34;
-/// Heights of the cluster diagram in rows, as (height needed for fully detailed node boxes, maximum
-/// height).
+/// Two heights of the cluster diagram, in rows: the height at which node boxes show every detail,
+/// and the maximum.
 const BOXES: (u16, u16) = (13, 25);
 const CHART_MAX: u16 = 14;
 /// Number of columns reserved for the simulated time at the right of the figure's caption.
@@ -76,9 +76,9 @@ impl Figure<'_> {
         !options.asks && self.observers.is_none() && self.picture != Picture::Symptoms
     }
 
-    /// Returns whether the figure compares measurements of several faulty runs whose headlines all
-    /// still say "HEALTHY". Those headlines are then hidden, as they would contradict the lesson
-    /// text.
+    /// Returns whether the figure compares measurements of several runs that each have a fault but
+    /// still show the headline "HEALTHY". The figure then hides the headlines, because they would
+    /// contradict the lesson text.
     fn is_before_any_failure(&self) -> bool {
         let is_quiet = |panel: &Panel<'_>| {
             !panel.readings.is_empty()
@@ -234,11 +234,11 @@ impl Figure<'_> {
         let after = x + word.width() as u16 + 2;
         canvas.put_first_fit(rest(x), &[word], ink);
         if is_alone {
-            // Do not append the headline's second sentence if the panel shows measurements, because
-            // the two may count requests over different periods and appear to disagree.
+            // If the panel shows measurements, do not join the headline's two sentences. The second
+            // may count requests over a different period and seem to contradict the measurements.
             let both = panel.readings.is_empty().then(|| says.join(" "));
-            // Skip the headline's first sentence if the diagram shows backlogged queues or a
-            // three-way partition, because the sentence would name only one queue or cut link.
+            // The headline's first sentence names only one queue or cut link. Skip it if the
+            // diagram shows several: backlogged queues, or a three-way partition.
             let skipped = usize::from(self.shows_several(&panel.run));
             let wordings: Vec<String> = both
                 .filter(|_| skipped == 0)

@@ -50,8 +50,8 @@ pub(super) fn draw(
         } else {
             unhealthy.insert((monitor, node));
         }
-        // Each health report repaints the timeline from its own time up to now. A recovery starts
-        // one column later, so that even a brief alarm stays visible.
+        // Paint the monitor's timeline from this report up to now; later reports paint over it.
+        // Start a healthy stretch one column late, so that even a brief alarm stays visible.
         if unhealthy.is_empty() {
             let from = column(milestone.at) + u16::from(milestone.at > start);
             fill(1, from, now, '─', StyleRole::Healthy);

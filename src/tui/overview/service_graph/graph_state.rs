@@ -64,8 +64,9 @@ impl Edge {
         let mut counts = self.calls.counts.clone();
         counts.failed.remove(&CallFailure::BreakerOpen);
         counts.failed.remove(&CallFailure::PoolTimeout);
-        // If the pool is exhausted and the callee's responses arrive late, blame the timeouts on
-        // the wait for a connection, and count those responses as successes.
+        // If calls queue for a connection and responses arrive late, the caller's pool caused the
+        // timeouts. Do not count them against the callee, and count its late responses as
+        // successes.
         if self.waiting > 0 && counts.late > 0 {
             counts.failed.remove(&CallFailure::Timeout);
             counts.failed.remove(&CallFailure::Deadline);
@@ -90,8 +91,8 @@ pub(super) struct Service {
     pub counts: Counts,
     /// Requests per second that the service receives, or sends if it is a traffic source.
     pub rate: f64,
-    /// Number of requests awaiting a response on call edges where no request has recently
-    /// succeeded.
+    /// Number of calls to this service that await a response, counting only callers whose recent
+    /// calls to it have had no success.
     pub stalled: usize,
     /// Number of restarts by the liveness probe.
     pub restarts: u32,
@@ -194,7 +195,8 @@ impl Service {
         self.sum(|utilisation| utilisation.workers)
     }
 
-    /// Sums a (used, capacity) pair over all instances.
+    /// Sums one resource's (used, capacity) pair over the service's instances. `of` selects the
+    /// resource, such as workers.
     pub fn sum(&self, of: impl Fn(&Utilisation) -> (u64, u64)) -> (u64, u64) {
         let each = self.instances.iter().map(|instance| of(&instance.utilisation));
         each.fold((0, 0), |(used, all), (more, of)| (used + more, all + of))
@@ -269,8 +271,8 @@ fn out_of_rotation(summary: &RunSummary<'_>, flow: &Flow, index: usize) -> BTree
         let pool = need.and_then(|need| session.pressure(*caller)?.pools.get(need).cloned());
         out.extend(pool.into_iter().flat_map(|pool| pool.out));
     }
-    // No calling service tracks the health of instances that clients call directly, so take their
-    // status from the simulator's record of health check results.
+    // An instance that clients call directly has no calling service to track its health. So also
+    // include every instance that a health monitor reports as unhealthy.
     let views = session.panel().truth().views();
     let is_out = |address: &Address| {
         views.of(*address).any(|(_, active)| matches!(active.cell, Cell::Alarm | Cell::Detected))

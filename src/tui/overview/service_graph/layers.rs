@@ -5,11 +5,12 @@
 
 use ascii_dag::{Graph, LayoutConfig};
 
-/// A group of edges drawn as one branching line (a "net", as in circuit routing): all of a node's
-/// calls to later columns, or a single call that closes a cycle.
+/// A group of call edges that is drawn as one branching line (a "net", as in circuit routing). All
+/// calls from one node to nodes on its right form one net. A call that closes a cycle forms a net
+/// of its own.
 #[derive(Clone, Debug)]
 pub(super) struct Net {
-    /// The graph node at the left end of the line, from which its branches start.
+    /// The graph node at the left end of this branching line. All branches start there.
     pub node: usize,
     /// The branches of the line, as (edge index, graph node at the edge's right end).
     pub branches: Vec<(usize, usize)>,
@@ -75,7 +76,7 @@ impl Layers {
         self.nets[net].branches[0].1 == self.nets[net].node
     }
 
-    /// Returns the indices of the lines that enter a node or pass-through row from the left.
+    /// Returns the indices in `nets` of the lines that enter `slot` from the left.
     pub fn entering(&self, slot: ColumnItem) -> Vec<usize> {
         let node = match slot {
             ColumnItem::PassThrough(net) => return vec![net],
@@ -85,8 +86,8 @@ impl Layers {
         (0..self.nets.len()).filter(ends_here).filter(|net| !self.is_loop(*net)).collect()
     }
 
-    /// Returns the indices of the lines that leave a node or pass-through row to the right. A
-    /// self-loop is listed twice, because both of its ends are on that side.
+    /// Returns the indices in `nets` of the lines that leave `slot` on its right side. A self-loop
+    /// is listed twice, because both of its ends are on that side.
     pub fn leaving(&self, slot: ColumnItem) -> Vec<usize> {
         let node = match slot {
             ColumnItem::PassThrough(net) => return vec![net],

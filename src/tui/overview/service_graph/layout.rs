@@ -10,8 +10,7 @@ use ratatui::layout::{Rect, Size};
 
 use super::layers::{ColumnItem, Layers};
 
-/// Maximum width to which a column of services grows if there is spare room. `LABEL_WIDTH` is the
-/// same limit for the edge labels between two columns.
+/// Maximum width to which a column of services grows if there is spare room.
 const COLUMN_WIDTH: u16 = 21;
 const LABEL_WIDTH: u16 = 23;
 /// Maximum number of blank rows between the services or lines stacked in one column.
@@ -24,8 +23,8 @@ pub(super) struct Route {
     pub net: usize,
     /// The corner points of the path as (x, y), from the caller to the arrowhead.
     pub path: Vec<(u16, u16)>,
-    /// The area available for the edge's label, just left of the node at its right end. It spans
-    /// the node's full height if no other line ends there.
+    /// The screen area for the edge's label, just left of the node at the edge's right end. It is
+    /// as tall as that node if no other edge ends there.
     pub label: Rect,
 }
 
@@ -39,13 +38,13 @@ pub(super) struct Placement {
 /// The part of one caller's branching line that lies in the gap between two adjacent columns.
 #[derive(Clone, Debug, Default)]
 struct Segment {
-    /// The screen rows at which this line segment leaves the column on its left.
+    /// The screen rows at which this line segment starts, at the column of services on its left.
     left: Vec<u16>,
-    /// Where this line segment ends in the column on its right, as (node or pass-through, screen
-    /// row).
+    /// The points at which this line segment ends in the next column to the right, as (item in that
+    /// column, screen row).
     right: Vec<(ColumnItem, u16)>,
-    /// The position of this segment's vertical run within the gap, counted from 1 at the left. It
-    /// is 0 for a straight horizontal segment.
+    /// The position of this segment's vertical part in the gap between two columns, counted from 1
+    /// at the left. It is 0 if the segment is purely horizontal.
     track: u16,
 }
 
@@ -63,8 +62,8 @@ impl Segment {
         rows.fold((u16::MAX, 0), |(top, bottom), row| (top.min(row), bottom.max(row)))
     }
 
-    /// Counts the line crossings that result if this segment's vertical run is placed to the left
-    /// of the one in `other`.
+    /// Counts how often this segment would cross `other` if its vertical part were placed to the
+    /// left of the vertical part of `other`.
     fn crossings(&self, other: &Segment) -> i32 {
         let crosses = |row: u16, (top, bottom): (u16, u16)| (top..=bottom).contains(&row);
         let outgoing = self.right_rows().filter(|row| crosses(*row, other.span())).count();
@@ -120,8 +119,8 @@ pub(super) fn place(
     Some(Placement { routes: routes.collect::<Option<_>>()?, nodes })
 }
 
-/// Assigns consecutive rows to the lines attached to one side of a node, centred vertically. Yields
-/// (line index, row).
+/// Chooses the screen row at which each connecting line in `nets` meets one side of a node. The
+/// rows are consecutive and centred on the node. Yields (line index, row).
 fn ports(nets: Vec<usize>, top: u16, height: u16) -> impl Iterator<Item = (usize, u16)> {
     let first = top + (height - nets.len() as u16) / 2;
     nets.into_iter().zip(first..)
@@ -151,8 +150,8 @@ fn arrange(
     });
     let wanted: Vec<i32> = wanted.collect();
     let spacings = (min_spacing..=SPACING_MAX).rev();
-    // Two lines that swap rows between columns cannot be routed without overlapping, so also try
-    // shifting the column up or down by one or two rows.
+    // Routing fails if two lines swap rows between one column and the next, because they would
+    // overlap. So also try this column shifted up or down by one or two rows.
     let mut candidates =
         spacings.flat_map(|spacing| [0, 1, -1, 2, -2].map(|shift| (spacing, shift)));
     candidates.find_map(|(spacing, shift)| {
@@ -169,8 +168,8 @@ fn arrange(
     })
 }
 
-/// Returns the top row of each item in a column, keeping their order and placing each as near to
-/// its row in `wanted` as possible without overlap. This is isotonic regression, solved with the
+/// Returns the top row of each item in a column. The items keep their order, do not overlap, and
+/// are as near as possible to their rows in `wanted`. This is isotonic regression, solved with the
 /// pool-adjacent-violators algorithm.
 fn stack(
     column: &[ColumnItem],
@@ -185,12 +184,12 @@ fn stack(
         end += height + spacing;
     }
     let free = (area.height + spacing).checked_sub(end)?;
-    // A pool is a run of adjacent items that shift together: (weighted sum of their desired shifts,
-    // total weight, item count).
+    // `pools` groups adjacent items that must move together to avoid overlapping. Each entry is
+    // (weighted sum of the items' desired shifts, total weight, item count).
     let mut pools: Vec<(i32, i32, usize)> = Vec::new();
     for ((slot, wanted), offset) in column.iter().zip(wanted).zip(&offsets) {
-        // Weight lines that pass through this column above service boxes, because shifting such a
-        // line adds two bends.
+        // Give a line that passes through this column a much higher weight than a service box, so
+        // that the boxes move instead. Moving the line would add two bends to it.
         let weight = if matches!(slot, ColumnItem::PassThrough(_)) { 16 } else { 1 };
         let mut pool = (weight * (wanted - i32::from(area.y + offset)), weight, 1);
         while let Some(above) = pools.pop_if(|above| above.0 * pool.1 > pool.0 * above.1) {
@@ -204,15 +203,15 @@ fn stack(
     Some(shifts.zip(offsets).map(|(shift, offset)| area.y + offset + shift).collect())
 }
 
-/// Orders the vertical runs of the lines between two columns from left to right, preferring fewer
-/// crossings. Returns `None` if two lines would have to overlap in a row.
+/// Gives each line that bends in `gap` (the space between two columns) a position for its vertical
+/// part, preferring fewer crossings. Returns `None` if two lines would have to overlap.
 fn assign_tracks(gap: &mut Gap) -> Option<()> {
     let bends = |net: &usize| gap[net].span().0 < gap[net].span().1;
     let mut open: Vec<usize> = gap.keys().copied().filter(bends).collect();
     while !open.is_empty() {
         let others = |net: usize| open.iter().filter(move |it| **it != net).map(|it| &gap[it]);
-        // Avoid overlaps: a line that ends in a row must turn further right than any other line
-        // that starts in that row.
+        // A line may take the next position from the left only if no unplaced line starts in a row
+        // where this one ends. Otherwise the two would overlap in that row.
         let is_free = |net: &usize| {
             others(*net).all(|other| gap[net].right_rows().all(|row| !other.left.contains(&row)))
         };
@@ -248,8 +247,8 @@ impl Columns {
         for (node, column) in nodes.iter().zip(&layers.column_of) {
             widths[*column] = node.width.max(widths[*column]);
         }
-        // Minimum width of the gap after a column: a short horizontal lead-out, the vertical lines
-        // and an arrowhead.
+        // Compute the minimum width of the gap to the right of a column of services. It must hold
+        // the edges' vertical lines, plus a short horizontal stub and an arrowhead.
         let after = |column: usize, pitch: u16| match tracks(&gaps[column + 1]) * pitch {
             0 if column + 1 == count => 0,
             tracks => (tracks + 2).max(3),
@@ -272,8 +271,8 @@ impl Columns {
         Some(Columns { left, widths, pitch })
     }
 
-    /// Returns the x coordinate of the `track`-th vertical line position to the right of a column.
-    /// Position 0 is adjacent to the column.
+    /// Returns the x coordinate of a vertical line in the gap to the right of `column`. `track`
+    /// numbers the positions for such lines, starting with 0 next to the column.
     fn track(&self, column: usize, track: u16) -> u16 {
         self.left[column] + self.widths[column] + track * self.pitch
     }

@@ -34,8 +34,8 @@ use crate::tui::widgets::theme::StyleRole;
 /// between services.
 const EDGE_LIST_MIN_HEIGHT: u16 = 6;
 
-/// Returns the instance to centre on when the whole graph does not fit: the selected instance, or
-/// else the target of the newest fault, or else the target of the next fault.
+/// Returns the instance to centre on when the whole graph does not fit. In order of preference,
+/// this is the selected instance, the target of the newest fault, or the target of the next fault.
 pub(crate) fn focus(
     session: &Session,
     faults: &[(Fault, FaultStatus)],
@@ -49,8 +49,8 @@ pub(crate) fn focus(
     newest.and_then(|targets| targets.iter().copied().find(|who| who.is_node())).or(target)
 }
 
-/// Returns the index of the first (area, box height) candidate in which the whole service graph
-/// fits.
+/// Returns the index of the first entry of `areas` in which the whole service graph fits. Each
+/// entry is (screen area, height of a service's box).
 pub(super) fn first_fit(summary: &RunSummary<'_>, areas: &[(Rect, u16)]) -> Option<usize> {
     let graph_state = GraphState::read(summary, summary.flow.as_ref()?);
     let largest = areas.iter().map(|(area, _)| *area).reduce(Rect::union)?;
@@ -158,8 +158,8 @@ fn paint(
     }
     for (node, at) in view.nodes.iter().zip(&view.placement.nodes) {
         let end = node.draw(*at, canvas);
-        // A service drawn without a box may have text that ends short of its outgoing edge, so
-        // extend the edge leftwards to the text.
+        // A service without a box may be wider than its text, which leaves a gap before its
+        // outgoing edge. Fill that gap by extending the edge's line to the left.
         if let Some(&(glyph @ ('─' | '━'), emphasis)) = glyphs.get(&(at.right(), at.y)) {
             (end + 1..at.right()).for_each(|x| _ = canvas.glyph(x, at.y, glyph, style(emphasis)));
         }

@@ -11,8 +11,7 @@ use crate::tui::widgets::theme::StyleRole;
 
 /// Maximum number of instances that are drawn as individual squares.
 const SQUARES_MAX: usize = 6;
-/// Columns needed for the shortest form of any service status text. `BOX_WIDTH` is the minimum
-/// width of a service's box.
+/// Width, in columns, that fits the shortest form of any service's status text.
 const STATUS_WIDTH: u16 = 6;
 const BOX_WIDTH: u16 = 12;
 
@@ -190,7 +189,8 @@ fn status(service: &Service) -> Line {
             (StyleRole::Text, vec![format!("backlog {backlog}"), backlog.to_string()])
         }
         (_, Some(bad), _) => {
-            // Mention unavailable instances beside the error rate, even if no request fails.
+            // Append the number of unavailable instances to the error rate, even if that rate is
+            // 0%.
             let with_lost = lost.into_iter().flat_map(|lost| {
                 let lost = format!("{} {}", service.count(lost), lost.label());
                 [format!("{bad} errors, {lost}"), format!("{bad} err, {lost}")]

@@ -12,8 +12,8 @@ use super::service_box::{Node, Shape, full_height};
 
 /// Minimum height of a service's box: two borders and one line of text.
 const BOX_MIN: u16 = 3;
-/// Lower bound on the screen cells needed per service, including its edges. Used to skip the layout
-/// of graphs that cannot fit.
+/// Minimum number of screen cells that one service and its edges occupy. If the area has fewer
+/// cells per service, the layout is not attempted.
 const CELLS_MIN: usize = 24;
 
 /// The subset of services and edges chosen for display, assigned to columns.
@@ -39,8 +39,8 @@ impl<'a> Subgraph<'a> {
     /// keeps only the edges to or from that service.
     fn new(condition: &'a GraphState, shown: &BTreeSet<usize>, hub: Option<usize>) -> Subgraph<'a> {
         let mut services: Vec<usize> = shown.iter().copied().collect();
-        // Sort traffic sources first. Cycle breaking keeps earlier services on the left, so traffic
-        // flows from left to right.
+        // Put traffic sources first. `Layers::new` keeps earlier services on the left when it
+        // breaks a cycle, so traffic then flows from left to right.
         services.sort_by_key(|it| !condition.services[*it].is_traffic_source);
         let node = |service: usize| services.iter().position(|it| *it == service);
         let edges = condition.edges.iter().enumerate().filter_map(|(index, edge)| {
@@ -89,9 +89,9 @@ fn may_fit(services: &BTreeSet<usize>, area: Rect) -> bool {
     services.len() * CELLS_MIN <= area.area() as usize
 }
 
-/// Returns the services connected to `focus`, most relevant first: its transitive callers and
-/// dependencies by distance, then the rest. Also returns the number of services within one hop,
-/// including `focus`.
+/// Returns the services connected to `focus`, most relevant first. Its direct and indirect callers
+/// and dependencies come first, nearest first. Also returns how many services are at most one hop
+/// away, including `focus`.
 fn by_relevance(condition: &GraphState, focus: usize) -> (Vec<usize>, usize) {
     let up = || condition.edges.iter().map(|edge| (edge.callee, edge.caller));
     let down = || condition.edges.iter().map(|edge| (edge.caller, edge.callee));
@@ -119,8 +119,8 @@ fn by_relevance(condition: &GraphState, focus: usize) -> (Vec<usize>, usize) {
 impl<'a> View<'a> {
     pub fn whole(condition: &'a GraphState, area: Rect) -> Option<View<'a>> {
         let graph = Subgraph::whole(condition, area)?;
-        // Reject the borderless two-row layout if a service needs extra rows for its edges, because
-        // an edge that ends below the text would appear to point at nothing.
+        // Use `Shape::TwoLines` only if every service stays two rows high. A service with many
+        // edges grows taller, and an edge that ends below its text would seem to point at nothing.
         let is_clear = |view: &View<'_>| view.placement.nodes.iter().all(|node| node.height == 2);
         graph.boxes(area).or_else(|| graph.place(|_| Shape::TwoLines, 1, area).filter(is_clear))
     }

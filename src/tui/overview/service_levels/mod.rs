@@ -19,7 +19,7 @@ use crate::tui::views::view_inputs::ViewOptions;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
-/// Minimum height of the chart. `CHART_ROWS` is its preferred height when it is below the table.
+/// Minimum height of the service level chart, in rows.
 const CHART_MIN: u16 = 3;
 const CHART_ROWS: u16 = 5;
 /// Minimum panel width for drawing the chart beside the table instead of below it.

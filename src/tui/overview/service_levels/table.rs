@@ -117,8 +117,8 @@ fn columns(rows: &[&Level], has_fault: bool, detail: Detail) -> Vec<Column> {
             columns.push(column("", "p50", 2, &|level| latency(stats(level).p50)));
         }
         columns.push(column("", "p99", 2, &|level| latency(stats(level).p99)));
-        // Widen this period's columns if they are narrower than its heading, so that the heading
-        // does not run into the next one.
+        // A heading such as "during fault" spans the last `own` columns. Widen those columns if the
+        // heading is longer than they are, so that it does not run into the next heading.
         let own = if detail < Detail::WithoutP50 { 3 } else { 2 };
         let width: u16 = columns.iter().rev().take(own).map(|it| it.margin + it.width()).sum();
         if let Some(last) = columns.last_mut() {

@@ -16,7 +16,7 @@ use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::event_text::{format_over_bound, span};
 use crate::tui::widgets::theme::StyleRole;
 
-/// Maximum number of clients in the one-row status bar. Each needs `COLUMNS_MIN` columns.
+/// Maximum number of clients and monitors shown side by side in the one-row status bar.
 const PER_ROW_MAX: u16 = 3;
 const COLUMNS_MIN: u16 = 24;
 
@@ -46,8 +46,8 @@ pub(crate) fn clients(summary: &RunSummary<'_>) -> Vec<ClientStatus> {
             // A client of a service graph represents many users, so show how many of its requests
             // are open instead of describing one.
             let brief = format!("{} waiting", history.open().filter(own).count());
-            // A replay of a real incident runs on a scaled clock, so omit the waiting time, which
-            // would not be meaningful.
+            // Omit the waiting time when replaying a real incident. The replay's clock is scaled,
+            // so that time would be misleading.
             let text = match Incident::of(session.scenario()) {
                 Some(_) => brief.clone(),
                 None => format!("{brief}, up to {}", span(waited)),
@@ -148,8 +148,8 @@ pub(crate) fn row(
     }
     let per_row = (area.width / COLUMNS_MIN).clamp(1, PER_ROW_MAX);
     let (column, room) = (area.width / per_row, usize::from(per_row));
-    // If space is short, omit the monitors unless one reports an unhealthy node or a client is
-    // failing.
+    // If not all statuses fit and none of them shows a problem, omit the monitors to leave room for
+    // the clients.
     let all_healthy = statuses
         .iter()
         .all(|statuses| !matches!(statuses.style, StyleRole::Failure | StyleRole::Active));

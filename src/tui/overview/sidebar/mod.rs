@@ -209,8 +209,8 @@ fn noticed(summary: &RunSummary<'_>) -> Vec<Row> {
             MilestoneEvent::Suspects(who, target) => {
                 by_peer = Some((who, format!("suspects {target}"), after));
             }
-            // Protocols without a failure detector report no suspicions, so a new leader or a node
-            // in doubt also counts as detection.
+            // Some protocols have no failure detector and never report a suspicion. So a failover,
+            // or a node in doubt about a transaction, also counts as noticing the fault.
             MilestoneEvent::Leads { who, .. } => {
                 by_peer = Some((who, "failover".to_owned(), after));
             }

@@ -83,8 +83,8 @@ fn describe(summary: &RunSummary<'_>, milestone: &Milestone) -> Option<(StyleRol
         }
         MilestoneEvent::Found(property, grade, subject) => {
             let is_mislabelled = milestone.is_explained_by_outage(session);
-            // Skip findings that merely reflect a node's outage. Also skip false suspicions,
-            // because the suspicion is already listed as its own event.
+            // Skip a finding that only restates that a node is crashed, paused or partitioned. Also
+            // skip "false suspicion", because the list already has an event for the suspicion.
             if is_mislabelled || *property == "false suspicion" {
                 return None;
             }

@@ -39,7 +39,8 @@ pub struct Card {
 pub struct AnswerOption {
     /// The answer text.
     pub text: String,
-    /// The audience's votes for this answer, as text. Empty while showing them could bias the vote.
+    /// The audience's votes for this answer, as text. It is empty for as long as showing the votes
+    /// could bias the audience.
     pub hands: String,
     /// Whether the answer is correct, or `None` until the result is revealed.
     pub right: Option<bool>,

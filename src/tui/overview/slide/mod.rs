@@ -152,8 +152,8 @@ fn wrap_title(title: &str, size: Size, width: u16) -> Vec<String> {
 /// Draws a table with aligned columns. The last cell of each row wraps.
 fn table(table: &[Row], options: &ViewOptions<'_>, rows: &mut Rows, buf: &mut Buffer) {
     let columns = table.iter().map(Vec::len).max().unwrap_or(0);
-    // Ignore the last cell of each row when measuring column widths, because that cell may span the
-    // remaining columns.
+    // The last cell of a row may span the remaining columns, so ignore it when measuring column
+    // widths.
     let wide = |column: usize| {
         let cells = table.iter().filter(|row| row.len() > column + 1);
         cells.map(|row| row[column].1.width() as u16).max().unwrap_or(0)

@@ -15,12 +15,12 @@ use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::canvas::Canvas;
 use crate::tui::widgets::theme::StyleRole;
 
-/// Width of the inline vote bar beside an answer in a talk's caption.
+/// Width of the small vote bar drawn beside an answer in a talk's caption.
 const SHORT_BAR: u16 = 10;
-/// Minimum width that must remain for a vote bar when the answer's letter and percentage are drawn
-/// in block letters on either side.
+/// Minimum width of a vote bar. The answer's label and percentage are drawn in block letters only
+/// if they leave this much room for the bar.
 const BAR_MIN: u16 = 40;
-/// Bar glyph for the vote before the audience's discussion. `LATEST` is for the most recent vote.
+/// Glyph for the bar that shows the audience's first vote, taken before they discuss the question.
 const FIRST: &str = "━";
 const LATEST: &str = "█";
 
@@ -29,7 +29,8 @@ pub(crate) fn inline_bar(votes: &Votes, answer: usize) -> String {
     format!("{} {}", bar(LATEST, votes.latest(), answer, SHORT_BAR), votes.shares(answer))
 }
 
-/// Returns a bar whose full `width` stands for all votes. Even a single vote is visible.
+/// Returns a bar of `width` cells, filled in proportion to the share of votes for `answer`. An
+/// answer with any votes gets at least one filled cell.
 fn bar(glyph: &str, tally: &[u32], answer: usize, width: u16) -> String {
     let least = u16::from(tally.get(answer).is_some_and(|count| *count > 0));
     let filled = share(tally, answer, width).max(least).min(width);

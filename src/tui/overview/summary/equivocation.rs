@@ -93,7 +93,8 @@ fn field(summary: &MessageSummary, name: &str) -> Option<u64> {
     fields.find(|(field, _)| **field == name).map(|(_, value)| value)
 }
 
-/// Formats a received value, or returns `None` if it is not a write.
+/// Formats a value that a node received as a client write, such as `k1=10`. Returns `None` if the
+/// value is not a write.
 fn write(session: &Session, (fingerprint, record): Received<'_>) -> Option<String> {
     let op = match &record.what {
         EventKind::Noted(_) => {
@@ -106,7 +107,7 @@ fn write(session: &Session, (fingerprint, record): Received<'_>) -> Option<Strin
     matches!(op, Op::Write { .. }).then(|| message_label::asked(op))
 }
 
-/// Finds the client operation that caused a delivered proposal.
+/// Finds the client operation that led to the proposal message delivered in the record `delivered`.
 fn originating_op(session: &Session, delivered: &Record) -> Option<Op> {
     let cause = |record: &Record| session.record(record.because.first()?.id());
     match &cause(cause(delivered)?)?.what {

@@ -14,7 +14,7 @@ use crate::oracles::{Finding, Severity, display_names};
 use crate::sim::{Address, Content, Instant, ProcessState, Span};
 use crate::tui::overview::summary;
 
-/// Minimum queue length at which a node counts as backlogged.
+/// Minimum number of messages in a node's queue at which the node counts as backlogged.
 pub(crate) const BACKLOG: usize = 8;
 
 /// A failure that is visible to clients.
@@ -184,11 +184,11 @@ impl<'a> Diagnosis<'a> {
 }
 
 /// Detects a failure that shows only in a service graph's service levels: degraded responses or a
-/// missed SLO. Increased latency does not count as degradation while the p99 is within `on_time`.
+/// missed SLO. Slower responses count as degraded only if their p99 latency exceeds `on_time`.
 fn service_level_failure<'a>(levels: &Levels, on_time: Span) -> Option<Failure<'a>> {
     let all = levels.measured.overall();
-    // Count past degradation only if the run has a single fault. With several, an earlier fault may
-    // have caused it.
+    // Degradation that has already ended counts as a failure only if the run has a single fault.
+    // With several faults, it may have been caused by one other than the newest.
     let was_degraded = levels.measured.faults.len() == 1 && all.recovery > Recovery::Unaffected;
     let is_harmed = [all.during, all.after]
         .iter()
@@ -212,9 +212,8 @@ fn error<'a>(summary: &RunSummary<'a>) -> Option<Error<'a>> {
     let is_current = summary.error.is_some_and(|(_, until)| until.is_none());
     let fault = summary.fault.as_ref().filter(|fault| has_acted(summary, fault));
     let symptom = fault.map(|fault| Symptom::from_fault(&fault.fault.spec));
-    // For a crash or a pause, report the serious error that it caused even after that error has
-    // ended. Other faults keep doing harm while active, so their current effect is reported
-    // instead.
+    // A fault other than a crash or a pause keeps doing harm until it is healed. For such a fault,
+    // report its current effect rather than a serious error that has already ended.
     let continues = fault.is_some_and(|fault| fault.stage != FaultStatus::Healed)
         && !matches!(symptom, Some(Symptom::NodesDown | Symptom::Paused));
     let is_breach = summary.error.is_some_and(|(finding, _)| finding.grade == Severity::Breach);
@@ -241,8 +240,8 @@ pub(crate) fn backlog<'a>(summary: &RunSummary<'_>) -> Option<Error<'a>> {
     Some(Error::Backlog { node: node.address, queued: node.inbox })
 }
 
-/// Returns the error to report for a failure that the newest fault cannot explain: an earlier fault
-/// if any has taken effect, or else background delays and losses.
+/// Returns the error to report for a failure that the newest fault cannot explain. This is
+/// `Error::Earlier` if any fault has taken effect, and `Error::Background` otherwise.
 fn earlier_error<'a>(summary: &RunSummary<'_>) -> Error<'a> {
     let acted = summary.moment.faults.iter().any(|(_, stage)| *stage != FaultStatus::Dormant);
     if acted { Error::Earlier } else { Error::Background }

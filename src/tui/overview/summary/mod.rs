@@ -154,7 +154,8 @@ impl<'a> RunSummary<'a> {
         }
     }
 
-    /// Picks the failure and the error to report from what the oracles found.
+    /// Sets `broken` and `error` to the most important failure and error among the oracles'
+    /// findings.
     fn signals(&mut self) {
         let session = self.moment.session;
         let (since, violations_since) = (self.since(), self.violations_since());
@@ -189,8 +190,8 @@ impl<'a> RunSummary<'a> {
                 }
             }
         }
-        // Safety violations are never cleared, so filter out old ones by time. Keep all of them
-        // while clients see a violation, since any of them may be its cause.
+        // A safety violation is never cleared, so ignore those from before `violations_since`. If
+        // clients see a violation, keep even the old ones, since any of them may be its cause.
         let from = self.broken.map_or(violations_since, |_| Instant::ZERO);
         let errors = errors.into_values().filter(|(finding, _)| match finding.grade {
             Severity::Breach => finding.at >= from,
@@ -203,15 +204,15 @@ impl<'a> RunSummary<'a> {
         });
         self.error = errors.max_by_key(|(finding, until)| {
             let is_pressing = until.is_none() && is_serious(finding);
-            // Break ties in favour of an ongoing error, then the more serious kind of violation,
-            // then the earlier one.
+            // Among equally important errors, prefer one that is still ongoing, then the more
+            // serious kind of violation, then the earlier one.
             (is_pressing, weight(finding), until.is_none(), Reverse((rank(finding), finding.at)))
         });
     }
 
-    /// Returns the newest state-corrupting fault that took effect before a safety violation, or
-    /// `None` if the overview already shows that fault. It is a likelier cause than a crash or a
-    /// partition, even a newer one.
+    /// Returns the newest fault that corrupted state before `violation` occurred. Such a fault is a
+    /// likelier cause than a crash or a partition, even a newer one. Returns `None` if it is the
+    /// fault that the overview already shows.
     pub(super) fn corrupting_fault(&self, violation: Option<&Finding>) -> Option<ShownFault<'a>> {
         let violation = violation.filter(|it| !oracle_headlines::RATES.contains(&it.property))?;
         let (session, faults) = (self.moment.session, self.moment.faults.iter());
@@ -248,8 +249,8 @@ impl<'a> RunSummary<'a> {
         }
     }
 
-    /// Returns the time from which safety violations are reported. A violation stays on screen
-    /// for as long as a fault that preceded it is active.
+    /// Returns the start of the period whose safety violations the overview reports. This is the
+    /// injection time of the oldest unhealed fault or, if all are healed, of the newest fault.
     pub(super) fn violations_since(&self) -> Instant {
         let active = self.moment.faults.iter().filter(|(_, stage)| *stage != FaultStatus::Healed);
         let newest = self.fault.as_ref().map(|broken| broken.at);
@@ -362,7 +363,8 @@ fn rank(finding: &Finding) -> usize {
     kinds.position(|kind| kind.property == finding.property).unwrap_or(usize::MAX)
 }
 
-/// Ranks errors by importance to the user. Higher is more important, and failures get 0.
+/// Returns how important an error finding is to the user; higher is more important. Returns 0 for a
+/// finding that is a failure rather than an error.
 fn weight(finding: &Finding) -> u8 {
     match (finding.grade, finding.property) {
         (Severity::Failure, _) => 0,
@@ -415,7 +417,7 @@ fn calls(run: &RunView<'_>, since: Instant) -> Calls {
     };
     let waits = |call: &Operation| (call.call.0, now.since(call.called_at));
     calls.waiting = history.open().map(waits).max_by_key(|(_, span)| *span);
-    // Do not count clients whose request has only just been sent.
+    // Count a client as waiting only if its request has been open for longer than `SHORT`.
     let long = history.open().map(waits).filter(|(_, waited)| *waited > SHORT);
     let mut waiters: Vec<Address> = long.map(|(client, _)| client).collect();
     waiters.sort_unstable();

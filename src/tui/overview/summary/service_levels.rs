@@ -29,8 +29,8 @@ impl Levels {
         (level.recovery == Recovery::NotRecovered, Reverse(success))
     }
 
-    /// Returns the worst-affected group of requests if at least one other group was unaffected.
-    /// Otherwise returns the totals for all requests.
+    /// Returns the service levels of the group of requests that the fault affected most. Returns
+    /// the totals for all requests instead if the fault affected every group, or none.
     pub(crate) fn worst(&self) -> &Level {
         let is_unaffected = |level: &Level| level.recovery == Recovery::Unaffected;
         let harmed = self.measured.breakdown().filter(|it| it.recovery > Recovery::Unaffected);
@@ -45,7 +45,7 @@ impl Levels {
         self.measured.overall().recovery == Recovery::NotRecovered
     }
 
-    /// Returns the first objective that is missed.
+    /// Returns the result for the first SLO objective that the run misses, if any.
     pub(crate) fn missed(&self) -> Option<&Judgement> {
         self.judgements.iter().find(|judgement| judgement.status == Status::Missed)
     }

@@ -96,7 +96,8 @@ pub(super) fn groups(places: &[NodeLocation], nodes: usize) -> Vec<Group> {
         zone.sort_by(|a, b| rank(*a).cmp(&rank(*b)));
         racks += zone.chunk_by(|a, b| place(*a).rack == place(*b).rack).count();
     }
-    // Group by rack only if racks average at least two nodes.
+    // Group nodes by rack only if there are at least two nodes per rack on average. Otherwise group
+    // them by zone.
     let by_rack = racks * 2 <= nodes;
     let chunks = zones
         .values()

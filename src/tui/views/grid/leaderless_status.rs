@@ -42,8 +42,8 @@ const MEMBERS: [Mark; 7] = [
 /// The kind of leaderless protocol.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum LeaderlessKind {
-    /// Neither a gossip nor a membership protocol. Each node is shown with its role, such as
-    /// leader.
+    /// The protocol is neither gossip nor membership, so each node is shown with its ordinary role,
+    /// such as leader or follower.
     #[default]
     No,
     /// A gossip protocol.

@@ -63,8 +63,8 @@ impl View for Grid {
         let about = ClusterFacts::read(run);
         let number = run.scene.nodes.len();
         let mut groups = layout::groups(&run.scene.places, number);
-        // By default, each service is its own zone. Skip the zone labels in that case, because the
-        // instance names already include the service.
+        // In a service graph, each service is its own zone by default. Omit the zone labels in that
+        // case, because each instance's name already includes its service.
         if let Some(graph) = run.session.scenario().service_graph() {
             let is_service = |zone: &str| graph.parts.iter().any(|part| part.name == zone);
             if run.scene.places.iter().all(|place| is_service(&place.zone)) {
@@ -78,7 +78,8 @@ impl View for Grid {
             let beside = Rect { x: inner.x + width + 1, width: MESSAGE_LIST_WIDTH, ..inner };
             (Rect { width, ..inner }, Some(beside))
         } else {
-            // Reserve two rows for messages in flight, unless that would hide a node.
+            // Reserve two rows below the nodes for the list of messages in flight, unless some node
+            // would then not fit.
             let kept = if inner.height >= 6 { 2 } else { 0 };
             let above = Rect { height: inner.height - kept, ..inner };
             let all = fit(above).cells.len() == number;
@@ -108,7 +109,7 @@ impl Phrase {
         Phrase { drop_order, style: style, separator: ", ", text: text.into() }
     }
 
-    /// Creates a phrase that is separated from the previous one by " · " instead of a comma.
+    /// Creates a phrase of the cluster summary that is preceded by " · " instead of a comma.
     fn after_dot(drop_order: u8, style: StyleRole, text: impl Into<String>) -> Phrase {
         Phrase { separator: " · ", ..Phrase::new(drop_order, style, text) }
     }
@@ -165,8 +166,9 @@ fn process_states(run: &RunView<'_>) -> Vec<Phrase> {
     parts
 }
 
-/// Reports how many faults the protocol tolerates, and whether that bound is exceeded. In a
-/// Byzantine-tolerant protocol, crashed and Byzantine nodes count towards the same bound.
+/// Returns summary phrases that say how many faulty nodes the protocol tolerates, and whether there
+/// are more than that. In a Byzantine-tolerant protocol, both crashed and Byzantine nodes count as
+/// faulty.
 fn bound(run: &RunView<'_>) -> Vec<Phrase> {
     let bound = run.session.scenario().bound();
     let byzantine_nodes = run.session.panel().byzantine();
@@ -214,8 +216,8 @@ fn leaders(nodes: &[NodeSnapshot]) -> Option<Phrase> {
             let role = leader.glance.role.word();
             Phrase::after_dot(3, StyleRole::Leader, format!("{role} {}", leader.address))
         }
-        // Several proposers at once are normal, because nodes finish a block height at different
-        // times, so do not report an error.
+        // Several nodes can be proposers at once, for example when Tendermint nodes finish a block
+        // at different times. Do not show that as an error.
         (Some(leader), more) if leader.glance.role == Role::Proposer => {
             Phrase::after_dot(3, StyleRole::Leader, format!("{} proposers", more + 1))
         }

@@ -118,9 +118,9 @@ impl Node<'_> {
     pub fn dot(&self, options: &ViewOptions<'_>, area: Rect, buf: &mut Buffer) {
         let (glyph, style, _) = self.state();
         let up = self.snapshot.life == ProcessState::Up;
-        // A partition cuts some links of every node, so in leaderless protocols only nodes on the
-        // minority side are marked as partitioned. A more specific status, such as being suspected,
-        // takes priority over that mark.
+        // Decide whether to mark the node as partitioned. In a leaderless protocol, only the
+        // minority side is marked, since a partition cuts links of every node. A more specific
+        // status, such as suspected, replaces the mark.
         let cut = match self.mark() {
             None => up && self.snapshot.glance.role == Role::Follower && self.cut() > 0,
             Some((glyph, ..)) => {
@@ -211,8 +211,8 @@ impl Node<'_> {
         row.say(StyleRole::Muted, text::first_fit(texts.chain([String::new()]), width))
     }
 
-    /// Builds the row for the one field of the node's state report that the protocol has chosen to
-    /// show in the cluster pane.
+    /// Builds the card row for a protocol-specific field of the node's state report, such as "in
+    /// doubt" in two-phase commit. The protocol names that field in `Terminology::card`.
     fn reported<'a>(&self, options: &ViewOptions<'a>, width: usize) -> Vec<Row<'a>> {
         let (wanted, address) = (self.run.words().card, self.snapshot.address);
         if wanted.is_empty() || self.snapshot.life == ProcessState::Down {
@@ -238,15 +238,15 @@ impl Node<'_> {
             }
             Some(_) => parts.push(terms.epoch(status.epoch)),
         }
-        // In a protocol with leaders, a node with the `Member` role stores no log, so omit its log
-        // length and commit count.
+        // In a protocol with epochs, a node with the `Member` role stores no log. Omit the log
+        // length and commit count for such a node.
         let keeps = status.role != Role::Member || terms.epoch.is_empty();
         if keeps && !terms.length.is_empty() {
             parts.push(format!("{} {}", terms.length, status.length));
         }
         if keeps && !terms.decided.is_empty() {
-            // A transaction coordinator's count includes aborts as well as commits, so label it
-            // "ended" instead of "committed".
+            // A transaction coordinator's `decided` count includes aborted transactions, so label
+            // it "ended" instead of "committed".
             let ended = status.role == Role::Coordinator && terms.decided == "committed";
             let word = if ended { "ended" } else { terms.decided };
             parts.push(match room {
@@ -278,8 +278,8 @@ impl Node<'_> {
         let name = |cut: &Vec<Address>| {
             if cut.len() >= peers { "all".to_owned() } else { group(cut.iter().copied(), most) }
         };
-        // Call a node "partitioned" only if it has lost more than half of its peers. A node on the
-        // majority side is described by the links that it has lost.
+        // Say "partitioned" only if the node cannot reach more than half of its peers. For a node
+        // on the majority side, say "no link to …" instead.
         let wordings = match (facts.cut_to.is_empty(), facts.cut_from.is_empty()) {
             (true, true) => Vec::new(),
             (false, false) if facts.cut_to != facts.cut_from => vec!["links down".to_owned()],
@@ -305,7 +305,8 @@ impl Node<'_> {
             );
         }
         for fault in facts.cut_by.iter().take(2).map(|fault| format!(" {fault}")) {
-            // The list of unreachable peers takes priority over the fault ids.
+            // Append the id of a fault that cut the links, such as `F1`, only if there is room
+            // after the list of unreachable peers.
             if row.width() + fault.len() <= width {
                 row.add(StyleRole::Active, fault);
             }
@@ -331,8 +332,8 @@ impl Node<'_> {
     fn lead<'a>(&self, options: &ViewOptions<'a>, width: usize) -> Option<Row<'a>> {
         let row = Row::new(options.theme);
         let followers = self.facts().followers.iter().copied();
-        // Estimate how many node names fit in the row: each takes three or four columns, and the
-        // surrounding text about ten.
+        // Estimate how many node names fit in the row, allowing three columns per name and eight
+        // for the surrounding words.
         let most = width.saturating_sub(8) / 3;
         let down = self.snapshot.life == ProcessState::Down;
         let role = self.snapshot.glance.role;
@@ -346,9 +347,9 @@ impl Node<'_> {
             };
             return Some(row.say(StyleRole::Leader, text));
         }
-        // Choose the verb (singular, plural) for the node's relation to its leader: an acceptor has
-        // made a promise, a validator waits for the proposer, and a member grants the leader's
-        // lease.
+        // Choose the verb, as [singular, plural], that links a node to its leader, as in "follows
+        // n1". Some roles need their own: a Paxos acceptor has "promised", and a Tendermint
+        // validator "waits for" the proposer.
         let [one, many] = match role {
             Role::Acceptor => ["promised", "promised"],
             Role::Validator => ["waits for", "wait for"],

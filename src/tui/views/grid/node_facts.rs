@@ -65,7 +65,8 @@ impl ClusterFacts {
     }
 
     fn leaders(&mut self, scene: &WorldSnapshot) {
-        // A node that considers itself leader follows no other, whatever leader it last recorded.
+        // Do not count a leader as a follower of another node, even if its `leader` field still
+        // names one.
         let follows =
             |node: &&NodeSnapshot| node.life != ProcessState::Down && !node.glance.role.is_alone();
         for node in scene.nodes.iter().filter(follows) {
@@ -110,8 +111,8 @@ impl ClusterFacts {
                 }
                 _ => continue,
             };
-            // Records are read newest first, so only the first one for each pair of nodes counts.
-            // Ignore a suspicion if its holder has restarted since then.
+            // Records are read newest first, so the first one about (`who`, `about`) is the current
+            // opinion. Ignore a suspicion if `who` has restarted since.
             if settled.insert((who, about)) && suspects && !restarted.contains(&who) {
                 self.suspect(run.scene, who, about);
             }

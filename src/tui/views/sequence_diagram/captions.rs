@@ -1,5 +1,5 @@
-//! The captions to the right of the sequence diagram's rows. A caption has about 26 columns, or 19
-//! beside a vote count.
+//! The captions to the right of the sequence diagram's rows. A caption may be about 26 columns
+//! wide, or 19 if its row also shows a vote count.
 
 use super::quorum_counts::QuorumReached;
 use super::rows::Message;

@@ -14,7 +14,8 @@ use crate::tui::widgets::theme::Theme;
 
 /// Width of the timestamp column at the left of the diagram, including one space.
 const TIME: u16 = 8;
-/// Width reserved for captions, normally and on a wide screen.
+/// Width reserved for the captions to the right of the diagram, unless the screen is wide enough
+/// for `CAPTION_WIDTH_WIDE`.
 const CAPTION_WIDTH: u16 = 26;
 const CAPTION_WIDTH_WIDE: u16 = 31;
 /// Minimum diagram width for reserving space for captions.

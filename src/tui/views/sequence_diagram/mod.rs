@@ -37,8 +37,9 @@ const HEAD: u16 = 2;
 /// Minimum width of the diagram.
 const WIDTH_MIN: u16 = 30;
 
-/// Draws the run up to its current position, or around the selected event. Less important rows are
-/// collapsed into groups, and the group that contains the record `opened` is expanded.
+/// Draws the sequence diagram up to the run's current position, or around the selected event. Less
+/// important rows are collapsed, except those around the record `opened`, which the user has
+/// expanded.
 pub fn draw(
     run: &RunView<'_>,
     options: &ViewOptions<'_>,
@@ -84,8 +85,8 @@ fn draw_window(
         buf,
     };
     paint.heads(hits);
-    // Register zero-height clickable regions for the events just above and below the visible rows,
-    // so that the arrow keys can scroll to them.
+    // The arrow keys move between clickable regions. Add invisible ones for the events just above
+    // and below the visible rows, so that those keys can scroll the diagram.
     let beside = |id: EventId, y: u16| {
         let area = Rect { y, height: 0, ..area };
         Hit { area, pane: Pane::Grid, target: Selection::Record(id) }
@@ -96,7 +97,7 @@ fn draw_window(
     }
     hits.extend(below.map(|id| beside(id, area.bottom())));
     paint.crosses(&lines, area.y + HEAD);
-    // Extend the lifelines through any remaining rows.
+    // Continue the lifelines down through the empty rows at the bottom of the diagram.
     for row in area.y + HEAD + lines.len() as u16..area.bottom() {
         paint.lifelines(EventId(u32::MAX), row, false);
     }

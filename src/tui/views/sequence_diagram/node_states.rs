@@ -83,8 +83,8 @@ impl StateHistory {
                     self.set_leader(who, id, true);
                 }
                 (None, 1) => {
-                    // An oracle reported this node as a stale leader, so it never stepped down.
-                    // Restore its leadership, dated from its original election.
+                    // An oracle reported `who` as a stale leader, so it never stepped down. Mark it
+                    // as leader again, with `leader_since` set to its original election.
                     let led = self.changes.get(&who).map_or(&[][..], Vec::as_slice);
                     let leader_since =
                         led.iter().rev().find_map(|(_, state)| state.leader_since).or(Some(id));

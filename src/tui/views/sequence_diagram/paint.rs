@@ -80,8 +80,8 @@ impl Paint<'_> {
             let is_healthy = matches!(style, StyleRole::Muted | StyleRole::Leader);
             let named = if is_healthy { StyleRole::Title } else { style };
             match column {
-                // The column for the remaining nodes is the last one, so its name can extend to the
-                // right instead of being centred.
+                // `Others` is the rightmost lifeline, so its name can extend to the right instead
+                // of being centred.
                 Column::Others(_) => _ = self.put(x - 1, y, &name, named),
                 _ => self.centred(*x, y, &name, named),
             }
@@ -210,8 +210,8 @@ impl Paint<'_> {
                 Rect { x: caption_area, width: place.right() - caption_area, ..place };
             text::select(caption_area, self.options.theme, self.buf);
         }
-        // A row may cover several records. If one of them is selected, make that record the row's
-        // click target, so that the selection does not change.
+        // A message's row covers several trace records, such as its send and its delivery. If one
+        // of them is selected, a click on the row keeps that selection.
         let id = self.options.event.filter(|_| is_selected).unwrap_or(id);
         hits.push(Hit { area: place, pane: Pane::Grid, target: Selection::Record(id) });
     }
@@ -364,7 +364,7 @@ impl Paint<'_> {
                 }
             })
             .collect();
-        // Of the messages still in flight, draw an arrowhead only for the one that has travelled
+        // If several copies of a broadcast are still in flight, draw an arrowhead only for the one
         // furthest from the sender.
         let ahead = ends.iter().map(|(x, ..)| x.abs_diff(from)).max();
         let ends = ends
@@ -402,8 +402,8 @@ impl Paint<'_> {
     }
 
     /// Writes the first of `labels` that fits on a message's arrow, as near to the sender as
-    /// possible. It is drawn across a non-receiver's lifeline only if no label fits between
-    /// adjacent lifelines.
+    /// possible. If none fits between two adjacent lifelines, a label may cover the lifeline of a
+    /// node that the arrow only passes.
     fn label(&mut self, from: u16, to: u16, receiver_xs: &[u16], labels: &[String], row: u16) {
         let all: Vec<u16> = self.columns.all.iter().map(|(_, x)| *x).collect();
         for stops in [&all[..], receiver_xs] {
@@ -414,8 +414,8 @@ impl Paint<'_> {
         }
     }
 
-    /// Writes a label on an arrow, in a gap between two adjacent x coordinates in `stops`. Returns
-    /// whether any gap was wide enough.
+    /// Writes a label on a message's arrow, between two neighbouring lifelines whose x coordinates
+    /// are in `stops`. Returns `false` if no such gap is wide enough.
     fn try_label(
         &mut self,
         (from, to): (u16, u16),
@@ -434,8 +434,8 @@ impl Paint<'_> {
         if to < from {
             gaps.reverse();
         }
-        // Compute the start and width of the free space between two lifelines, leaving a cell for
-        // the arrowhead next to a receiver.
+        // Compute the (start, width) of the space for a label between two lifelines. Next to a
+        // receiver's lifeline, one cell is left free for the arrowhead.
         let free = |(left, right): (u16, u16)| {
             let left = left + 1 + u16::from(receiver_xs.contains(&left) && to < from);
             let right = right - u16::from(receiver_xs.contains(&right) && to > from);
@@ -453,8 +453,9 @@ const fn head(right: bool) -> char {
     if right { '►' } else { '◄' }
 }
 
-/// Returns a node's state label if it fits under its column header, or else an empty string.
-/// Highlighted states such as "DOWN" are rare, so they need no space around them.
+/// Returns the label `state` if it fits between lifelines that are `distance` apart, or else an
+/// empty string. A highlighted label such as "DOWN" may be two cells wider, because such labels are
+/// rare.
 fn label_if_fits(state: &str, style: StyleRole, distance: u16) -> &str {
     let is_rare = style != StyleRole::Muted;
     if state.width() < usize::from(distance) + 2 * usize::from(is_rare) { state } else { "" }

@@ -1,8 +1,8 @@
 //! Counts votes and acknowledgements, and finds the reply that completes a quorum.
 //!
-//! For request-reply rounds, no protocol's quorum rule is encoded here. Instead, a reply is taken
-//! to complete a quorum if it causes its receiver to become leader, learn a decision, start the
-//! next phase or respond to the client.
+//! For a request and its replies, this module does not know each protocol's quorum size. It infers
+//! that a reply completed a quorum if the receiver then becomes leader, learns a decision, starts
+//! the next phase or responds to the client.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -44,8 +44,8 @@ struct Round {
     is_over: bool,
 }
 
-/// Attaches quorum counts to messages, and lowers the display priority of responses that a client
-/// is no longer waiting for.
+/// Attaches vote and acknowledgement counts to the message rows. Also hides responses that the
+/// client is no longer waiting for.
 pub(super) fn count(diagram_rows: &mut [DiagramRow<'_>], window: &TraceWindow<'_>) {
     let reactions = reactions(window);
     let nodes = window.scene.nodes.len();
@@ -60,8 +60,8 @@ pub(super) fn count(diagram_rows: &mut [DiagramRow<'_>], window: &TraceWindow<'_
             _ => None,
         });
         let reaction = arrived.and_then(|record| reactions[window.index_of(record)?].as_ref());
-        // Hide rows that add little: responses that do not complete the client's request, and
-        // requests that are only redirected to another node.
+        // Hide two kinds of message that add little: a response that does not complete the client's
+        // request, and a request that its receiver only redirects to another node.
         let is_answer = message.detail.answers().is_some() && arrived.is_some();
         if is_answer && reaction != Some(&Reaction::Completes)
             || reaction == Some(&Reaction::Redirects)
@@ -70,8 +70,8 @@ pub(super) fn count(diagram_rows: &mut [DiagramRow<'_>], window: &TraceWindow<'_
         }
         if let Some(&Reaction::Stores(key, version)) = reaction {
             let who = replicas.entry((key, version)).or_default();
-            // Count the receiver and also the node that wrote this version, since it stores the
-            // value too.
+            // Two nodes are now known to store this version of the key: the message's receiver, and
+            // the node that wrote the version (`version.1`).
             who.extend([version.1, message.to[0].to].into_iter().filter(|who| who.is_node()));
             let spreads = matches!(message.detail.kind.name, "Rumours" | "Updates");
             let count = Count { have: who.len(), total: nodes, reached: QuorumReached::NotYet };
@@ -105,9 +105,9 @@ pub(super) fn count(diagram_rows: &mut [DiagramRow<'_>], window: &TraceWindow<'_
             let request = message.cause.and_then(|cause| cause.because.first());
             let round = request.and_then(|request| asked[window.index_of(request.id())?]);
             let Some(round) = round.and_then(|place| rounds.get_mut(place)) else {
-                // This message does not reply to a round that is being counted. Hide it if it is a
-                // Raft `AppendReply`, since it then acknowledges replication that no client request
-                // triggered.
+                // This message is not a reply in any counted voting round. If it is a Raft
+                // `AppendReply`, it acknowledges replication that no client request triggered, so
+                // hide it.
                 if message.detail.kind.name == "AppendReply" {
                     row.priority = Priority::Minor;
                 }
@@ -147,8 +147,8 @@ fn start_round(message: &Message<'_>, nodes: usize) -> Option<Round> {
     let has = |field: &str| message.detail.kind.fields.contains(&field);
     let kind = message.detail.kind.name;
     let total = match kind {
-        // A transaction coordinator collects votes but has none itself, so only the receivers
-        // count.
+        // A transaction coordinator does not vote, so the number of voters is the number of
+        // participants that it sends this message to.
         "Prepare" | "PreCommit" | "Commit" if has("client") => message.to.len(),
         "AppendEntries" if message.in_reply_to().and_then(MessageSummary::asks).is_none() => {
             return None;
@@ -163,8 +163,8 @@ fn start_round(message: &Message<'_>, nodes: usize) -> Option<Round> {
     Some(Round { kind, yes: own.into_iter().collect(), total, is_over: false })
 }
 
-/// Returns whether a message is an all-to-all vote, for which a quorum is a set of matching
-/// messages.
+/// Returns whether a message is a vote that every node broadcasts to all others, such as PBFT's
+/// `Prepare`. Such votes reach a quorum once enough of them match.
 fn is_all_to_all_vote(summary: &MessageSummary) -> bool {
     let has = |field: &str| summary.kind.fields.contains(&field);
     match summary.kind.name {

@@ -33,7 +33,8 @@ pub(super) enum Priority {
 pub(super) struct Reported {
     /// The highest log index whose decision has been seen so far.
     decided: u64,
-    /// The time of the last report of each kind (suspected, dead, trusted) about each node.
+    /// When each node was last reported as suspected, dead or trusted, keyed by (kind of report,
+    /// node).
     reports: BTreeMap<(&'static str, Address), Instant>,
 }
 
@@ -65,8 +66,8 @@ fn of_kind(summary: &MessageSummary, answers: Option<&MessageSummary>) -> Priori
         "AppendRefusal" if answers.is_some_and(|it| it.values[0] < summary.values[0]) => {
             Priority::Warning
         }
-        // An `AppendEntries` rejection that is not about a stale term results from message
-        // reordering. The next append repairs it, so hide it.
+        // Any other rejection of `AppendEntries` is caused by reordered messages, not by a stale
+        // term. Hide it, because the next append fills the gap in the log.
         "AppendRefusal" => Priority::Minor,
         "AppendEntries" if answers.is_some_and(|it| it.kind.name == "AppendRefusal") => {
             Priority::Routine
@@ -111,8 +112,8 @@ pub(super) fn local_event(
     }
 }
 
-/// Returns whether a record belongs to a monitor. Its probe timeouts are hidden, because its health
-/// reports are shown instead.
+/// Returns whether a trace record comes from a health monitor. The diagram hides a monitor's probe
+/// timeouts and shows its health reports instead.
 const fn is_monitor(record: &Record) -> bool {
     matches!(record.who, Some(Address::Monitor(_)))
 }
@@ -156,7 +157,8 @@ fn noted(
             }
         }
         ProtocolEvent::Suspects(of) => {
-            // Hide a suspicion that a timeout caused, because the timeout already has its own row.
+            // If a timeout caused this suspicion, hide the suspicion: the diagram already has a row
+            // for the timeout.
             let waited = cause(record).is_some_and(|cause| match cause.what {
                 EventKind::Fired { timer } => fired(timer) == Priority::Warning,
                 _ => false,
@@ -173,9 +175,9 @@ fn noted(
         }
         ProtocolEvent::Decided { slot, .. } if *slot > reported.decided => {
             reported.decided = *slot;
-            // Give a decision its own row only if a broadcast caused it. A unicast message's row
-            // marks its arrival and so already shows the decision, but a broadcast's row marks only
-            // its sending.
+            // Show the decision in its own row only if a broadcast message caused it. A broadcast's
+            // row is at its send time, whereas a unicast's row is at its arrival and already shows
+            // the decision.
             let send = cause(record).and_then(cause);
             let several = send.is_some_and(|sent| is_broadcast(sent, window));
             if several { Priority::Normal } else { Priority::Minor }

@@ -140,7 +140,8 @@ pub(super) fn read<'a>(
         let (record, root) = (remark.on, root(remark.on));
         diagram_rows.push(DiagramRow { at, record, root, priority: Priority::Major, content });
     }
-    // In-flight messages come last, and an annotation follows the row that it refers to.
+    // Sort the rows in trace order, with each annotation after the row that it describes. Messages
+    // still in flight go at the end.
     let order = |row: &DiagramRow<'_>| {
         let travels =
             matches!(&row.content, RowContent::Message(message) if message.is_in_flight());
@@ -153,8 +154,8 @@ pub(super) fn read<'a>(
         }
     }
     quorum_counts::count(&mut diagram_rows, window);
-    // Hide all but `IN_FLIGHT_MAX` of the in-flight messages, keeping those with the highest
-    // priority and then the newest.
+    // Show at most `IN_FLIGHT_MAX` messages that are still in flight. Prefer higher priority, then
+    // newer messages.
     let travels =
         |row: &DiagramRow<'_>| matches!(&row.content, RowContent::Message(it) if it.is_in_flight());
     let from = diagram_rows.partition_point(|row| !travels(row));
@@ -203,8 +204,8 @@ fn messages<'a>(
 ) -> Vec<DiagramRow<'a>> {
     let together = |a: &MessagePath, b: &MessagePath| {
         (a.from, a.sent_at, a.detail.kind) == (b.from, b.sent_at, b.detail.kind)
-            // Compare the labels too, because an equivocating node sends different contents to
-            // different receivers, and those must not share an arrow.
+            // Merge two sends into one arrow only if their labels match too, because an
+            // equivocating node sends different contents to different receivers.
             && message_label::word(&a.detail, None) == message_label::word(&b.detail, None)
     };
     let mut diagram_rows = Vec::new();
@@ -232,7 +233,7 @@ fn messages<'a>(
 /// The effect of a message on its receiver, used to detect that a quorum was reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Reaction {
-    /// The receiver learns a decision, becomes leader or completes a request.
+    /// The receiver learns that a value is decided, becomes leader or completes a client's request.
     Completes,
     /// The receiver redirects a client to another node.
     Redirects,
@@ -242,8 +243,8 @@ pub(super) enum Reaction {
     Stores(u64, (u64, Address)),
 }
 
-/// Returns how the receiver reacted to each message delivery, indexed like `window.records`.
-/// Entries for other records are not used.
+/// Returns one entry per record in `window.records`. For a message delivery, the entry says how the
+/// receiver reacted. The other entries are not used.
 pub(super) fn reactions(window: &TraceWindow<'_>) -> Vec<Option<Reaction>> {
     let mut reactions: Vec<Option<Reaction>> = vec![None; window.records.len()];
     for record in &window.records {

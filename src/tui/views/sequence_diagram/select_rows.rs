@@ -18,14 +18,16 @@ use crate::tui::widgets::theme::StyleRole;
 const SPACED_MIN_HEIGHT: usize = 14;
 /// Minimum time between two shown rows for inserting a line that says how much time passed.
 const SILENCE: Span = Span::millis(20);
-/// Number of most recent fault injections and crashes whose rows take priority over all others.
+/// Number of most recent fault injections and crashes that get a row in the diagram before any
+/// other event does.
 const FAULTS: usize = 3;
-/// Crashes are drawn as large, three-line Xs only if at most this many are shown.
+/// Crashes are drawn as large Xs, three lines high, only if the diagram shows at most this many
+/// crashes.
 const CROSSES_MAX: usize = 2;
 /// Maximum number of hidden rows revealed before and after the row that the user expands.
 const OPENED_MAX: usize = 60;
-/// When filling the screen with groups of causally related rows, newest first, stop after this many
-/// groups have failed to fit.
+/// The screen is filled with groups of causally related rows, newest first. The filling stops after
+/// this many groups have failed to fit.
 const MISSES_MAX: usize = 3;
 /// Number of screen lines reserved for the newest activity, so that older high-priority rows cannot
 /// fill the diagram.
@@ -73,8 +75,9 @@ pub(super) struct Fold {
     pub(super) after: EventId,
     /// The duration of the gap.
     pub(super) duration: Span,
-    /// The index range of the rows hidden in the time gap. If the gap starts before the records
-    /// that were read, holds `Err` with the id of the first record after it.
+    /// `Ok` holds the index range of the rows hidden in this time gap. `Err` means that the gap
+    /// starts before the records that were read, and holds the id of the first record after the
+    /// gap.
     hidden: Result<(usize, usize), EventId>,
 }
 
@@ -158,8 +161,8 @@ impl<'a> Page<'a> {
         Page { diagram_rows, begins, now, rows }
     }
 
-    /// Truncates the candidate rows shortly after the row at index `place`, keeping `more` later
-    /// rows that are above the lowest priority.
+    /// Drops the later rows, so that the diagram ends `more` rows after the row at index `place`.
+    /// Rows with `Priority::Minor` do not count towards `more`.
     fn until(self, place: usize, more: usize) -> Page<'a> {
         let counts = |place: &usize| self.diagram_rows[*place].priority > Priority::Minor;
         let end = (place + 1..self.diagram_rows.len()).filter(counts).nth(more);
@@ -183,10 +186,11 @@ pub(super) struct View<'a> {
     pub(super) below: Option<EventId>,
 }
 
-/// Chooses the lines of the diagram to show, normally the newest ones.
+/// Chooses the lines of the sequence diagram to show, normally the newest ones.
 ///
-/// If the selected row would be collapsed or is too old, the diagram instead ends shortly after it.
-/// The rows around the row at index `opened` are expanded, up to the nearest major state changes.
+/// If that would hide the row at index `selected`, the diagram ends shortly after that row instead.
+/// `opened` is the index of a row that the user has expanded: the hidden rows around it are shown,
+/// up to the nearest major event (such as a crash) on each side.
 pub(super) fn view<'a>(
     window: &TraceWindow<'_>,
     page: Page<'a>,
@@ -270,7 +274,8 @@ fn lay_out<'a>(page: &Page<'a>, shown: &BTreeSet<usize>) -> Vec<Line<'a>> {
     lines
 }
 
-/// Returns whether a row is a node crash. Its large X needs three lines.
+/// Returns whether a row shows a node crash. A crash is drawn as a large X, which needs three
+/// screen lines.
 pub(super) fn is_crash(row: &DiagramRow<'_>) -> bool {
     let crash = EventKind::Life(ProcessState::Down);
     matches!(&row.content, RowContent::LocalEvent(record) if record.what == crash)
@@ -290,8 +295,8 @@ struct CausalGroup {
     row_indices: Vec<usize>,
 }
 
-/// Groups the rows by the event that initiated them, newest group first. Rows of minor priority are
-/// left out.
+/// Groups the rows by their root cause, such as a client request or a timeout, newest group first.
+/// Skips rows with `Priority::Minor`.
 fn threads(diagram_rows: &[DiagramRow<'_>]) -> Vec<CausalGroup> {
     let mut threads: BTreeMap<EventId, CausalGroup> = BTreeMap::new();
     for (place, row) in
@@ -317,8 +322,9 @@ impl Choice<'_> {
         lay_out(self.page, &self.shown).len() <= rows
     }
 
-    /// Adds the rows at the indices in `places` if the diagram still fits in `rows` lines, and
-    /// returns whether it did. Always succeeds if no row has been chosen yet.
+    /// Marks the rows at the indices in `places` as shown, unless the diagram would then exceed
+    /// `rows` screen lines. Returns whether they were added. The first rows added are always
+    /// accepted.
     fn add(&mut self, places: &[usize], rows: usize) -> bool {
         let new: Vec<usize> =
             places.iter().copied().filter(|place| !self.shown.contains(place)).collect();
@@ -342,8 +348,8 @@ fn fold<'a>(page: &Page<'a>, must: Option<usize>, opened: Option<usize>) -> Vec<
     let threads = threads(diagram_rows);
     let mut choice = Choice { page, shown: must.into_iter().collect() };
     let room = rows - NEWEST_ROWS.min(rows / 3);
-    // Add the rows for major state changes one by one, faults first, so that they are shown even if
-    // there is no room for the rows related to them.
+    // First add the major events, such as faults and elections, as single rows. They are then shown
+    // even if the messages related to them do not fit.
     let mut major_rows: Vec<usize> = (0..diagram_rows.len()).collect();
     major_rows.retain(|place| diagram_rows[*place].priority == Priority::Major);
     major_rows.reverse();
@@ -372,8 +378,8 @@ fn fold<'a>(page: &Page<'a>, must: Option<usize>, opened: Option<usize>) -> Vec<
     let is_calm =
         choice.shown.iter().all(|place| diagram_rows[*place].priority <= Priority::Normal);
     if is_calm && choice.fits(rows.saturating_sub(NEWEST_ROWS)) {
-        // Fill the remaining space with the newest group of related rows that did not fit. Its
-        // first rows scroll off the top.
+        // Fill the remaining space with the newest group of causally related rows that was too long
+        // to fit. The oldest rows of the diagram are then cut off at the top.
         let long = threads.iter().find(|thread| {
             thread.priority == Priority::Normal
                 && !thread.row_indices.iter().all(|at| choice.shown.contains(at))

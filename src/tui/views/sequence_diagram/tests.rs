@@ -22,7 +22,7 @@ const N1: Address = Address::Node(1);
 const N2: Address = Address::Node(2);
 const N3: Address = Address::Node(3);
 
-/// Raft message kinds for the handwritten test traces.
+/// Raft's `AppendEntries` message kind, for the handwritten test traces.
 static APPEND: MessageKind = kind("AppendEntries", &["term", "previous", "entries", "commit"]);
 static REPLY: MessageKind = kind("AppendReply", &["term", "matched", "round"]);
 static ASK: MessageKind = kind("RequestVote", &["term", "last_term", "last_index"]);
@@ -311,8 +311,7 @@ fn selected_event_is_visible_however_old() {
     });
     let (frame, _) = drawn(&session, stopped, None);
     assert!(frame.contains("n1 crashes"), "{frame}");
-    // The selected crash must also be visible after seeking to another position later than the
-    // crash.
+    // Seek to a different time after the crash. The selected crash must still be drawn.
     session.seek(Seek::Time(Instant(5_000_000)));
     assert!(drawn(&session, stopped, None).0.contains("n1 crashes"));
 }

@@ -11,14 +11,14 @@ use crate::sim::{Address, EventId, EventKind, Instant, Record, Span, Terminology
 use crate::tui::views::view_inputs::{RunView, ViewOptions};
 use crate::tui::widgets::theme::StyleRole;
 
-/// Number of trace records read for the diagram, before the start of that range is rounded down to
-/// a multiple of `STEP`.
+/// Number of trace records read for the diagram. Slightly more may be read, because the first
+/// record's id is rounded down to a multiple of `STEP`.
 const READ_MAX: u32 = 2_500;
-/// The range of records read for the diagram starts at a multiple of this id, so that its contents
-/// rarely change between frames.
+/// The id of the first record read for the diagram is rounded down to a multiple of this, so that
+/// the diagram's start rarely moves between frames.
 const STEP: u32 = 500;
-/// Maximum number of older crashes, restarts, pauses and elections that are shown although they
-/// precede the records read for the diagram.
+/// Maximum number of crashes, restarts, pauses and elections that the diagram shows from before its
+/// window of trace records.
 const EARLIER_TRANSITIONS_MAX: usize = 12;
 /// Maximum number of milestones (notable events) scanned for crashes and elections that precede the
 /// records read for the diagram.
@@ -26,17 +26,19 @@ const MILESTONES_MAX: usize = 2_000;
 /// Maximum number of extra records read past the end of the diagram, to learn whether its messages
 /// were delivered or lost.
 const LOOKAHEAD_MAX: u32 = 1_500;
-/// If the selected event is far in the past, the diagram ends this many trace records after it,
-/// rounded down to a multiple of `STEP`.
+/// Number of trace records that the diagram extends past the selected event, if that event is far
+/// in the past. The end is then rounded down to a multiple of `STEP`.
 const AFTER_SELECTED: u32 = 1_000;
 /// Maximum number of oracle reports (findings raised or cleared) read per frame.
 const SIGNALS_MAX: usize = 2_000;
-/// Maximum number of records searched backwards for one that the diagram can show as a row.
+/// Maximum number of trace records searched backwards for one to select when the user scrolls the
+/// diagram up.
 const LOOKBACK_MAX: usize = 2_000;
 /// Number of most recent injections and heals that are shown regardless of age.
 const RECENT_FAULT_EVENTS: usize = 4;
-/// Properties whose violations are not annotated in the diagram. A client timeout already has its
-/// own row, and an isolated node's missing or divergent data becomes visible once it has an effect.
+/// Properties whose violations get no annotation in the diagram. "available" needs none, because a
+/// client timeout has its own row. The other two concern an isolated node's data, and become
+/// visible once they have an effect.
 const UNANNOTATED: [&str; 3] = ["available", "diverged log", "lacks acknowledged data"];
 /// Repeated findings of one kind within this interval are shown once.
 const DEDUP_WINDOW: Span = Span::secs(1);
@@ -97,8 +99,8 @@ pub(super) struct TraceWindow<'a> {
     pub(super) terminology: &'static Terminology,
     /// The annotations, in record order.
     pub(super) annotations: Vec<Annotation>,
-    /// The records on the newest fault → error → failure chain. Their rows get the highest display
-    /// priority.
+    /// The trace records in the most recent causal chain from a fault to a failure. Their rows get
+    /// the highest display priority.
     pub(super) chain_records: Vec<EventId>,
 }
 
@@ -108,8 +110,8 @@ impl<'a> TraceWindow<'a> {
     pub(super) fn read(run: &RunView<'a>, options: &ViewOptions<'_>) -> TraceWindow<'a> {
         let session = run.session;
         let next = session.next_record().0;
-        // End the diagram shortly after the selected event, at a multiple of `STEP`, so that it
-        // does not shift each time the user selects another row.
+        // End the diagram shortly after the selected event. Round the end down to a multiple of
+        // `STEP`, so that the diagram does not shift each time the user selects another row.
         let after = |id: EventId| id.0.saturating_add(AFTER_SELECTED) / STEP * STEP;
         let selected = options.event.map(after);
         let until = selected.filter(|until| *until < next).unwrap_or(next);
@@ -139,8 +141,8 @@ impl<'a> TraceWindow<'a> {
         }
     }
 
-    /// Returns the nearest record before `id` that can be selected to scroll the diagram up. Sends
-    /// are skipped, because their message's row may come later.
+    /// Returns the nearest record before `id`, which is selected to scroll the diagram up. Skips
+    /// `Sent` records, because a message may be drawn further down, where it arrives.
     pub(super) fn before(&self, id: EventId) -> Option<EventId> {
         let earlier = (0..id.0).rev().take(LOOKBACK_MAX).map(EventId);
         let mut reported = earlier.filter_map(|id| self.record(id));
@@ -171,10 +173,11 @@ fn earlier_transitions(session: &Session, first: EventId) -> Vec<&Record> {
         .collect()
 }
 
-/// Builds annotations for the injections, heals and oracle findings between two records.
+/// Builds the annotations for fault injections, heals and oracle findings from the record `first`
+/// up to `until`.
 ///
-/// The most recent faults and all unhealed ones are included even if they precede the window, each
-/// with the first errors and failures after it.
+/// A fault from before `first` is also annotated if it is unhealed or among the most recent. So are
+/// the first errors and failures that followed it.
 fn annotations(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Annotation> {
     let session = run.session;
     let mut remarks: Vec<Annotation> = Vec::new();
@@ -185,8 +188,8 @@ fn annotations(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Annotat
         };
         let heals = stage == FaultStatus::Healed;
         let is_unhealed = *now != FaultStatus::Healed && !heals;
-        // Skip old healed faults. Also skip a fault that crashes, pauses or restarts a node,
-        // because that state change has its own row.
+        // Do not annotate a fault that is both old and healed. Nor annotate one that crashes,
+        // pauses or restarts a node, because the diagram already has a row for that event.
         let is_old = on < first && !is_unhealed && place + RECENT_FAULT_EVENTS < fault_events.len();
         if is_old || changes_process_state(session, on) {
             continue;
@@ -212,8 +215,8 @@ fn annotations(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Annotat
     found.reverse();
     let mut reported: BTreeMap<(usize, &str), Instant> = BTreeMap::new();
     for finding in found {
-        // Deduplicate findings, so that one that affects many nodes is shown once. Of those older
-        // than the record `first`, keep only the first of each kind after each fault.
+        // Annotate each kind of finding once per fault, even if it affects many nodes. Repeat it
+        // only for a finding at or after `first` that follows a quiet period of `DEDUP_WINDOW`.
         let fault = fault_events.partition_point(|(record, ..)| *record <= finding.event);
         let what = canonical_property(finding.property);
         let before = reported.insert((fault, what), finding.at);
@@ -235,7 +238,8 @@ fn annotations(run: &RunView<'_>, first: EventId, until: EventId) -> Vec<Annotat
     remarks
 }
 
-/// Maps equivalent properties to one name. For example, a stale leader implies two leaders.
+/// Maps properties that report the same problem to one name, so that the problem is annotated once.
+/// For example, "stale leader" becomes "two leaders".
 const fn canonical_property(property: &'static str) -> &'static str {
     match property.as_bytes() {
         b"stale leader" => "two leaders",
@@ -246,7 +250,8 @@ const fn canonical_property(property: &'static str) -> &'static str {
     }
 }
 
-/// Returns whether a process state changes within the two records after `id`.
+/// Returns whether a node crashes, pauses, resumes or restarts in one of the two trace records
+/// after `id`.
 fn changes_process_state(session: &Session, id: EventId) -> bool {
     let next = (id.0 + 1..=id.0 + 2).filter_map(|id| session.record(EventId(id)));
     next.into_iter().any(|record| matches!(record.what, EventKind::Life(_)))
