@@ -16,7 +16,8 @@ pub type Request = Signed<(CallId, Op)>;
 
 /// Maximum number of requests in a block.
 pub const REQUESTS_MAX: usize = 64;
-/// Maximum number of requests in a pool. Further requests are dropped, and their clients retry.
+/// Maximum number of client requests that a replica holds while they wait to be proposed. Further
+/// requests are dropped, and their clients retry.
 pub const POOL_MAX: usize = 4_096;
 
 /// Returns whether a request is signed by the client that it names.
@@ -69,14 +70,14 @@ impl Pool {
         self.0.values().filter(|request| !taken(request)).take(REQUESTS_MAX).copied().collect()
     }
 
-    /// Removes the requests of the executed `block` from the pool, along with any requests so old
-    /// that `store` has evicted their deduplication records.
+    /// Removes the requests of the executed `block` from the pool. Also removes requests that are
+    /// too old to execute, because `store` can no longer tell whether it has applied them.
     pub fn settle(&mut self, block: &Block, store: &Store) {
         for request in block.requests() {
             self.0.remove(&sort_key(request));
         }
-        // Only a client's oldest requests can have been evicted from the store's deduplication
-        // table, so stop at the first request that the store still treats as new.
+        // Drop requests that are too old for the store to deduplicate. The pool is sorted by serial
+        // number, oldest first, so stop at the first request that the store treats as new.
         while let Some(first) = self.0.first_entry() {
             if store.known(first.get().value().0).is_none() {
                 return;
@@ -120,9 +121,9 @@ pub struct Block {
 }
 
 impl Block {
-    /// Creates a block on top of `parent`. Heights start at 1. The proposer chooses `salt`, which
-    /// distinguishes blocks with the same requests, as the timestamp and proposer do in a real
-    /// chain.
+    /// Creates a block on top of `parent`. Heights start at 1. `salt` is any number that the
+    /// proposer chooses, so that two blocks with the same requests can have different hashes. In a
+    /// real blockchain, the timestamp and the proposer's ID serve this purpose.
     pub fn new(height: u64, parent: BlockId, salt: u64, requests: Arc<[Request]>) -> Arc<Block> {
         let mut hash = mix(height ^ mix(parent.0 ^ mix(salt)));
         for request in &*requests {
@@ -173,20 +174,21 @@ impl Block {
         Block::new(self.height, self.parent, !self.salt, requests)
     }
 
-    /// Creates an invalid block with this block's height and parent but the requests of `of`, as a
-    /// Byzantine proposer replaying old requests would.
+    /// Creates an invalid block for a Byzantine proposer that replays old requests. It has this
+    /// block's height and parent, but its requests are copied from the block `of`.
     pub fn replayed(&self, of: &Block) -> Arc<Block> {
         Block::new(self.height, self.parent, !self.salt, Arc::clone(&of.requests))
     }
 
-    /// Returns the block as read from disk after a bit flip, which changes its hash.
+    /// Returns a corrupted copy of this block, with a different hash. Simulates a bit flip on disk.
     pub fn flipped(&self, bit: u64) -> Arc<Block> {
         let salt = self.salt ^ 1 << (bit % 64);
         Block::new(self.height, self.parent, salt, Arc::clone(&self.requests))
     }
 
-    /// Returns the log entry that the property checkers (oracles) see for the request `call` in
-    /// this block. Its content is the block hash, because replicas agree on whole blocks.
+    /// Returns the log entry that represents this block's request `call` in the invariant checks.
+    /// The entry's `content` is the hash of the whole block, because replicas agree on blocks, not
+    /// on single requests.
     pub fn slot(&self, call: CallId) -> Slot {
         Slot { epoch: self.height, value: call.key(), content: self.id.0 }
     }
@@ -195,7 +197,8 @@ impl Block {
     pub fn execute(&self, store: &mut Store, mut done: impl FnMut(CallId, Applied)) {
         for request in &*self.requests {
             let (call, op) = *request.value();
-            // Always deduplicate: a retry is the same request, which the client signed once.
+            // Always turn deduplication on (`once`). The client signed the request once, so its
+            // retries must not be executed again.
             let applied = store.apply(&Command { call, op, once: true });
             done(call, applied);
         }

@@ -9,15 +9,15 @@ use std::collections::VecDeque;
 pub use crate::compat::types::protocols_common_deferred_events::*;
 use crate::sim::{Outbox, Protocol, ProtocolEvent, WriteId};
 
-/// A queue of vote and outcome events waiting for their disk writes. A crash discards them
-/// unreported.
+/// A queue of trace events, such as "this node voted", that are emitted only once the corresponding
+/// disk write is durable. A crash discards the queued events.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct DeferredEvents {
     waiting: VecDeque<(WriteId, ProtocolEvent)>,
 }
 
 impl DeferredEvents {
-    /// Defers `note` until the write `write_id` is durable.
+    /// Holds back the trace event `note` until the disk write `write_id` is durable.
     pub fn once(&mut self, write_id: WriteId, note: ProtocolEvent) {
         self.waiting.push_back((write_id, note));
     }

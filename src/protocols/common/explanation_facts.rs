@@ -18,7 +18,8 @@ pub(crate) enum QuorumRule {
     ReadWrite {
         read: u16,
         write: u16,
-        /// Whether other nodes may replace unreachable replicas.
+        /// Whether the quorum is sloppy: nodes that do not normally store a key may stand in for
+        /// its unreachable replicas.
         is_sloppy: bool,
     },
 }
@@ -27,7 +28,8 @@ pub(crate) enum QuorumRule {
 /// replaced.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Rotation {
-    /// Maps `(view, _)` or `(height, round)`, and the cluster size, to the leader's node number.
+    /// Function that returns the leader's node number. Its first argument is `(height, round)` for
+    /// Tendermint, or `(view, _)` for PBFT and `HotStuff`. Its second is the cluster size.
     pub leader: fn((u64, u64), u16) -> u16,
     pub role: Role,
     /// Whether the protocol calls a leader's tenure a "view" (PBFT, `HotStuff`) rather than a
@@ -39,30 +41,31 @@ pub(crate) struct Rotation {
 /// How a protocol reacts when an expected message does not arrive in time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum OnSilence {
-    /// Byzantine generals: an order that is missing after a round of this length counts as
-    /// "retreat".
+    /// Byzantine generals: if an order does not arrive within its round, the lieutenant uses the
+    /// default order, "retreat". Holds the round's duration.
     Retreat(Span),
     /// Gossip without anti-entropy: a node that misses an update never receives it.
     NoRepair,
     /// Phi accrual failure detector: a silent node is suspected once its suspicion level (phi)
     /// exceeds this threshold.
     Phi(Level),
-    /// SWIM: a ping fails after this timeout, and a node that stays suspected is declared dead.
+    /// SWIM: a node that does not answer a ping is suspected, and is declared dead unless it
+    /// refutes the suspicion in time. Holds the ping timeout.
     PingTimeout(Span),
 }
 
 /// The condition under which a protocol considers a node to have failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Detection {
-    /// The primary's lease must expire.
+    /// The primary counts as failed once its lease expires. Holds the lease duration.
     Lease(Span),
     /// The node has sent no heartbeat for this long.
     Timeout(Span),
     /// The node's suspicion level (phi) exceeds `threshold`. The detector tolerates heartbeats that
     /// are delayed by up to `pause`.
     Phi { threshold: Level, pause: Span },
-    /// The node fails a SWIM probe. Each node probes one peer per protocol period, which has this
-    /// length.
+    /// A node is suspected when it does not answer a SWIM probe. Holds the interval between probes
+    /// (the protocol period).
     Probe(Span),
 }
 
@@ -115,8 +118,8 @@ impl Characteristics {
             ProtocolSpec::Generals(spec) => {
                 (it.quorum, it.on_silence) = (None, Some(OnSilence::Retreat(*spec.round.0.end())));
             }
-            // Both protocols need every node's vote to commit. Three-phase commit can finish with
-            // votes missing, but only by aborting.
+            // Two-phase and three-phase commit both need every node's vote to commit. Without some
+            // of the votes, three-phase commit can still finish, but only by aborting.
             ProtocolSpec::TwoPhaseCommit(_) | ProtocolSpec::ThreePhaseCommit(_) => {
                 it.quorum = Some(((1..=nodes).map(Address::Node).collect(), usize::from(nodes)));
                 it.quorum_rule = QuorumRule::Unanimous;

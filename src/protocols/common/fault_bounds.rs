@@ -20,8 +20,9 @@ pub fn bound(spec: &ProtocolSpec, nodes: u16) -> Bound {
     let minority = nodes.saturating_sub(1) / 2;
     let third = nodes.saturating_sub(1) / 3;
     let (down, byzantine_nodes) = match spec {
-        // A majority must be up (Ongaro and Ousterhout 2014, §5.1; Lamport 2001, §2.2). With
-        // membership changes, use the smallest configuration, which may not include all nodes.
+        // Raft and Paxos need a majority to be up (Ongaro and Ousterhout 2014, §5.1; Lamport 2001,
+        // §2.2). If Raft's membership changes during the run, compute the bound for the smallest
+        // scheduled membership.
         ProtocolSpec::Raft(spec) => {
             (spec.members.fewest().map_or(minority, |members| (members - 1) / 2), 0)
         }
@@ -33,13 +34,13 @@ pub fn bound(spec: &ProtocolSpec, nodes: u16) -> Bound {
             crashes_tolerated(Quorums::of(nodes, spec.prepare_quorum, spec.accept_quorum), nodes),
             0,
         ),
-        // These tolerate faults in fewer than a third of the nodes (Castro and Liskov 1999, §2;
-        // Buchman, Kwon and Milosevic 2018).
+        // The BFT protocols tolerate faults in fewer than a third of the nodes (Castro and Liskov
+        // 1999, §2; Buchman, Kwon and Milosevic 2018).
         ProtocolSpec::Pbft(_) | ProtocolSpec::Tendermint(_) | ProtocolSpec::HotStuff(_) => {
             (third, third)
         }
-        // The bound is from Lamport, Shostak and Pease 1982, theorems 1 and 2. It also applies to
-        // crashes, because a silent general counts as a traitor.
+        // The generals tolerate as many crashes as traitors, because a silent general counts as a
+        // traitor. For the limit, see Lamport, Shostak and Pease 1982, theorems 1 and 2.
         ProtocolSpec::Generals(spec) => (spec.bears(nodes), spec.bears(nodes)),
         // No crash is tolerated, because a participant that has voted blocks until the coordinator
         // responds.
@@ -68,7 +69,7 @@ pub fn bound(spec: &ProtocolSpec, nodes: u16) -> Bound {
 pub fn quorum(spec: &ProtocolSpec, nodes: u16, writes: bool) -> (Vec<Address>, usize) {
     let all: Vec<Address> = (1..=nodes).map(Address::Node).collect();
     match spec {
-        // The lock server is not a replica.
+        // Count only the replicas, leaving out the node that runs the lock service (`spec.lock`).
         ProtocolSpec::PrimaryBackup(spec) => {
             let replicas: Vec<Address> = all.into_iter().filter(|who| *who != spec.lock).collect();
             let needed = match (writes && !spec.copy_first, spec.semi_sync) {
@@ -78,7 +79,8 @@ pub fn quorum(spec: &ProtocolSpec, nodes: u16, writes: bool) -> (Vec<Address>, u
             };
             (replicas, needed)
         }
-        // Any node serves a read from its local replica.
+        // In two-phase and three-phase commit, a read needs only one node, because every node has a
+        // full copy of the data.
         ProtocolSpec::TwoPhaseCommit(_) | ProtocolSpec::ThreePhaseCommit(_) if !writes => (all, 1),
         _ => {
             let needed = all.len().saturating_sub(usize::from(bound(spec, nodes).down));
@@ -87,7 +89,7 @@ pub fn quorum(spec: &ProtocolSpec, nodes: u16, writes: bool) -> (Vec<Address>, u
     }
 }
 
-/// Returns how many nodes can fail while the larger quorum remains available.
+/// Returns how many nodes can crash while enough remain for the quorums of both Paxos phases.
 fn crashes_tolerated(quorums: Quorums, nodes: u16) -> u16 {
     nodes.saturating_sub(quorums.prepare.max(quorums.accept))
 }

@@ -67,9 +67,9 @@ pub struct Command {
     /// The client request and its attempt number.
     pub call: CallId,
     pub op: Op,
-    /// Whether to deduplicate retries of this request. This is stored in the log entry, not the
-    /// configuration, so that replicas agree even if the setting changes while only some have
-    /// applied the entry.
+    /// Whether to deduplicate retries of this request. The flag is part of the log entry so that
+    /// every replica uses the same value, even if the user changes the deduplication setting before
+    /// all replicas have applied the entry.
     pub once: bool,
 }
 
@@ -127,8 +127,8 @@ pub enum Applied {
     Fresh(Outcome),
     /// The command was already applied, with this outcome. The store is unchanged.
     Duplicate(Outcome),
-    /// The request is too old to tell whether it was applied. The store is unchanged, and no
-    /// response is possible: the client has timed out, or will.
+    /// The request is so old that the store can no longer tell whether it was applied, so the store
+    /// is left unchanged. The client gets no response and times out, if it has not already.
     Forgotten,
 }
 
@@ -138,8 +138,8 @@ pub enum Applied {
 struct Session {
     /// Highest request serial number whose outcome has been evicted from the deduplication table.
     evicted_up_to: u32,
-    /// Outcomes of recent requests, sorted by serial number. Shared between snapshots, because each
-    /// replica keeps thousands per client.
+    /// Outcomes of recent requests, as (serial number, outcome) pairs in ascending order. There can
+    /// be thousands, so clones of the list share memory.
     outcomes: ChunkedList<(u32, Outcome)>,
 }
 
@@ -299,9 +299,9 @@ mod tests {
         assert_eq!((session.outcomes.len(), session.evicted_up_to), (CALLS_KEPT, 3));
     }
 
-    /// A client's load-surge requests have higher serial numbers than its later normal requests.
-    /// Evicting the surge from the deduplication table must not make the normal requests look too
-    /// old.
+    /// The extra requests of a load surge are numbered in a separate, higher range than a client's
+    /// normal requests. Evicting surge requests from the deduplication table must not make the
+    /// store reject the lower-numbered normal requests as too old.
     #[test]
     fn eviction_in_one_series_does_not_affect_another() {
         let mut store = Store::default();

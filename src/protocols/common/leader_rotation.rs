@@ -5,7 +5,7 @@ pub(crate) const fn pbft(view: u64, nodes: u16) -> u16 {
     (view % nodes as u64) as u16 + 1
 }
 
-/// Returns the leader of a `HotStuff` view, counting from 1.
+/// Returns the leader of a `HotStuff` view. Views and nodes are both numbered from 1.
 pub(crate) const fn hotstuff(view: u64, nodes: u16) -> u16 {
     pbft(view.wrapping_sub(1), nodes)
 }

@@ -22,8 +22,9 @@ pub use crate::compat::types::protocols_common_transactions::*;
 use crate::sim::collections::ChunkedList;
 use crate::sim::{Address, CallId, LogRow, NodeStatus, Op, Outbox, Outcome, Protocol, Role};
 
-/// Number of transaction outcomes that a node retains per client. It is larger than the number of
-/// requests and retries that a client can have pending.
+/// Number of transaction outcomes that a node retains for each client, counting the client's normal
+/// and load-surge requests separately. It is larger than the number of requests and retries that a
+/// client can have pending.
 pub const OUTCOMES_KEPT: u32 = 2_048;
 /// Highest client number whose transactions are accepted. This bounds the per-client state that a
 /// node keeps.
@@ -65,9 +66,11 @@ pub struct Prepared {
 /// requests or those added by a load surge.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct SeriesOutcomes {
-    /// Whether each transaction committed, sorted by (serial, attempt).
+    /// Recent transactions in ascending order. Each item is a transaction's (request serial number,
+    /// attempt number), and whether it committed.
     retained: ChunkedList<((u32, u16), bool)>,
-    /// The (serial, attempt) of the newest evicted transaction.
+    /// The request serial number and attempt number of the newest transaction that was evicted from
+    /// `retained`.
     evicted_up_to: Option<(u32, u16)>,
 }
 
@@ -128,7 +131,7 @@ impl Outcomes {
         format!("{} committed, {} aborted", self.committed, self.ended - self.committed)
     }
 
-    /// Returns the total number of outcomes and the number of commits.
+    /// Returns the number of finished transactions, and how many of them committed.
     pub const fn counts(&self) -> (u64, u64) {
         (self.ended, self.committed)
     }
@@ -152,8 +155,8 @@ pub enum Change {
     Prepare(CallId, Write),
     /// The participant learned that all votes were YES.
     PreCommit(CallId),
-    /// The transaction was decided. The flags are whether it committed, and whether to deduplicate
-    /// its write against earlier attempts of the same request.
+    /// The transaction was decided. The first flag is `true` for a commit. The second is `true` if
+    /// the write must be skipped when an earlier attempt of the same request already applied it.
     Settle(CallId, bool, bool),
 }
 
@@ -184,7 +187,7 @@ impl Records {
         }
     }
 
-    /// Returns the status summary of a participant with the given coordinator.
+    /// Returns this participant's short status for the UI, with `coordinator` shown as its leader.
     pub fn in_brief(&self, coordinator: Address) -> NodeStatus {
         let (ended, commits) = self.outcomes.counts();
         let length = ended + self.prepared.len() as u64;
@@ -222,7 +225,8 @@ impl Records {
         true
     }
 
-    /// Formats the last `rows` in-doubt transactions for display as the participant's log.
+    /// Formats the last in-doubt transactions, at most `rows` of them, as the log that the UI shows
+    /// for a participant.
     pub fn log_rows(&self, rows: usize) -> Vec<LogRow> {
         let skipped = self.prepared.len().saturating_sub(rows);
         let in_doubt = (1..).zip(&self.prepared).skip(skipped);
@@ -316,8 +320,8 @@ impl Locks {
     }
 }
 
-/// Returns whether nodes accept the transaction, which requires its client number to be at most
-/// `CLIENTS_MAX`.
+/// Returns whether nodes will process this transaction: it must come from a client numbered
+/// `CLIENTS_MAX` or lower.
 pub fn is_served(transaction: CallId) -> bool {
     matches!(transaction.client, Address::Client(number) if number <= CLIENTS_MAX)
 }

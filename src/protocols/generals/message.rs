@@ -41,7 +41,7 @@ pub static SIGNED_REPORT: MessageKind = MessageKind {
 /// An order to perform a client's write. The only other order, "retreat", is represented by `None`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Order {
-    /// The `CallId::key` of the client request.
+    /// ID of the client request behind this order, packed into an integer by `CallId::key`.
     pub call: u64,
     /// The key to write.
     pub key: u64,
@@ -64,8 +64,8 @@ impl Order {
         })
     }
 
-    /// Fabricates an order from the real one, with a different value and a request ID that no
-    /// client uses.
+    /// Fabricates a false order from the real order `truth`, with a different value and a request
+    /// ID that no client uses.
     pub(super) fn fabricate(truth: Option<Order>) -> Order {
         let truth = truth.unwrap_or(Order { call: 1 << 32, key: 1, value: 0 });
         Order { call: truth.call | 1 << 31, value: truth.value.saturating_add(1), ..truth }
@@ -86,8 +86,8 @@ pub type SignedOrder = Signed<(u64, Option<Order>)>;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Message {
-    /// An unsigned (oral) message: the sender's claim that the commander's order reached it along
-    /// `path`.
+    /// An unsigned ("oral") order. The sender claims that the order came from the commander through
+    /// the generals in `path`.
     Oral {
         /// Sequence number of the order, starting at 1.
         slot: u64,

@@ -85,7 +85,8 @@ pub const WAITING_MAX: usize = 1_024;
 /// Maximum number of undecided orders that a lieutenant tracks, since traitors can fabricate
 /// orders.
 pub const HEARD_MAX: usize = 256;
-/// Number of finished orders that are tracked individually. Messages about older ones are ignored.
+/// Maximum number of finished orders whose sequence numbers a general stores one by one. All older
+/// orders are assumed to be finished, and messages about them are ignored.
 pub const DONE_MAX: usize = 4_096;
 /// Number of completed requests that the commander remembers in order to deduplicate retries.
 pub const ANSWERED_MAX: usize = 1_024;
@@ -165,11 +166,11 @@ impl GeneralsSpec {
             return Err(InvalidSetting { field: "commander", message, expected });
         }
         let depth = self.depth_for(nodes);
-        // The depth is limited to n - 2, because after that many relay rounds an order has passed
+        // At most n - 2 relay rounds (`depth`) are useful, because by then an order has passed
         // through every general.
         let all = nodes.saturating_sub(2);
-        // The message limit applies only to oral messages. With signatures, a lieutenant relays at
-        // most two orders, regardless of the number of rounds.
+        // Only the unsigned algorithm can exceed `MESSAGES_MAX`. With signatures, a lieutenant
+        // relays at most two orders, regardless of the number of rounds.
         let fits = |depth: &u16| self.signatures || messages(nodes, *depth) <= MESSAGES_MAX;
         if depth <= all && fits(&depth) {
             return Ok(());
@@ -228,8 +229,8 @@ pub struct Generals {
 pub enum Timer {
     /// Fires at the end of each message round for the order with this sequence number.
     Round(u64),
-    /// Fires after a restart, once all orders that began before the restart must have finished. The
-    /// lieutenant then takes part again.
+    /// Ends the period after a restart in which a lieutenant ignores orders. The period is long
+    /// enough for every order that began before the restart to finish.
     Rejoin,
 }
 
@@ -324,8 +325,8 @@ impl Protocol for Generals {
     fn boot(&self, me: Address, disk: Option<&Stable>, out: &mut Outbox<Generals>) -> State {
         let me = me.node().expect("only members of the cluster run the protocol");
         out.note(ProtocolEvent::Role { role: self.role(me), epoch: 0 });
-        // Before a crash, the commander may have issued up to `OPEN_MAX` orders whose numbers were
-        // not persisted. Skip those numbers to avoid reusing them.
+        // After a restart, skip `OPEN_MAX` order numbers. The commander may have used that many
+        // before the crash without persisting them, and must not reuse them.
         let begun = disk.map_or(0, |disk| disk.begun + OPEN_MAX as u64);
         if disk.is_none() {
             out.save(Delta::Lived);
@@ -408,14 +409,15 @@ impl Protocol for Generals {
     }
 
     fn switches(&mut self) -> Vec<(&'static str, &mut bool)> {
-        // Let the user toggle signatures only if the unsigned algorithm, which sends far more
-        // messages, would stay within `MESSAGES_MAX`.
+        // Offer the `signatures` toggle only if the settings stay valid with signatures off. The
+        // unsigned algorithm sends far more messages, and may exceed `MESSAGES_MAX`.
         let oral = GeneralsSpec { signatures: false, ..self.spec.clone() };
         let can_toggle = oral.check(self.nodes).is_ok();
         can_toggle.then_some(("signatures", &mut self.spec.signatures)).into_iter().collect()
     }
 
-    /// A traitor sends the opposite order or a fabricated one, or denies having received an order.
+    /// Returns the message that a traitor sends instead of `msg`, if any. It carries the opposite
+    /// order or a fabricated one, or denies that an order was received.
     fn forge(
         &self,
         state: &State,

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use super::message::{Order, Path, SignedOrder};
 use crate::sim::Address;
 
-/// Maximum number of distinct signed orders kept and relayed per order number. Two are enough to
-/// prove that the commander is a traitor.
+/// Maximum number of different signed orders with the same sequence number that a lieutenant keeps
+/// and relays. Two are enough to prove that the commander is a traitor.
 const SIGNED_MAX: usize = 2;
 
-/// The values that a lieutenant has received for one order number.
+/// The versions of one order that a lieutenant has received, directly from the commander or relayed
+/// by other lieutenants.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ReceivedOrders {
     /// The current round, starting at 1. Messages from earlier rounds are ignored as late.
@@ -54,9 +55,9 @@ impl ReceivedOrders {
         self.oral.len()
     }
 
-    /// Returns the order that general `me` attributes to the last general on `path`, by taking
-    /// recursive majorities of the relayed oral messages. If `path` is just the commander, this is
-    /// the decision. `depth` is the total number of relay rounds.
+    /// Computes the recursive majority of OM(m): the order that, as far as general `me` can tell,
+    /// the last general on `path` sent. If `path` holds only the commander, the result is the order
+    /// that `me` obeys. `depth` is the total number of relay rounds.
     pub(super) fn majority_order(
         &self,
         path: &Path,

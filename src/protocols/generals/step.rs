@@ -40,8 +40,8 @@ impl Generals {
 }
 
 impl State {
-    /// Returns the order that a traitor sends instead of "retreat": the order that it obeyed with
-    /// sequence number `slot`, or else its most recent one.
+    /// Picks the order that a traitor sends in place of "retreat". This is the order that the
+    /// traitor recorded for sequence number `slot`, or else its most recent order.
     pub(super) fn forged_attack_order(&self, slot: u64) -> Option<Order> {
         let last = self.recent_orders.iter().rev().find(|line| line.slot == slot);
         last.and_then(|line| line.order)
@@ -136,8 +136,9 @@ impl Step<'_> {
         self.out.arm(Timer::Round(slot), self.generals.spec.round.0.clone());
     }
 
-    /// Advances an order's round at the commander. After the last round, all loyal lieutenants have
-    /// obeyed, so the client receives its response.
+    /// Handles the commander's round timer for order number `slot` by starting the next round.
+    /// After the last round, all loyal lieutenants have obeyed, so the commander responds to the
+    /// client.
     fn end_commander_round(&mut self, slot: u64) {
         let rounds = self.generals.depth() + 1;
         let Some(given) = self.s.in_progress.get_mut(&slot) else { return };
@@ -172,8 +173,8 @@ impl Step<'_> {
             return;
         }
         if self.s.has_just_restarted {
-            // This node may have missed messages for the order while it was down, so it skips the
-            // order.
+            // This lieutenant has just restarted and may have missed messages about this order, so
+            // mark the order as finished without obeying it.
             return self.s.finish(slot);
         }
         if !self.s.received_orders.contains_key(&slot) {
@@ -245,8 +246,8 @@ impl Step<'_> {
         }
     }
 
-    /// Decides on order number `slot` without waiting for the round timer if all its expected
-    /// messages have arrived.
+    /// Decides order number `slot` early, without waiting for the round timer, if every expected
+    /// message about the order has arrived.
     fn decide_if_complete(&mut self, slot: u64) {
         let all = self.generals.messages_per_lieutenant();
         if self.s.received_orders.get(&slot).is_some_and(|received| received.count() >= all) {
@@ -264,8 +265,9 @@ impl Step<'_> {
         self.decide(slot);
     }
 
-    /// Decides on the majority of the oral messages, or on the only signed order (step 3 of both
-    /// algorithms in the paper).
+    /// Decides which order to obey for sequence number `slot` (step 3 of OM(m) and SM(m) in the
+    /// paper). Without signatures, the majority wins. With signatures, the signed order is obeyed
+    /// if there is exactly one.
     fn decide(&mut self, slot: u64) {
         let Some(received) = self.s.received_orders.remove(&slot) else { return };
         self.out.disarm(Timer::Round(slot));

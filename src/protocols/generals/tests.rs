@@ -134,7 +134,8 @@ fn one_traitor_defeats_three_generals_but_not_four() {
             assert!(loyal(&run, &lies).iter().all(|order| *order == Some(ATTACK)), "n{who} lies");
         }
         for subset in 1_u16..1 << (nodes - 1) {
-            // The commander sends the opposite order to each possible subset of lieutenants.
+            // Each bit of `subset` selects a lieutenant to which the traitorous commander sends the
+            // opposite order.
             let to: Vec<u16> = (2..=nodes).filter(|who| subset >> (who - 2) & 1 == 1).collect();
             let lies = [traitor(1, &to)];
             let decided = loyal(&run_order(&generals(nodes, 1, false), &lies), &lies);
@@ -156,8 +157,8 @@ fn seven_generals_tolerate_two_traitors_but_not_three() {
     let lies = of(&[5, 6, 7]);
     let decided = loyal(&run_order(&generals(7, 2, false), &lies), &lies);
     assert_eq!(decided, [None; 3], "all obey alike, and not as they were told");
-    // If the commander is one of the three traitors, the loyal lieutenants also disagree with each
-    // other.
+    // Three traitors are one too many for seven generals. If the commander is among them, the loyal
+    // lieutenants even disagree with each other.
     let lies = [traitor(1, &[4, 5]), traitor(6, &[4, 5]), traitor(7, &[4, 5])];
     let decided = loyal(&run_order(&generals(7, 2, false), &lies), &lies);
     assert_eq!(decided, [Some(ATTACK), Some(ATTACK), None, None]);
@@ -167,14 +168,16 @@ fn seven_generals_tolerate_two_traitors_but_not_three() {
 fn signatures_tolerate_any_number_of_traitors() {
     let lies = [traitor(3, &[2])];
     assert_eq!(loyal(&run_order(&generals(3, 1, true), &lies), &lies), [Some(ATTACK)]);
-    // An equivocating commander is detected: both loyal lieutenants receive both signed orders.
+    // The commander (`n1`) signs two different orders. Both loyal lieutenants receive both orders,
+    // detect the equivocation and retreat.
     let lies = [traitor(1, &[2]), traitor(4, &[2, 3])];
     assert_eq!(loyal(&run_order(&generals(4, 2, true), &lies), &lies), [None, None]);
 }
 
 #[test]
 fn missing_report_counts_as_retreat_and_does_not_block() {
-    // n4's report never arrives, so n2 decides when its rounds end.
+    // Lieutenant `n4` never relays the commander's order, so `n2` decides only when its last round
+    // times out.
     let generals = generals(4, 1, false);
     let mut state = generals.boot(Address::Node(2), None, &mut outbox(2));
     let delivery = |from: u16, path: &[u16]| {
@@ -208,8 +211,8 @@ fn inputs_of(me: u16, ordered: bool, reported: bool) -> Inputs {
     let theirs = Path::from_slice(&[1, other]);
     let msg = Message::Oral { slot: 1, order: to_order(ordered), path: ours.clone() };
     generals.step(&mut state, Event::Deliver { from: Address::Node(1), msg }, &mut outbox(me));
-    // Read the commander's order now, because the lieutenant decides and discards the received
-    // values when the second message arrives.
+    // Check now what the commander ordered. Once the other lieutenant's report arrives, this
+    // lieutenant decides and discards the messages that it received.
     let direct = state.hearing(1).map(|hearing| hearing.oral(&ours).is_some());
     let msg = Message::Oral { slot: 1, order: to_order(reported), path: theirs };
     let mut out = outbox(me);

@@ -8,7 +8,8 @@ use super::state::State;
 use crate::protocols::common::bft_block::BlockId;
 use crate::sim::{ByzantineSigner, Flip, LieKind};
 
-/// Returns the message that a Byzantine replica sends instead of `msg`, if any.
+/// Returns the message that a Byzantine replica sends instead of `msg`, if any. The forgery depends
+/// on the signer's `LieKind`:
 ///
 /// - `Contrary`: proposes a conflicting block, and votes for a block that was never proposed.
 /// - `Value`: proposes a block of already executed requests, and votes as for `Contrary`.
@@ -45,10 +46,11 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
     }
 }
 
-/// Flips a bit. A corrupted message fails signature verification, and a corrupted block on disk is
-/// detected on read because it does not match its successor or its certificate. Values in memory
-/// are unprotected: the replica returns wrong results, which clients mask by waiting for `f + 1`
-/// matching replies.
+/// Injects a bit flip into a message, a block on disk or a value in memory.
+///
+/// A corrupted message fails signature verification. A corrupted block is detected on read, because
+/// it does not match its successor or its certificate. A corrupted value goes undetected and the
+/// replica returns wrong results, which clients mask by waiting for `f + 1` matching replies.
 pub(super) fn flip(what: Flip<'_, HotStuff>, bit: u64) -> bool {
     match what {
         Flip::State(state) => state.store.flip(bit),

@@ -75,8 +75,9 @@ pub struct TimeoutVote {
 /// The proof that let a replica enter its view. Other replicas can use it to enter the same view.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Entry {
-    /// A quorum certificate from the view being entered, or a commit certificate (`commitQC`) from
-    /// the view before it.
+    /// A quorum certificate, which shows that other replicas are already in the view to enter. A
+    /// commit certificate (`commitQC`) instead shows that the previous view has ended with a
+    /// decision.
     Certified(Arc<Certificate>),
     /// A timeout certificate: `n - f` timeout votes for the previous view.
     Wished(Arc<[Signed<TimeoutVote>]>),
@@ -132,7 +133,8 @@ pub enum Message {
         block: Arc<Block>,
         /// The highest certificate among `n - f` `NewView` messages (`highQC`).
         high: Option<Arc<Certificate>>,
-        /// The undecided ancestors of the prepared block that the proposal extends.
+        /// The ancestors of the block certified by `high` that are not yet decided, for replicas
+        /// that lack them.
         branch: Branch,
         /// The certificate that let the leader enter this view, so that lagging replicas can enter
         /// it too.

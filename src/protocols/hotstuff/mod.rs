@@ -87,7 +87,8 @@ use crate::sim::{
 };
 
 /// Maximum number of times that the view timeout doubles. It doubles after every `f + 1`
-/// consecutive failed views, since at least one of their leaders is honest.
+/// consecutive failed views: one of those views had an honest leader, so the timeout may be too
+/// short.
 pub const PATIENCE_DOUBLINGS_MAX: u32 = 6;
 
 /// Configuration of the `HotStuff` protocol.

@@ -21,8 +21,8 @@ use super::{PATIENCE_DOUBLINGS_MAX, Timer, phases};
 use crate::protocols::common::bft_block::Block;
 use crate::sim::{Signed, Span};
 
-/// Maximum number of decided blocks per message, unless more are needed to end on a block with a
-/// certificate.
+/// Number of decided blocks to send per catch-up message. A message may hold more, because its last
+/// block must be one that has a commit certificate.
 pub const BLOCKS_MAX: u64 = 32;
 
 impl Step<'_> {
@@ -91,9 +91,10 @@ impl Step<'_> {
         }
     }
 
-    /// Handles a vote for a past view by sending catch-up data if the voter is lagging. A first
-    /// late vote for the previous view is ignored: only `n - f` votes are needed, so it is normal,
-    /// and the view's result is already on its way to the voter.
+    /// Handles a vote for a past view by helping the voter catch up. The exception is a voter's
+    /// first late vote for the view that just ended, which is ignored. Such a vote is normal, since
+    /// the leader needs only `n - f` votes, and the view's result is already on its way to the
+    /// voter.
     pub(super) fn on_late_vote(&mut self, from: u16, view: u64) {
         let just_over = view.saturating_add(1) == self.s.view;
         if !just_over || !self.s.late.insert(from) {
@@ -123,8 +124,9 @@ impl Step<'_> {
             return;
         }
         self.s.wishes.insert(by, wish);
-        // Find the highest view that `f + 1` replicas want to leave. At least one of them is
-        // honest, so this replica can safely join them.
+        // Find the highest view for which `f + 1` replicas have sent timeout votes, counting votes
+        // for later views too. At least one of those replicas is honest, so this replica can safely
+        // time out as well.
         let mut views: Vec<u64> = self.s.wishes.values().map(|wish| wish.value().view).collect();
         views.sort_unstable_by(|a, b| b.cmp(a));
         let joined = views.get(usize::from(self.weak_quorum()) - 1).copied();
@@ -150,8 +152,8 @@ impl Step<'_> {
         }
     }
 
-    /// Enters the view that the certificate `entry` justifies, if that view is later than the
-    /// current one.
+    /// Moves to a later view if `entry` is a valid proof that the view has begun. Otherwise does
+    /// nothing.
     pub(super) fn enter_with_proof(&mut self, entry: Entry) {
         let view = entry.view(self.h.nodes, self.quorum());
         if let Some(view) = view.filter(|view| *view > self.s.view) {
@@ -184,9 +186,9 @@ impl Step<'_> {
         }
     }
 
-    /// Handles a proposal for a later view: enters that view if the proposal carries a certificate
-    /// for it, and otherwise buffers the proposal. Called again for a buffered proposal on each
-    /// view change.
+    /// Handles a proposal for a later view. If the proposal carries proof that its view has begun,
+    /// enters that view and processes the proposal. Otherwise buffers the proposal, which is
+    /// retried on each view change.
     pub(super) fn on_future_proposal(&mut self, from: u16, msg: Message) {
         let Message::Prepare { view, block, high, branch, entry } = &msg else { return };
         if from != self.h.leader(*view) {
@@ -213,7 +215,8 @@ impl Step<'_> {
         self.prepare(from, *view, block, high.as_ref(), branch);
     }
 
-    /// Sends the decided blocks from height `first`, and the proof for entering the current view.
+    /// Sends replica `to` the decided blocks from height `first` onwards, and the certificate that
+    /// it needs to enter the current view.
     pub(super) fn send_catch_up(&mut self, to: u16, first: u64) {
         let first = first.max(1);
         let mut blocks = Vec::new();
@@ -280,8 +283,9 @@ impl Step<'_> {
         self.prune_decided();
     }
 
-    /// Executes the block that the commit certificate `waiting` decides if all its ancestors have
-    /// now arrived, and otherwise keeps waiting for them.
+    /// Retries a decision that was postponed because ancestor blocks were missing. `waiting` is the
+    /// commit certificate of the block to execute. If ancestors are still missing, the decision
+    /// stays pending.
     fn retry_pending_decision(&mut self, waiting: &Arc<Certificate>) {
         if waiting.block.height() <= self.s.height() {
             return;

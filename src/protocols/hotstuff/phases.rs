@@ -55,8 +55,9 @@ impl Step<'_> {
         let mine = self.s.promise.prepared.as_ref();
         let high = highs.into_iter().chain(mine).max_by_key(|high| high.view).cloned();
         let Some((path, parent, height)) = self.extension_point(high.as_ref()) else {
-            // The block to extend cannot be linked to the leader's decided chain, so it cannot
-            // propose yet. Either a peer supplies the missing blocks or the view times out.
+            // The leader cannot propose yet, because it cannot link the highest prepared block to
+            // its decided chain. It waits until a peer supplies the missing blocks or the view
+            // times out.
             return;
         };
         let taken = |request: &_| path.iter().any(|block: &Arc<Block>| block.holds(request));
@@ -80,8 +81,8 @@ impl Step<'_> {
         self.prepare(self.s.me, view, &block, high.as_ref(), &branch);
     }
 
-    /// Returns the undecided ancestors, parent hash and height for a new block that extends the
-    /// block certified by `high`.
+    /// Works out where to attach a new block: on top of the block that `high` certifies. Returns
+    /// the new block's undecided ancestors, its parent's hash and its height.
     fn extension_point(
         &self,
         high: Option<&Arc<Certificate>>,
@@ -165,8 +166,9 @@ impl Step<'_> {
         self.vote(Phase::Prepare, block);
     }
 
-    /// Returns whether a block is valid and repeats no request from its undecided ancestors in
-    /// `path`. An empty block is valid if it has undecided ancestors, since it lets them commit.
+    /// Returns whether `block` is valid and repeats no request from `path`, its undecided
+    /// ancestors. An empty block is valid only if it has undecided ancestors, because deciding it
+    /// decides them too.
     fn is_valid(&self, block: &Block, path: &[Arc<Block>]) -> bool {
         if block.requests().is_empty() {
             return !path.is_empty();

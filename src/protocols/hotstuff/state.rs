@@ -29,7 +29,7 @@ pub struct Promise {
 pub struct Stable {
     /// The voting state.
     pub promise: Promise,
-    /// The undecided ancestors of the prepared block.
+    /// The ancestors of this replica's highest prepared block that are not yet decided.
     pub branch: Branch,
     /// The decided blocks, starting at height 1.
     pub chain: Vector<DecidedBlock>,
@@ -38,7 +38,7 @@ pub struct Stable {
 /// An update to the durable state.
 #[derive(Clone, Debug)]
 pub enum Delta {
-    /// Replaces the voting state and the undecided branch.
+    /// Replaces the stored voting state, and the stored undecided ancestors of the prepared block.
     Promise(Promise, Branch),
     /// Appends a decided block.
     Decided(DecidedBlock),
@@ -52,8 +52,8 @@ impl Delta {
                 (stable.promise, stable.branch) = (promise.clone(), Arc::clone(branch));
             }
             Delta::Decided(decided) => {
-                // The disk can already hold blocks at or above this height only if recovery found
-                // them corrupt, so discard them.
+                // Discard any stored blocks at or above the new block's height. Such blocks exist
+                // only if they were found to be corrupt after a restart and are now being replaced.
                 stable.chain.truncate(decided.block.height().saturating_sub(1) as usize);
                 stable.chain.push_back(decided.clone());
             }
@@ -110,7 +110,7 @@ pub struct State {
     pub wished: bool,
     /// The last vote cast, kept for retransmission.
     pub cast: Option<Signed<Vote>>,
-    /// The highest timeout vote from each replica.
+    /// For each replica, its timeout vote with the highest view number.
     pub wishes: BTreeMap<u16, Signed<TimeoutVote>>,
 
     // State that is used only while this replica leads the view.
@@ -122,7 +122,8 @@ pub struct State {
     pub proposal: Option<Arc<Block>>,
     /// The votes for the proposal, by phase and replica.
     pub votes: BTreeMap<Phase, BTreeMap<u16, Signed<Vote>>>,
-    /// Replicas whose vote for the previous view arrived after it ended.
+    /// Replicas whose vote for the previous view arrived after that view had ended. A second late
+    /// vote from one of them shows that it is lagging.
     pub late: BTreeSet<u16>,
 }
 
@@ -210,8 +211,8 @@ impl State {
         consecutive.then_some(path)
     }
 
-    /// Returns whether this replica has every block between its last decided block and `to`.
-    /// Usually `to` follows that block directly.
+    /// Returns whether the block `to` extends the decided chain, and this replica has every block
+    /// in between.
     fn reaches(&self, to: &Arc<Block>) -> bool {
         if to.parent() == self.tip() {
             to.height() == self.height() + 1

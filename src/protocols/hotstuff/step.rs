@@ -116,8 +116,8 @@ impl Step<'_> {
         self.out.note(ProtocolEvent::Role { role, epoch: self.s.view });
     }
 
-    /// Stores an undecided block. At the limit, evicts the lowest block other than the prepared
-    /// one.
+    /// Stores an undecided block. If `TREE_MAX` blocks are already stored, first evicts the one
+    /// with the lowest height, but never the highest prepared block.
     pub fn store_block(&mut self, block: &Arc<Block>) {
         if block.height() <= self.s.height() {
             return;
@@ -131,7 +131,8 @@ impl Step<'_> {
         self.s.tree.insert(block.id(), Arc::clone(block));
     }
 
-    /// Returns the undecided ancestors of the block that the certificate `high` is for.
+    /// Returns the ancestors of `high`'s block that are not yet decided, at most `BRANCH_MAX` of
+    /// them.
     pub fn branch(&self, high: Option<&Arc<Certificate>>) -> Branch {
         let path = high.and_then(|high| self.s.path(&high.block)).unwrap_or_default();
         let before = path.len().saturating_sub(1);
@@ -157,7 +158,8 @@ impl Step<'_> {
         self.prune_decided();
     }
 
-    /// Discards undecided blocks and any pending decision at or below the decided height.
+    /// Discards the stored blocks, and any postponed decision, for heights that have since been
+    /// decided.
     pub fn prune_decided(&mut self) {
         let height = self.s.height();
         self.s.tree.retain(|_, block| block.height() > height);

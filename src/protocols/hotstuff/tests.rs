@@ -157,7 +157,8 @@ fn newer_certificate_overrides_the_lock() {
     let newer = certificate(Phase::Prepare, 2, &other);
     node.propose(3, &block(Some(&other), 3), Some(&newer), Some(timeout_certificate(2)));
     assert_eq!(node.voted(), [(3, Phase::Prepare)]);
-    // A certificate from the same view as the lock does not override it.
+    // The replica locked in view 1, so a conflicting certificate that is also from view 1 must not
+    // override the lock.
     let mut node = Node::locked(&mine);
     let same = certificate(Phase::Prepare, 1, &other);
     node.propose(3, &block(Some(&other), 3), Some(&same), Some(timeout_certificate(2)));
@@ -209,8 +210,8 @@ fn a_later_view_is_entered_by_proof_alone() {
     let mut node = Node::start();
     node.propose(5, &mine, None, None);
     assert_eq!((node.state.view, node.voted()), (1, vec![]));
-    // Three timeout votes for view 4 move the replica to view 5. It still does not vote for the
-    // view 5 proposal that it received before entering that view.
+    // Three timeout votes for view 4 move the replica to view 5. The view 5 proposal above arrived
+    // without proof that its view had begun, and the replica must still not vote for it.
     for k in 1..=3 {
         let wish = sign(Address::Node(k), TimeoutVote { view: 4 });
         node.deliver(k, Message::Timeout { wish, height: 0 });
@@ -219,7 +220,8 @@ fn a_later_view_is_entered_by_proof_alone() {
     let wrong = Entry::Wished([sign(Address::Node(1), TimeoutVote { view: 8 })].into());
     node.propose(9, &mine, None, Some(wrong));
     assert_eq!(node.state.view, 5);
-    // A single Byzantine timeout vote causes neither a view change nor a timeout.
+    // One Byzantine timeout vote must not make this replica change view or send a timeout vote of
+    // its own.
     let wish = sign(Address::Node(2), TimeoutVote { view: u64::MAX });
     node.deliver(2, Message::Timeout { wish, height: u64::MAX });
     assert_eq!((node.state.view, node.state.wished), (5, false));

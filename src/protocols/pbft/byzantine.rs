@@ -33,9 +33,9 @@ impl Pbft {
         }
     }
 
-    /// Forges a message for equivocation, in which each sequence number is assigned the request of
-    /// the previous sequence number. This fixed rule lets colluding replicas agree without
-    /// coordinating. Also forges checkpoint digests.
+    /// Forges a message that contradicts `msg`, for equivocation. A message about sequence number n
+    /// is changed to name the request at n - 1. This fixed rule lets colluding replicas tell the
+    /// same lie without coordinating. A checkpoint message gets a false digest.
     fn forge_conflicting(
         &self,
         s: &State,
@@ -75,9 +75,9 @@ impl Pbft {
         }
     }
 
-    /// Returns the request that an equivocating replica substitutes in `signed`: the one at the
-    /// previous sequence number in the same view. Returns `None` if that request is unknown or the
-    /// same.
+    /// Returns the request that an equivocating replica names in place of the real one in `signed`.
+    /// It is the request at the previous sequence number in the same view. Returns `None` if that
+    /// request is unknown or equals the real one.
     fn other_request(&self, s: &State, signed: &Statement) -> Option<Request> {
         let slot = s.slots.get(&signed.seq.checked_sub(1)?)?;
         let digest = slot.order(self.primary(signed.view), signed.view)?;
@@ -120,9 +120,9 @@ impl Pbft {
         }
     }
 
-    /// Forges a prepared certificate that assigns the first sequence number after the stable
-    /// checkpoint to a request that has another sequence number. Only colluding replicas'
-    /// signatures are on it.
+    /// Forges a prepared certificate for the first sequence number after the stable checkpoint,
+    /// using a request that really belongs to another sequence number. Only colluding replicas sign
+    /// it.
     fn forge_certificate(
         &self,
         s: &State,
@@ -144,8 +144,9 @@ impl Pbft {
         Some(Prepared { order: Order { said: order, request: Some(request) }, prepares })
     }
 
-    /// Misreports state: claims that this replica (or, in a new view, any colluding replica)
-    /// prepared nothing, that it is prepared when it is not, or that it has executed nothing.
+    /// Forges a message that misreports protocol progress. A view-change or new-view message omits
+    /// the Byzantine replicas' prepared certificates. A prepare becomes a premature commit. A
+    /// status message claims that nothing has been executed.
     fn forge_denial(msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
         match msg {
             Message::ViewChange(change) => {
@@ -155,9 +156,10 @@ impl Pbft {
                 signer.sign(change.by(), signed).map(|change| Message::ViewChange(Arc::new(change)))
             }
             Message::NewView(new) => {
-                // Remove the prepared certificates from colluding replicas' view-change messages
-                // and pre-prepare only null requests. Correct replicas' messages cannot be
-                // rewritten, so backups detect the mismatch if one of them prepared a request.
+                // Hide prepared requests from the new view: strip the certificates from colluding
+                // replicas' view-change messages, and pre-prepare only no-ops. Correct replicas'
+                // messages cannot be altered, so backups detect the forgery if any of those
+                // messages reports a prepared request.
                 let NewView { view, changes, .. } = new.value();
                 let bare = |change: &Signed<ViewChange>| {
                     let ViewChange { view, stable, .. } = change.value();

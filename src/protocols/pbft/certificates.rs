@@ -20,8 +20,8 @@ pub struct Proof {
     pub signed: Vec<Signed<CheckpointStatement>>,
 }
 
-/// A prepared certificate: proof that a request, and no other, has this sequence number in this
-/// view (§4.2).
+/// A prepared certificate: proof that a quorum agreed on one request for a given sequence number
+/// and view (§4.2).
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Prepared {
     /// The primary's pre-prepare.
@@ -30,8 +30,8 @@ pub struct Prepared {
     pub prepares: Vec<Signed<Statement>>,
 }
 
-/// A commit certificate: proof that a quorum prepared the request, so it keeps this sequence number
-/// in every view (§4.2, `committed`).
+/// A commit certificate: proof that a quorum prepared a request. The request then keeps its
+/// sequence number in all later views (`committed` in §4.2).
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Decision {
     /// The view in which the request was committed.
@@ -83,9 +83,10 @@ pub struct Opening {
     /// The latest stable checkpoint in any of the view-change messages. Its sequence number is the
     /// paper's min-s.
     pub stable: Arc<Proof>,
-    /// The request for each sequence number after the stable checkpoint, up to the highest one
-    /// prepared (the paper's max-s). Each comes from the certificate with the highest view, or is
-    /// the null request (a no-op) if there is no certificate.
+    /// The requests that the new view must order again, one per sequence number from just after
+    /// `stable` up to the highest one prepared (the paper's max-s). Each is taken from that
+    /// number's prepared certificate with the highest view. `None` is the null request, a no-op for
+    /// a number without a certificate.
     pub requests: Vec<Option<Request>>,
 }
 
@@ -148,8 +149,8 @@ impl Pbft {
         signed.by().node().filter(|node| (1..=self.nodes).contains(node))
     }
 
-    /// Returns whether all signers are replicas in strictly ascending order, and therefore
-    /// distinct.
+    /// Returns whether every signer is a replica and the signers' IDs strictly increase, which
+    /// rules out duplicates.
     fn are_distinct<'a, T: 'a>(&self, signed: impl Iterator<Item = &'a Signed<T>>) -> bool {
         let mut last = 0;
         for one in signed {

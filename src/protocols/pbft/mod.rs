@@ -117,12 +117,12 @@ use crate::sim::{
 
 /// Maximum number of pending requests. Further requests are dropped, and their clients retry.
 pub const WAITING_MAX: usize = 256;
-/// Maximum number of checkpoint messages kept per sender. Only two checkpoints fit between the
-/// watermarks; the extra capacity stops later checkpoints, from a sender that is ahead, from
-/// evicting those two.
+/// Maximum number of checkpoint messages kept per sender. A replica needs only the two checkpoints
+/// between its low and high watermarks. The spare room keeps those two from being evicted when a
+/// faster sender announces later checkpoints.
 pub const MARKS_MAX: usize = 4;
-/// Maximum number of times that the view timeout doubles. At 64 times its initial value, it is
-/// longer than any simulation run.
+/// Maximum number of times that the view timeout doubles, which caps it at 64 times its initial
+/// value.
 pub const DOUBLINGS_MAX: u32 = 6;
 /// Maximum number of sequence numbers for which a replica resends its pre-prepares and votes each
 /// time the retransmission timer fires.
@@ -287,7 +287,8 @@ impl Pbft {
             return state;
         }
         if store.digest() != mark.digest {
-            // The stored state is corrupt; fetch it from peers.
+            // The stored checkpoint does not match its digest. Mark the state as corrupt, so that
+            // the replica fetches a good copy from its peers.
             state.diverged = true;
             return state;
         }

@@ -11,10 +11,12 @@ use crate::protocols::common::kv_store::{Applied, Command};
 use crate::sim::{Address, CallId, Outcome, ProtocolEvent, Signed, Slot as Entry};
 
 impl Step<'_> {
-    /// Handles a client request (§4.1). On a first attempt, a backup redirects the client to the
-    /// primary, whereas the paper's clients infer the primary from the view number in replies.
-    /// Clients send retries to all replicas, because the primary may be faulty. A backup forwards a
-    /// retry to the primary and waits for it to execute.
+    /// Handles a client request (§4.1).
+    ///
+    /// A backup redirects a client's first attempt to the primary. (In the paper, clients instead
+    /// infer the primary from the view number in replies.) Clients send retries to all replicas,
+    /// because the primary may be faulty. A backup forwards such a retry to the primary and waits
+    /// for the request to execute.
     pub(super) fn on_client_request(&mut self, call: CallId) {
         let Some(request) = self.out.signed_request() else { return };
         if let Some(before) = self.s.store.known(call) {
@@ -133,7 +135,8 @@ impl Step<'_> {
         {
             return self.report_containment("client signature", sender);
         }
-        // Null requests are valid only in a new-view message, which justifies them (§4.4).
+        // Reject a pre-prepare that is invalid or carries no request. The null request (a no-op)
+        // may be pre-prepared only inside a new-view message (§4.4).
         let Some(request) = order.request.filter(|_| self.pbft.is_order(order)) else {
             return self.report_containment("signature", sender);
         };
@@ -157,8 +160,8 @@ impl Step<'_> {
         }
     }
 
-    /// Accepts the current view's pre-prepare for `seq`. A backup sends its prepare once per view
-    /// (§4.2).
+    /// Accepts the current view's pre-prepare for `seq`. A backup then broadcasts its prepare,
+    /// unless it has already done so in this view (§4.2).
     pub(super) fn accept(&mut self, seq: u64) {
         let (me, view) = (self.s.me, self.s.view);
         let primary = self.pbft.primary(view);
@@ -172,8 +175,8 @@ impl Step<'_> {
         self.advance(seq);
     }
 
-    /// Handles a prepare or commit. It counts for its signer, whichever replica delivered it
-    /// (§4.2).
+    /// Handles a prepare or commit. The vote is attributed to the replica that signed it, which may
+    /// differ from the sender `from` (§4.2).
     pub(super) fn on_vote(&mut self, from: Address, statement: Signed<Statement>) {
         let Some(by) = self.pbft.signer(&statement) else {
             return self.report_containment("signature", from);
@@ -291,12 +294,13 @@ impl Slot {
         Some((Order { said: statement, request }, digest))
     }
 
-    /// Returns a commit certificate if a quorum committed the same request in the same view. The
-    /// signatures are proof enough, so a replica that missed the earlier phases need not be
-    /// prepared itself (§4.2: `committed`, which `committed-local` implies).
+    /// Returns a commit certificate if a quorum sent commits for the same request in the same view.
+    /// This replica need not have prepared the request itself, because the signatures prove the
+    /// decision. That is the paper's `committed` condition, which is weaker than `committed-local`
+    /// (§4.2).
     fn decision(&self, seq: u64, quorum: usize) -> Option<Decision> {
-        // Use the Boyer-Moore majority vote to find the most common commit. A quorum is a majority,
-        // so no other commit can have one.
+        // Find the only commit message that a quorum could have sent. A quorum is more than half of
+        // the replicas, so the Boyer-Moore majority vote algorithm finds it in one pass.
         let (mut most, mut lead) = (None, 0_usize);
         for (_, statement) in self.phase(Phase::Commit) {
             if lead == 0 {
@@ -314,7 +318,7 @@ impl Slot {
         Some(Decision { view, seq, request: self.request(digest)?, commits })
     }
 
-    /// Drops requests that no pre-prepare refers to.
+    /// Drops the stored requests whose digests appear in no stored pre-prepare.
     fn drop_unreferenced_requests(&mut self) {
         let named = |digest: &Digest| {
             self.said.iter().any(|((phase, _), statement)| {

@@ -15,8 +15,8 @@ use super::{DECISIONS_MAX, PUSHED_MAX, RELAYED_MAX};
 use crate::sim::Address;
 
 impl Step<'_> {
-    /// Returns whether the replica may be missing messages, because it is waiting for a request to
-    /// commit or execute, a view to start, or a state transfer.
+    /// Returns whether the replica is waiting for something and so may have missed messages. It may
+    /// be waiting for a request to commit or execute, for a view to start, or for a state transfer.
     pub(super) fn needs_retransmission(&self) -> bool {
         let s = &*self.s;
         !s.active

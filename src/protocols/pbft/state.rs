@@ -26,7 +26,7 @@ pub struct Checkpoint {
 pub struct DurableSlot {
     /// The latest accepted pre-prepare.
     pub order: Option<Order>,
-    /// The latest prepared certificate.
+    /// The most recent proof that a quorum prepared a request at this sequence number.
     pub prepared: Option<Arc<Prepared>>,
 }
 
@@ -45,8 +45,8 @@ pub struct Stable {
     pub new_view: Option<Arc<Signed<NewView>>>,
     /// Proof of the last stable checkpoint.
     pub proof: Option<Arc<Proof>>,
-    /// This replica's snapshot of the store at the most recent stable checkpoint for which it has
-    /// one.
+    /// This replica's latest snapshot of the store at a stable checkpoint. It may be older than
+    /// `proof` if the replica is lagging.
     pub checkpoint: Checkpoint,
     /// Persistent state for each sequence number after the stable checkpoint.
     pub kept: OrdMap<u64, DurableSlot>,
@@ -55,7 +55,7 @@ pub struct Stable {
 /// A write to persistent state.
 #[derive(Clone, Debug)]
 pub enum Delta {
-    /// The replica left its view and is waiting for the given one.
+    /// The replica left its view, and is waiting for the view with this number to start.
     Leave(u64),
     /// A new view started.
     Enter(Arc<Signed<NewView>>),
@@ -117,11 +117,12 @@ impl DerefMut for Slot {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct SlotMessages {
     /// The latest signed pre-prepare, prepare and commit from each replica, including this one,
-    /// keyed by phase and signer. Only a signer's first message for a phase in each view counts.
+    /// keyed by phase and signer. If a replica sends two messages for the same phase and view, only
+    /// the first is kept.
     pub said: BTreeMap<(Phase, u16), Signed<Statement>>,
     /// The requests that the pre-prepares refer to, by digest.
     pub requests: BTreeMap<Digest, Request>,
-    /// The latest prepared certificate.
+    /// The most recent proof that a quorum prepared a request at this sequence number.
     pub prepared: Option<Arc<Prepared>>,
     /// The commit certificate, which fixes the request at this sequence number in all later views.
     pub decided: Option<Arc<Decision>>,
@@ -144,8 +145,9 @@ impl Slot {
         self.requests.get(&digest).copied().map(Some)
     }
 
-    /// Stores a signed pre-prepare, prepare or commit, unless one from its signer is already stored
-    /// for that phase in the same or a later view. Returns whether it was stored.
+    /// Stores a pre-prepare, prepare or commit signed by replica `by`, and returns `true`. Returns
+    /// `false` instead if a message from `by` for the same phase is already stored, from the same
+    /// view or a later one.
     pub fn put(&mut self, by: u16, statement: Signed<Statement>) -> bool {
         match self.said.entry((statement.value().phase, by)) {
             Entry::Occupied(old) if old.get().value().view >= statement.value().view => false,
@@ -203,8 +205,8 @@ pub struct State {
     pub active: bool,
     /// The most recent new-view message; `None` in view 0.
     pub new_view: Option<Arc<Signed<NewView>>>,
-    /// Proof of the last stable checkpoint. Its sequence number is the low watermark: only higher
-    /// ones are accepted.
+    /// Proof of the last stable checkpoint. The checkpoint's sequence number is the low watermark:
+    /// the replica accepts messages only for higher sequence numbers.
     pub stable: Arc<Proof>,
     /// State for each sequence number after the last stable checkpoint, up to the high watermark.
     pub slots: OrdMap<u64, Slot>,
@@ -250,8 +252,8 @@ pub struct State {
     pub executed_then: u64,
     /// Whether the replica may be lagging, because it has just restarted or received catch-up data.
     pub behind: bool,
-    /// Replicas that have sent sequence numbers above this replica's high watermark since it last
-    /// executed a request, which suggests that this replica is lagging.
+    /// Replicas that appear to be ahead of this one, because they sent messages for sequence
+    /// numbers above its high watermark. Cleared whenever this replica executes a request.
     pub ahead: BTreeSet<u16>,
 }
 
@@ -290,7 +292,7 @@ impl State {
         self.stable.mark.seq
     }
 
-    /// Returns the `CallId::key` of the oldest pending request.
+    /// Returns the ID of the oldest pending request, packed into an integer by `CallId::key`.
     pub fn oldest(&self) -> Option<u64> {
         self.waiting.iter().min_by_key(|(_, waiting)| waiting.arrival).map(|(key, _)| *key)
     }

@@ -170,9 +170,10 @@ impl Step<'_> {
         self.s.completing = lacks;
     }
 
-    /// Returns the event that the view timer should wait for. A backup waits for its oldest
-    /// request. During a view change, the timer starts only once a quorum has left the old view, so
-    /// that no replica runs ahead alone (§4.4, §4.5.2).
+    /// Returns the event that the view timer should wait for. Normally a backup waits for its
+    /// oldest pending request to execute. During a view change, a replica waits for the new view,
+    /// but only once a quorum has left the old one, so that it does not move through views on its
+    /// own (§4.4, §4.5.2).
     fn watch(&self) -> Watch {
         if !self.s.active {
             let left = self.s.changes.values().filter(|c| c.value().view >= self.s.view).count();
@@ -181,8 +182,8 @@ impl Step<'_> {
         }
         match self.s.watch {
             _ if self.is_primary() => Watch::Nothing,
-            // Keep timing the same request while it is pending, because it remains the oldest until
-            // it is executed.
+            // If the view timer is already waiting for a request that is still pending, leave it
+            // running. That request is still the oldest one.
             Watch::Request(key) if self.s.waiting.contains_key(&key) => self.s.watch,
             _ => self.s.oldest().map_or(Watch::Nothing, Watch::Request),
         }

@@ -220,8 +220,8 @@ fn diverged_state_is_replaced_by_a_verified_snapshot() {
     let mut node = Node::start(2);
     (1..=3).for_each(|seq| node.decide(seq, seq as u32));
     assert!(Pbft::flip(Flip::State(&mut node.state), 3));
-    // The fourth write overwrites the value that was corrupted above, so corrupt it again
-    // afterwards.
+    // Executing request 4 overwrites the value that the bit flip above corrupted, so flip the bit
+    // again afterwards.
     node.decide(4, 4);
     assert!(Pbft::flip(Flip::State(&mut node.state), 3));
     (5..=8).for_each(|seq| node.decide(seq, 4));

@@ -104,8 +104,8 @@ impl Step<'_> {
         }
     }
 
-    /// Enters a view. Its initial pre-prepares go through the three phases again, but no request is
-    /// executed twice (§4.4).
+    /// Enters the view announced by `new`. The requests carried over from earlier views go through
+    /// the three phases again, but none is executed twice (§4.4).
     #[expect(clippy::needless_pass_by_value, reason = "it is kept")]
     fn enter(&mut self, new: Arc<Signed<NewView>>, opening: &Opening) {
         let view = new.value().view;

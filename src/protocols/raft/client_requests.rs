@@ -45,12 +45,12 @@ impl Step<'_> {
         if self.s.reads.len() >= READS_MAX {
             return; // Drop the request; the client will retry.
         }
-        // A new leader's commit index may be out of date until the first entry of its term commits
-        // (Raft dissertation §6.4, step 1). The read therefore waits at least for that entry, which
-        // follows all previously committed ones.
+        // Make the read wait at least until the first entry of this term (`term_start`) commits.
+        // Until then, a new leader's commit index may be out of date (Raft dissertation §6.4, step
+        // 1).
         let index = self.s.commit.max(self.s.term_start);
-        // Start a heartbeat round only if no other read is waiting for one. Reads that arrive
-        // during a round share the next round.
+        // The leader confirms its leadership for this read with the next heartbeat round. Start
+        // that round now only if no other read is waiting; otherwise the read shares a later round.
         let alone = self.s.reads.is_empty();
         let round = self.s.round + 1;
         self.s.reads.push_back(WaitingRead { call, key, index, round });
@@ -65,8 +65,8 @@ impl Step<'_> {
     pub(super) fn serve_reads(&mut self) {
         while let Some(WaitingRead { index, round, .. }) = self.s.reads.front().copied() {
             let commit = self.s.commit;
-            // Check for a majority by counting acks before sorting to find the highest acked round.
-            // Counting is cheaper, and most replies do not complete a majority.
+            // Check whether a majority has acked the oldest read's heartbeat round. Usually it has
+            // not, and this count is cheaper than the search for the highest acked round below.
             let confirmed = self.has_majority(self.s.round >= round, |peer| peer.round >= round);
             if index <= commit && confirmed {
                 let confirmed = self.reached(self.s.round, |peer| peer.round);

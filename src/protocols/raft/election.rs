@@ -24,9 +24,9 @@ impl Step<'_> {
         if !self.raft.spec.pre_vote {
             return self.campaign();
         }
-        // A node that is still a pre-candidate failed its last pre-vote, so pre-vote stopped it
-        // from raising its term. Record that in the trace below. A split vote cannot explain the
-        // failure, because two concurrent pre-votes can both succeed.
+        // If this node is still a pre-candidate, its last pre-vote failed, so the trace should
+        // record that pre-vote kept it from raising its term. The failure cannot be a mere split
+        // vote, because nodes may grant a pre-vote to several candidates.
         let is_held_back = self.s.role == Role::PreCandidate;
         self.start_pre_vote();
         if is_held_back {
@@ -57,10 +57,10 @@ impl Step<'_> {
         self.set_term_and_vote(self.s.term + 1, Some(me));
         self.set_role(Role::Candidate);
         let request = Message::RequestVote { term: self.s.term, log: self.s.log_end() };
-        // Send the vote request in parallel with the disk write, since figure 2 of the paper
-        // requires persistence only before a response. (The log that it describes is durable,
-        // because a send waits for earlier writes.) The candidate cannot become leader until its
-        // own vote is durable; see `on_saved`.
+        // Send `RequestVote` without waiting for the new term and vote to reach the disk. Figure 2
+        // of the paper requires persistence only before responses. This is safe because the node
+        // cannot become leader until its own vote is durable (see `on_saved`). The log that the
+        // request describes is already durable, since a send waits for earlier writes.
         self.send_to_voters(&request);
         self.record_vote(me);
         if !self.raft.spec.sync_first {
@@ -116,8 +116,8 @@ impl Step<'_> {
             self.report_containment("one vote a term", candidate);
             false
         } else if log < self.s.log_end() {
-            // Refuse a candidate whose log is less up to date than this node's, so that one that
-            // lacks a committed entry cannot win a majority (§5.4.1).
+            // Refuse a candidate whose log is less up to date than this node's. This keeps a
+            // candidate that lacks a committed entry from winning a majority (§5.4.1).
             self.report_containment("election restriction", candidate);
             false
         } else {
@@ -137,8 +137,9 @@ impl Step<'_> {
             return;
         }
         self.s.voters.insert(from);
-        // Also require the node's own vote, which counts only once its term is on disk. Otherwise a
-        // leader could crash, forget the term and win it again with a different log.
+        // To win, a candidate needs a majority and also its own vote, which counts only once the
+        // new term is on disk. Otherwise a leader could crash, forget the term and win it again
+        // with a different log.
         if self.is_elected() && self.s.voters.contains(self.s.me) {
             self.become_leader();
         }
@@ -157,8 +158,8 @@ impl Step<'_> {
         self.out.disarm(Timer::Election);
         self.arm_heartbeat();
         self.arm_check_quorum();
-        // A leader learns the commit index by committing an entry of its own term, so it starts
-        // with a no-op (§5.4.2, §8).
+        // Start the term with a no-op entry. A new leader learns which earlier entries are
+        // committed only by committing an entry of its own term (§5.4.2, §8).
         self.append_and_replicate(Entries::one(Entry::no_op(self.s.term)));
     }
 
@@ -220,8 +221,9 @@ impl Step<'_> {
         }
     }
 
-    /// Returns whether leader stickiness applies, so that vote requests are ignored (Raft
-    /// dissertation §4.2.3, which §9.6 builds on).
+    /// Returns whether this node ignores vote requests because it believes that the leader is
+    /// alive. This "leader stickiness" applies only with `pre_vote` or `check_quorum` (Raft
+    /// dissertation §4.2.3, §9.6).
     pub(super) fn ignores_candidates(&self) -> bool {
         (self.raft.spec.pre_vote || self.raft.spec.check_quorum) && self.has_recent_leader()
     }

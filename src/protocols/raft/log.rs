@@ -169,7 +169,7 @@ impl Log {
             self.get(first).map_or(Entries::NONE, Entries::one)
         } else {
             let limit = limit.min((self.last_index() + 1).saturating_sub(first));
-            // Clamp the start, because `first` may be past the end of the log if a peer acks
+            // Clamp `first` to the log's length. It can be past the end if a follower acknowledged
             // entries that this node has since lost.
             let skipped = first.saturating_sub(1).min(self.last_index()) as usize;
             (skipped..skipped + limit as usize).map(|place| self.entries[place]).collect()

@@ -12,8 +12,8 @@ use crate::protocols::InvalidSetting;
 use crate::sim::rng::mix;
 use crate::sim::{Address, Span};
 
-/// Highest node ID allowed in a cluster with membership changes. A set of nodes is a 64-bit mask,
-/// and a configuration entry carries two of them.
+/// Highest node ID allowed in a cluster with membership changes, because a set of members is stored
+/// as a 64-bit mask.
 pub const MEMBERS_MAX: u16 = 64;
 
 /// A set of node IDs, stored as a bit mask.
@@ -75,7 +75,8 @@ impl FromIterator<u16> for Group {
 /// majority of both the old and the new members (§6).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Members {
-    /// The voting members; during joint consensus, the old ones.
+    /// The voting members. During a joint-consensus change, these are the members from before the
+    /// change.
     pub now: Group,
     /// The new members during joint consensus, and empty otherwise.
     pub next: Group,
@@ -107,9 +108,9 @@ impl Members {
         agrees(self.now) && (!self.is_joint() || agrees(self.next))
     }
 
-    /// Given one number per node (such as its match index), returns the highest number that a
-    /// majority has reached; in a joint configuration, a majority of both sets. `numbers` is
-    /// indexed by node ID - 1.
+    /// Returns the highest value, such as a match index, that a majority of the members has
+    /// reached. `numbers` holds each node's value, indexed by node ID - 1. In a joint
+    /// configuration, majorities of both the old and the new members must have reached it.
     pub fn reached(self, numbers: &[u64]) -> u64 {
         let reached = |group: Group| {
             let known = group.iter().filter_map(|node| numbers.get(usize::from(node) - 1));
@@ -143,7 +144,7 @@ impl Members {
 #[serde(transparent)]
 pub struct MembershipSchedule {
     lists: Vec<(Span, Vec<Address>)>,
-    /// Index of the currently requested configuration.
+    /// Index in `lists` of the configuration that the operator currently wants.
     #[serde(skip)]
     requested: usize,
 }

@@ -23,8 +23,9 @@ impl Raft {
         )
     }
 
-    /// Returns a node's initial configuration. A node outside it waits to be added or, without
-    /// `waits_to_join`, bootstraps a single-node cluster of its own.
+    /// Returns the configuration that node `me` starts with. A node that is not an initial member
+    /// gets an empty one, and waits to be added. With `waits_to_join` off, it instead forms a
+    /// single-node cluster of its own.
     fn initial_configuration(&self, me: u16) -> Members {
         let first = self.spec.members.first();
         let alone =
@@ -101,11 +102,11 @@ impl Step<'_> {
         let Some(members) = self.members() else { return };
         let is_committed = self.configuration_index() <= self.s.commit;
         self.s.settled |= is_committed;
-        // Make only one membership change at a time, because two uncommitted changes may have
-        // disjoint majorities (Raft dissertation §4.1). An earlier leader may have started a change
-        // that this leader has not seen, so also wait until an entry of the current term is
-        // committed, after which that change can no longer take effect (Ongaro, "Bug in
-        // single-server membership changes", raft-dev, 2015).
+        // Wait until no other membership change can be in progress, because two uncommitted changes
+        // may have disjoint majorities (Raft dissertation §4.1). That includes a change that an
+        // earlier leader began and this leader never saw. Committing an entry of the current term
+        // rules out such a change (Ongaro, "Bug in single-server membership changes", raft-dev,
+        // 2015).
         let is_known = !self.raft.spec.commit_before_change || self.s.commit >= self.s.term_start;
         if !is_committed || !is_known {
             return;

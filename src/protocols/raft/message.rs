@@ -29,7 +29,7 @@ pub enum Message {
     PreVoteReply {
         /// The responder's current term.
         term: u64,
-        /// The term proposed in the request.
+        /// The term that the `PreVote` request proposed.
         asked: u64,
         /// Whether the responder would grant its vote.
         granted: bool,
@@ -82,7 +82,7 @@ pub enum Message {
 pub enum Check {
     /// The follower's log matches the leader's, and is durable, up to `index`.
     Matched {
-        /// The last matching index.
+        /// The last index at which the follower's log is known to match the leader's.
         index: u64,
     },
     /// The follower's entry at the previous index is missing or has a different term. The fields

@@ -192,8 +192,9 @@ pub struct RaftSpec {
     /// (Raft dissertation §4.1).
     #[serde(skip_serializing_if = "is_off")]
     pub joint_consensus: bool,
-    /// Whether a leader commits an entry of its own term before it changes the membership. Without
-    /// this, two majorities may not overlap.
+    /// Whether a new leader must commit an entry of its own term before it changes the membership.
+    /// Without this, changes begun by two successive leaders can produce majorities that do not
+    /// overlap.
     #[serde(skip_serializing_if = "is_on")]
     pub commit_before_change: bool,
     /// Whether a node outside the initial configuration waits to be added. Without this, it
@@ -205,8 +206,8 @@ pub struct RaftSpec {
     pub first_leader: Option<Address>,
 }
 
-// `skip_serializing_if` predicates that omit boolean settings with default values, so that existing
-// scenario files serialize unchanged.
+// Predicates for serde's `skip_serializing_if`. They leave a boolean setting out of a serialized
+// scenario while it has its default value.
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "this is how serde asks")]
 const fn is_on(switch: &bool) -> bool {
@@ -275,8 +276,8 @@ pub static ENTRY: Listed = Listed {
     make: || ProtocolSpec::Raft(RaftSpec::default()),
 };
 
-/// Examples and descriptions of the Raft settings that a serialized scenario omits while they have
-/// their default values.
+/// The Raft settings that are left out of a serialized scenario when they have their default
+/// values. Each is an example of the setting and a description.
 pub(super) const OMITTED_SETTINGS: &[(&str, &str)] = &[
     ("members: []", "the cluster's configurations over time; by default every node is a member"),
     (
@@ -400,7 +401,8 @@ impl Protocol for Raft {
             ));
         }
         let mut state = State::new(me, disk.cloned().unwrap_or_default());
-        // A node always boots as a follower (§5.2).
+        // Report the initial role to the trace. A node always boots as a follower (§5.2), but is
+        // shown as a `Listener` if it is not a voting member.
         state.said = self.role(&state);
         out.note(ProtocolEvent::Role { role: state.said, epoch: state.term });
         let is_first = state.term == 0 && self.spec.first_leader == Some(Address::Node(me));

@@ -128,17 +128,18 @@ impl Step<'_> {
         }
     }
 
-    /// Handles a follower's report of a log mismatch: moves its `next` index back, a whole term at
-    /// a time (the optimization at the end of §5.3), and sends one batch from there to test for a
-    /// match.
+    /// Handles a follower's report that its log does not match the leader's. Moves the follower's
+    /// `next` index back, and resends one batch of entries from there. Each call can skip a whole
+    /// term of entries (the optimization at the end of §5.3).
     fn backtrack(&mut self, node: u16, at: u64, term: u64, first: u64) {
         let peer = &self.s.peers[usize::from(node) - 1];
         let answers_the_latest = at + 1 == peer.next;
         if !answers_the_latest && (peer.probing || at <= peer.matched) {
             return; // A reply to an earlier request.
         }
-        // If the leader has entries of the conflicting term, the logs may match up to the last of
-        // them. Otherwise, skip the whole term.
+        // Choose where to resume. If the leader also has entries from the follower's conflicting
+        // `term`, resume after the last of them. Otherwise resume at `first`, which skips all of
+        // the follower's entries from that term.
         let after = self.s.log.first_since(term + 1);
         let shared = term > 0 && self.s.log.term_at(after - 1) == Some(term);
         let next = if shared { after } else { first }.clamp(1, at.max(1));
@@ -153,15 +154,15 @@ impl Step<'_> {
             return;
         }
         let own = if self.raft.spec.sync_first { self.s.synced } else { self.s.log.last_index() };
-        // First check by counting whether a majority is past the commit index. Most replies do not
-        // advance it, and counting is cheaper than finding the majority's exact index below.
+        // Return early unless a majority has entries beyond the commit index. Usually it has not,
+        // and this count is cheaper than finding the highest replicated index below.
         let commit = self.s.commit;
         if !self.has_majority(own > commit, |peer| peer.matched > commit) {
             return;
         }
         let index = self.reached(own, |peer| peer.matched);
-        // An entry of an older term cannot be committed by counting replicas, because a later
-        // leader may still overwrite it (§5.4.2, figure 8).
+        // Commit only if the entry at `index` is from the current term. A later leader may still
+        // overwrite an entry from an older term, even one stored on a majority (§5.4.2, figure 8).
         if index > self.s.commit && self.s.log.term_at(index) == Some(self.s.term) {
             self.commit_to(index);
             self.serve_reads();
@@ -188,9 +189,9 @@ impl Step<'_> {
             return;
         };
         if self.s.role == Role::Leader {
-            // Another node claims to lead this node's term. That is impossible in a correct run,
-            // but can happen if a voter loses its vote. Record it and keep leading, so that the
-            // invariant checks can detect the consequences.
+            // Two nodes are leaders in the same term. That can happen only after a fault, such as a
+            // voter forgetting its vote in a crash. Record it in the trace and keep leading, so
+            // that the invariant checks can detect the consequences.
             self.out.note(ProtocolEvent::Other("another leader", [self.s.term, u64::from(from)]));
             return;
         }
@@ -217,8 +218,8 @@ impl Step<'_> {
         }
         let index = at + entries.len();
         let last = self.s.log.last_index();
-        // Skip the entries that the log already has, and truncate only at a real conflict. This may
-        // be an old message that arrived out of order, which must not remove newer entries (§5.3).
+        // Skip the entries that the log already has, and truncate only where a term differs. A
+        // delayed, older `AppendEntries` must not remove entries that arrived after it (§5.3).
         let same = |k: &u64| {
             let offered = entries.as_slice()[(*k - at - 1) as usize].term;
             self.s.log.term_at(*k) == Some(offered)

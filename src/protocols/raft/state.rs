@@ -20,7 +20,8 @@ pub struct Stable {
 }
 
 impl Stable {
-    /// Creates persistent state whose log has one no-op entry for each of `terms`.
+    /// Creates persistent state with a log of no-op entries, one per item in `terms`, which gives
+    /// that entry's term. The node's current term is at least `term`.
     pub fn with_terms(term: u64, terms: impl IntoIterator<Item = u64>) -> Stable {
         let mut log = Log::default();
         terms.into_iter().for_each(|of| log.push(Entry::no_op(of)));
@@ -55,7 +56,8 @@ impl Delta {
 /// The leader's replication state for one follower (figure 2, volatile state on leaders).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Peer {
-    /// The next entry to send (`nextIndex`); optimistic, so that sends can be pipelined.
+    /// Index of the next entry to send (`nextIndex`). The leader advances it without waiting for an
+    /// ack, so that sends can be pipelined.
     pub next: u64,
     /// Highest index known to match the leader's log (`matchIndex`).
     pub matched: u64,
@@ -97,13 +99,15 @@ pub struct State {
     pub log: Log,
     /// Highest log index that is durable.
     pub synced: u64,
-    /// Log writes in progress, each with the index that it makes durable.
+    /// Disk writes in progress. Each is paired with the highest log index that will be durable once
+    /// it completes.
     pub saves: VecDeque<(WriteId, u64)>,
 
     // Volatile state that a node keeps in every role.
     /// Whether this node is a follower, pre-candidate, candidate or leader.
     pub role: Role,
-    /// The role last reported to the trace. Unlike `role`, it is `Listener` for a non-member.
+    /// The role last reported to the trace. It equals `role`, except that a follower outside the
+    /// voting membership is reported as `Listener`.
     pub said: Role,
     /// The commit index. Entries are applied as soon as they commit, so this is also the paper's
     /// `lastApplied`.

@@ -59,9 +59,9 @@ impl<'a> Step<'a> {
         if !self.s.suspected.is_empty() && self.s.suspected.remove(&from) {
             self.out.note(ProtocolEvent::Trusts(from));
         }
-        // A `PreVote` only proposes a term, so it does not raise the receiver's (Raft dissertation
-        // §9.6). A node that has recently heard from its leader also ignores vote requests (Raft
-        // dissertation §4.2.3).
+        // Decide whether this message raises the node's term. A `PreVote` never does (Raft
+        // dissertation §9.6). A `RequestVote` with a newer term is dropped if this node is ignoring
+        // candidates because its leader is alive (Raft dissertation §4.2.3).
         let raises = match msg {
             Message::PreVote { .. } => false,
             Message::RequestVote { term, .. }
@@ -73,7 +73,8 @@ impl<'a> Step<'a> {
             _ => msg.term() > self.s.term,
         };
         if raises {
-            // On seeing a newer term, a node in any role becomes a follower in it (§5.1).
+            // The message has a newer term, so adopt that term and become a follower (§5.1). If the
+            // message is an `AppendEntries`, its sender is the new leader.
             let leader = matches!(msg, Message::AppendEntries { .. }).then_some(node);
             self.become_follower(msg.term(), leader);
         }
@@ -132,8 +133,8 @@ impl<'a> Step<'a> {
         others + usize::from(own) >= usize::from(self.quorum())
     }
 
-    /// Returns the highest log index or heartbeat round that a majority has reached. `own` is the
-    /// leader's value, and `number` reads each follower's.
+    /// Returns the highest value, such as a log index or heartbeat round, that a majority has
+    /// reached. `own` is the leader's value, and the function `number` returns a follower's.
     pub fn reached(&self, own: u64, number: impl Fn(&Peer) -> u64) -> u64 {
         let mut numbers: SmallVec<[u64; 16]> = self.s.peers.iter().map(number).collect();
         numbers[usize::from(self.s.me) - 1] = own;
@@ -154,8 +155,8 @@ impl<'a> Step<'a> {
         self.out.send(Address::Node(to), msg);
     }
 
-    /// Sends a reply once the pending state changes are durable. Without `sync_first`, sends it
-    /// immediately, so a crash can lose the state that it reports.
+    /// Sends a reply once the pending state changes are durable. With `sync_first` off, sends the
+    /// reply immediately, so a crash can lose a vote or entry that the reply acknowledged.
     pub fn reply(&mut self, to: u16, msg: Message) {
         if self.raft.spec.sync_first {
             self.save();
@@ -209,9 +210,9 @@ impl<'a> Step<'a> {
         self.truncated_after = Some(last);
         self.out.note(ProtocolEvent::Truncated { from: last + 1 });
         if last < self.s.commit {
-            // A committed entry was just removed, which cannot happen in a correct run. Only record
-            // it: applied entries are not rolled back, and the invariant checks detect that this
-            // node's state has diverged.
+            // The truncation removed a committed entry, which cannot happen in a correct run.
+            // Record that in the trace, but do not roll back the store. The invariant checks will
+            // detect that this node has diverged.
             self.out
                 .note(ProtocolEvent::Other("committed entry overwritten", [last + 1, self.s.term]));
         }
@@ -248,7 +249,8 @@ impl<'a> Step<'a> {
         if !matches!(applied, Applied::Fresh(_)) {
             self.report_containment("request id", command.call.client);
         }
-        // Respond only for entries of this term; an earlier leader's clients retry on their own.
+        // Respond to the client only if the entry was created in the current term. Clients whose
+        // requests went to an earlier leader will retry.
         if entry.term == self.s.term
             && let Applied::Fresh(outcome) | Applied::Duplicate(outcome) = applied
         {

@@ -231,8 +231,8 @@ fn a_second_leader_of_the_same_term_is_noted_and_breaks_nothing() {
 
 #[test]
 fn faulty_leader_can_overwrite_a_committed_entry() {
-    // A leader can overwrite a committed entry only if disks lose data. The follower must record
-    // the violation and carry on without panicking.
+    // The leader of term 2 overwrites committed entries, which is possible only if disks lose data.
+    // The follower must record the violation and carry on without panicking.
     let mut node = Node::start(3, RaftSpec::default(), &Stable::default());
     node.deliver(2, append(1, (0, 0), &[1, 1, 1], 3));
     node.deliver(3, append(2, (0, 0), &[2], 1));
@@ -315,7 +315,8 @@ fn members(node: &Node) -> Vec<u16> {
     node.raft.members(&node.state).expect("there are lists").all().iter().collect()
 }
 
-/// Elects `n1` leader and commits its no-op with acks from `voters`.
+/// Returns node `n1` as leader of a five-node cluster, after acks from `voters` have committed the
+/// no-op entry that starts its term.
 fn committed_leader(spec: RaftSpec, voters: &[u16]) -> Node {
     let mut node = Node::leading(5, spec, &Stable::default());
     node.sync();

@@ -12,7 +12,8 @@ use super::state::State;
 use crate::protocols::common::bft_block::{Block, BlockId};
 use crate::sim::{ByzantineSigner, Flip, LieKind, Signed};
 
-/// Returns the forged replacement for `msg`, if any.
+/// Returns the message that a Byzantine validator sends instead of `msg`, if any. The forgery
+/// depends on the signer's `LieKind`:
 ///
 /// - `Contrary`: proposes or votes for a conflicting block, and votes for the proposal instead of
 ///   nil.
@@ -61,8 +62,8 @@ fn replay(state: &State, block: &Block) -> Arc<Block> {
     last.map_or_else(|| block.contrary(), |last| block.replayed(last))
 }
 
-/// Replaces a vote for a block with one for a conflicting block (or nil if there is no proposal),
-/// and a nil vote with one for the proposal.
+/// Forges a vote that contradicts `vote`. A nil vote becomes a vote for the proposal. A vote for a
+/// block becomes a vote for a conflicting block, or for nil if no proposal is known.
 fn forge_conflicting_vote(vote: &Vote, proposed: Option<&Proposal>) -> Vote {
     let block = match (vote.block, proposed) {
         (Some(_), Some(proposal)) => Some(proposal.block.contrary().id()),
@@ -78,9 +79,11 @@ fn forge_unjustified_vote(vote: &Vote, proposed: &Proposal) -> Vote {
     Vote { block: Some(proposed.block.id()), reason, ..*vote }
 }
 
-/// Flips a bit. A corrupted message fails its signature check, and a corrupted block on disk fails
-/// its commit proof when read. A value in memory is unprotected: the validator then returns wrong
-/// results, which clients mask by waiting for `f + 1` matching replies.
+/// Injects a bit flip into a message, a block on disk or a value in memory.
+///
+/// A corrupted message fails its signature check. A corrupted block fails its commit proof when it
+/// is read. A corrupted value goes undetected and the validator returns wrong results, which
+/// clients mask by waiting for `f + 1` matching replies.
 pub(super) fn flip(what: Flip<'_, Tendermint>, bit: u64) -> bool {
     match what {
         Flip::State(state) => state.store.flip(bit),

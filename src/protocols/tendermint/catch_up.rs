@@ -43,7 +43,8 @@ impl Step<'_> {
     }
 
     /// Handles a peer's `Status` by sending the decided blocks, proposals or votes that the peer is
-    /// missing. If the peer is ahead, asks it for the same.
+    /// missing. If the peer is ahead, replies with this validator's own `Status` instead, to
+    /// request what this validator is missing.
     pub(super) fn on_status(&mut self, from: u16, height: u64, round: u64) {
         let to = Address::Node(from);
         if height < self.s.height() {
@@ -55,9 +56,9 @@ impl Step<'_> {
             let (height, round) = (self.s.height(), self.s.round);
             return self.out.send(to, Message::Status { height, round });
         }
-        // The peer is at the same height, so send it the known proposals and votes that it may
-        // need: those of its own round, of this validator's current round, and of the rounds of
-        // this validator's locked and valid blocks.
+        // The peer is at the same height. Send it the proposals and votes of up to four rounds: the
+        // peer's current round, this validator's current round, the round in which it locked, and
+        // the last round in which it saw a prevote quorum.
         let locked = self.s.locked().map(|(round, _)| round);
         let rounds = [Some(round), Some(self.s.round), self.s.valid_round(), locked];
         let (mut proposals, mut votes) = (Vec::<Signed<Proposal>>::new(), Vec::new());
@@ -119,8 +120,9 @@ impl Step<'_> {
         }
     }
 
-    /// Handles a message for an already decided height. A peer that supports a different block is
-    /// either behind or on a fork, and is sent the commit proof in both cases.
+    /// Handles a proposal or vote for a height that this validator has already decided. If the
+    /// message is for a different block, its sender is either behind or on a fork, and is sent the
+    /// decided block with its proof.
     pub(super) fn on_past_height(&mut self, from: u16, by: u16, height: u64, msg: &Message) {
         let Some(decided) = self.s.decided(height) else { return };
         let (known, id) = (Arc::clone(&decided.votes), decided.commit.block.id());

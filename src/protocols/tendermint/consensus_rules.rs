@@ -83,9 +83,9 @@ impl Step<'_> {
             // A newly proposed block is acceptable unless this validator is locked on a different
             // one (line 23 of the paper's algorithm).
             None => locked.is_none() || is_locked,
-            // A block that is proposed again is acceptable despite a lock, if a quorum prevoted it
-            // in the cited round (`validRound`) and the lock is no newer than that round (lines 28
-            // and 29). Do not vote until those prevotes have been received.
+            // The proposal repeats a block from the earlier round `valid`. Wait until a quorum of
+            // that round's prevotes for the block has arrived. The block is then acceptable unless
+            // this validator locked another block after that round (algorithm 1, lines 28 and 29).
             Some(valid) => {
                 let polka = self.s.rounds.polka(valid).filter(|_| valid < self.s.round);
                 if polka != Some(block.id()) {
@@ -94,9 +94,9 @@ impl Step<'_> {
                 is_locked || locked.is_none_or(|(since, _)| since <= valid)
             }
         };
-        // If this validator is locked on the proposed block, make its prevote cite the round of
-        // that lock or a later one as justification. With an earlier round or none, the vote could
-        // be taken as proof that it violated an older lock on another block.
+        // `reason` is the earlier round that the prevote cites as its justification. If this
+        // validator is locked on the proposed block, cite at least the round of that lock.
+        // Otherwise the prevote could look like a violation of an older lock on another block.
         let reason = reason.max(locked.filter(|_| is_locked).map(|(since, _)| since));
         let valid = self.is_valid(&block);
         for (good, by_rule) in [(valid, "validity check"), (free, "lock")] {
@@ -217,8 +217,8 @@ impl Step<'_> {
         });
     }
 
-    /// Moves to the next height. Its first round starts once there is a request to propose or
-    /// another validator has started it.
+    /// Moves to the next height. Round 0 starts only once there is a request to propose, or a
+    /// proposal or vote for the new height has arrived.
     fn next_height(&mut self) {
         let height = self.s.height();
         self.s.promise = Promise { height, ..Promise::default() };
@@ -252,8 +252,9 @@ impl Step<'_> {
         true
     }
 
-    /// Handles a timeout by voting nil, starting the next round (algorithm 1, lines 57 to 67) or
-    /// resending messages.
+    /// Handles an expired timer. The propose and prevote timers cause a nil vote, and the precommit
+    /// timer starts the next round (algorithm 1, lines 57 to 67). The resend timer retransmits
+    /// messages.
     pub(super) fn timeout(&mut self, timer: Timer) {
         match timer {
             Timer::Propose if self.s.phase == Phase::Propose => {

@@ -75,8 +75,8 @@ impl Step<'_> {
         }
     }
 
-    /// Checks a vote that arrived inside a commit proof for the current height against its signer's
-    /// earlier votes. Ignores it if the signer is not a validator.
+    /// Checks whether one precommit from a commit proof conflicts with its signer's earlier votes
+    /// at the current height. Does nothing if the signer is not a validator.
     pub(super) fn check_commit_vote(&mut self, signed: &Signed<Vote>) {
         if let Some(by) = signer(signed, self.t.nodes) {
             self.check_vote(by, signed);
@@ -99,10 +99,10 @@ impl Step<'_> {
         proof.is_some()
     }
 
-    /// After a decision, checks whether that round's proposer also voted for a different block, and
-    /// if so forwards that vote to the other validators. They may have seen only the proposer's
-    /// vote for the decided block, and need both to detect the equivocation. In the paper, gossip
-    /// delivers every vote to every validator.
+    /// Exposes an equivocating proposer after a decision. If the deciding round's proposer also
+    /// voted for a different block, forwards that vote to the other validators, which may have seen
+    /// only its vote for the decided block. The paper needs no such step, because it assumes that
+    /// gossip delivers every vote to every validator.
     pub(super) fn relay_conflicting_vote(&mut self, commit: &Commit) {
         let proposer = self.t.proposer(commit.block.height(), commit.round);
         let (me, decided) = (self.s.me, commit.block.id());
@@ -133,10 +133,12 @@ impl Step<'_> {
         }
     }
 
-    /// Handles a valid commit that conflicts with this validator's decision at the same height. If
-    /// the parents match, the chain forks at this height; otherwise the fork is earlier. The votes
-    /// seen at the fork height are broadcast once as evidence, and resent to `from` if
-    /// `should_reply` is set.
+    /// Handles a valid commit that conflicts with this validator's decision at the same height.
+    ///
+    /// If the two blocks have different parents, the fork is earlier, so `from` is sent earlier
+    /// blocks to locate it. Otherwise the chain forks here, and this validator broadcasts the votes
+    /// that it saw at this height as evidence. If it already knew of a fork, here or earlier, it
+    /// sends them only to `from`, and only if `should_reply` is set.
     pub(super) fn on_conflicting_commit(
         &mut self,
         from: u16,

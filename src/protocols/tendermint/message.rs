@@ -38,7 +38,8 @@ pub struct Vote {
     pub round: u64,
     /// The block voted for, or `None` for nil.
     pub block: Option<BlockId>,
-    /// For a prevote, the `validRound` of the proposal that it responds to.
+    /// For a prevote, the earlier round whose prevote quorum justifies it, if any. This is the
+    /// proposal's `validRound`, or the round in which the voter locked this block if that is later.
     ///
     /// The paper's prevote has no such field. With it, two signed votes are enough to prove that a
     /// validator voted against its lock, without asking it for a justification (see `evidence.rs`).

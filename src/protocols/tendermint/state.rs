@@ -56,9 +56,9 @@ pub struct Promise {
     /// The last block that the validator saw a quorum prevote, and the round of that quorum
     /// (`validValue` and `validRound` in the paper).
     pub valid: Option<(u64, Arc<Block>)>,
-    /// The prevotes received for the blocks in `locked` and `valid`. Other validators need them
-    /// before they accept a new proposal of the `valid` block (line 28 of the paper's algorithm).
-    /// They are persisted because, if all validators crashed at once and lost them, no lock could
+    /// The prevotes received for the blocks in `locked` and `valid`. Other validators must see
+    /// these prevotes before they accept the `valid` block in a later round (algorithm 1, line 28).
+    /// If the prevotes were kept only in memory and all validators crashed at once, no lock could
     /// ever be released.
     pub grounds: Arc<[Signed<Vote>]>,
 }
@@ -87,8 +87,8 @@ impl Delta {
         match self {
             Delta::Promise(promise) => stable.promise = promise.clone(),
             Delta::Decided(commit) => {
-                // Drop any commits already stored at this height or above. They exist only if
-                // recovery found the chain corrupt from there on, and the new commit replaces them.
+                // Discard any stored blocks at or above the new block's height. Such blocks exist
+                // only if they were found to be corrupt after a restart and are now being replaced.
                 stable.chain.truncate(commit.block.height().saturating_sub(1) as usize);
                 stable.chain.push_back(Arc::clone(commit));
             }
@@ -129,8 +129,8 @@ pub struct State {
     /// The step (propose, prevote or precommit) that the validator has reached in the current
     /// round.
     pub phase: Phase,
-    /// Whether this height has started. It starts when there is a request to propose or another
-    /// validator has started it.
+    /// Whether round 0 of this height has started. It starts once there is a request to propose, or
+    /// a proposal or vote for this height has arrived.
     pub begun: bool,
     /// Proposals and votes received for this height.
     pub rounds: Rounds,
@@ -243,9 +243,9 @@ impl State {
     }
 }
 
-/// Given the round or height that each validator has reached, returns the highest one that at least
-/// `count` of them have reached. If `count` exceeds the number of Byzantine validators tolerated,
-/// at least one of them is honest.
+/// Returns the highest round or height that at least `count` validators have reached. `by` maps
+/// each validator to its round or height. With a `count` of `f + 1`, the result has been reached by
+/// at least one honest validator.
 pub fn reached(by: &BTreeMap<u16, u64>, count: u16) -> Option<u64> {
     let mut numbers: smallvec::SmallVec<[u64; 16]> = by.values().copied().collect();
     numbers.sort_unstable_by(|a, b| b.cmp(a));

@@ -129,8 +129,9 @@ impl Step<'_> {
 
     /// Returns whether to store a message that validator `by` signed for `round`.
     ///
-    /// For rounds after the next one, only each validator's latest round is kept. That is enough to
-    /// detect when to skip rounds, and it keeps a Byzantine validator from exhausting memory.
+    /// For rounds two or more ahead of the current one, only the messages from each validator's
+    /// highest round are kept. That is enough to detect when to skip rounds, and it keeps a
+    /// Byzantine validator from exhausting memory.
     fn should_store(&mut self, by: u16, round: u64) -> bool {
         let next = self.s.round.saturating_add(1);
         let latest = self.s.ahead.get(&by).copied().unwrap_or(0);
@@ -259,7 +260,8 @@ impl Step<'_> {
         } else {
             self.report_role();
         }
-        // Arm the resend timer, which asks the other validators for anything missed.
+        // Arm the resend timer. When it fires, this validator asks its peers for the messages that
+        // it missed while it was down.
         self.arm_resend();
     }
 }

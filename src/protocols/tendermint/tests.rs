@@ -266,8 +266,9 @@ fn relays_proposer_vote_that_conflicts_with_decision() {
 
 #[test]
 fn omitted_valid_round_cannot_frame_relocked_validator() {
-    // The validator locks one block in round 0 and legitimately locks another in round 2. A
-    // proposer then proposes the second block as new, omitting its `validRound`.
+    // The validator locks `first` in round 0 and legitimately locks `second` in round 2. In round
+    // 4, `second` is proposed again as if it were new, with no `validRound`. The validator's
+    // prevote for it must not look like a violation of the first lock.
     let (first, second) = (block(1), block(2));
     let mut node = Node::locked(&first);
     let mut votes_cast = vec![vote(VoteKind::Precommit, 0, Some(&first), None)];
@@ -309,8 +310,8 @@ fn one_byzantine_validator_cannot_exhaust_memory_or_force_round_skip() {
     assert_eq!(node.state.round, 0, "one is not more than may lie");
     assert!(node.state.rounds.iter().count() <= 200);
     assert!(node.state.early.len() <= 10);
-    // With a vote from a second validator, more than `f` are ahead, so the validator under test
-    // skips to the highest round that both have reached.
+    // `n1` now votes in round 7, so two validators (`f + 1`) are ahead. The validator under test
+    // skips to round 7, the highest round that both have reached.
     node.vote(&[1], vote(VoteKind::Prevote, 7, None, None));
     assert_eq!(node.state.round, 7);
 }

@@ -12,8 +12,8 @@ use crate::sim::Signed;
 /// Maximum number of proposals stored per round. An honest proposer makes one, and two prove
 /// equivocation.
 pub const PROPOSALS_MAX: usize = 2;
-/// Maximum number of rounds stored per height. The oldest is evicted first, and a decision made in
-/// an evicted round is learned from another validator's commit.
+/// Maximum number of rounds stored per height. The oldest round is evicted first. If an evicted
+/// round decided a block, this validator learns of the decision from a peer instead.
 pub const ROUNDS_MAX: usize = 128;
 
 /// Maximum number of distinct votes stored per validator, round and step. An honest validator casts
@@ -27,8 +27,8 @@ pub const VOTES_MAX: usize = 4;
 /// Votes of one kind, keyed by signer.
 pub type Ballots = BTreeMap<u16, SmallVec<[Signed<Vote>; 1]>>;
 
-/// The content of a vote: the block (`None` for nil) and, for a prevote, the `validRound` that
-/// justifies it.
+/// The content of a vote. The first item is the block voted for, or `None` for nil. The second,
+/// used only by prevotes, is the earlier round whose prevote quorum justifies the vote.
 pub type Choice = (Option<BlockId>, Option<u64>);
 
 /// The proposals and votes of one round.
@@ -56,9 +56,9 @@ impl Round {
         self.prevotes.values().chain(self.precommits.values()).flatten()
     }
 
-    /// Adds a vote by validator `by`. Its first vote of each kind is always stored. Further,
-    /// conflicting ones are stored only if they are for nil or a known block (`known`), up to
-    /// `VOTES_MAX`.
+    /// Adds a vote by validator `by`. The validator's first prevote and first precommit are always
+    /// stored. Additional, conflicting votes are stored up to `VOTES_MAX`, and only if `known` is
+    /// set, meaning that the vote is for nil or a known block.
     pub fn add(&mut self, by: u16, signed: Signed<Vote>, known: bool) {
         let ballots = match signed.value().kind {
             VoteKind::Prevote => &mut self.prevotes,
@@ -81,8 +81,8 @@ impl Round {
         self.ballots(kind).len() >= usize::from(quorum)
     }
 
-    /// Returns the block, if any, that a quorum voted for with votes of this `kind`. Only votes for
-    /// which `counts` returns `true` are counted.
+    /// Returns the block, if any, that has a quorum of prevotes or precommits, as selected by
+    /// `kind`. Votes that the filter `counts` rejects are ignored.
     fn chosen(
         &self,
         kind: VoteKind,
@@ -144,8 +144,8 @@ impl Rounds {
     }
 
     /// Returns the messages of a round for modification, creating an empty entry if necessary. If
-    /// `ROUNDS_MAX` rounds are already stored, first evicts the oldest other than `valid`, the
-    /// validator's last round with a prevote quorum.
+    /// `ROUNDS_MAX` rounds are already stored, first evicts the oldest. The round `valid`, this
+    /// validator's last round with a prevote quorum, is never evicted.
     pub fn open(&mut self, round: u64, valid: Option<u64>) -> &mut Round {
         if self.0.len() >= ROUNDS_MAX && !self.0.contains_key(&round) {
             let old = self.0.keys().copied().find(|old| Some(*old) != valid);

@@ -10,11 +10,13 @@ use crate::sim::{Flip, LieKind};
 /// Bit set in a request's serial number to forge an ID that no client uses.
 const FORGED_SERIAL_BIT: u32 = 1 << 31;
 
-/// Returns the message that a Byzantine node sends instead of `msg`, if any.
+/// Returns the message that a Byzantine node sends instead of `msg`, if any. The forgery depends on
+/// `lie_kind`.
 ///
-/// `Value` and `Contrary` put fabricated commands into `Accept`, `Promise` and `Teach` messages;
-/// `Contrary` is sent to only some recipients. With `Denial`, an acceptor denies what it accepted,
-/// and promises and accepts ballots that it should reject.
+/// With `Value` or `Contrary`, the node puts fabricated commands into `Accept`, `Promise` and
+/// `Teach` messages. A `Contrary` forgery goes to only some recipients. With `Denial`, an acceptor
+/// hides the entries that it accepted, and answers with `Promise` or `Accepted` when it should
+/// refuse.
 pub(super) fn forge(msg: &Message, lie_kind: LieKind) -> Option<Message> {
     if lie_kind == LieKind::Denial {
         return match *msg {

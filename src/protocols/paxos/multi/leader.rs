@@ -42,8 +42,9 @@ impl Step<'_> {
         self.save_before_sending();
         let first = self.s.decided + 1;
         self.send_to_others(&Message::Prepare { ballot, first });
-        // The candidate can count its own promise at once. It is durable before any other promise
-        // arrives, because `Prepare` is sent only after the disk write.
+        // Count the candidate's own promise without waiting for the disk. This is safe because
+        // `Prepare` is sent only after the write, so no other promise can arrive before this one is
+        // durable.
         let (me, decided, accepted) = (self.s.me, self.s.decided, self.accepted_from(first));
         self.on_promise(me, ballot, decided, &accepted);
     }
@@ -71,7 +72,8 @@ impl Step<'_> {
         if decided > highest || accepted.as_slice().iter().any(|(slot, _)| *slot > highest) {
             return; // A correct acceptor cannot be this far ahead.
         }
-        // Slots that the acceptor knows to be decided do not need to be proposed again.
+        // Mark the slots that this acceptor knows to be decided as chosen, so that they are not
+        // proposed again.
         self.learn_decided(accepted, decided);
         for (slot, entry) in accepted.as_slice().iter().filter(|(slot, _)| *slot > decided) {
             let known = self.s.reported.entry(*slot).or_insert(*entry);
@@ -112,8 +114,8 @@ impl Step<'_> {
         self.persist_proposals();
     }
 
-    /// Steps down if this node is a candidate or leader with a ballot lower than `ballot`. Returns
-    /// whether it stepped down as a candidate.
+    /// Steps down if this node is a candidate or leader whose own ballot is lower than `ballot`.
+    /// Returns `true` only if it stepped down and was a candidate, not a leader.
     pub(super) fn step_down_if_preempted(&mut self, ballot: Ballot) -> bool {
         if self.s.role == Role::Follower || self.s.ballot >= ballot {
             return false;
@@ -156,8 +158,9 @@ impl Step<'_> {
         self.accept(slot, Entry { ballot, command });
     }
 
-    /// Writes the leader's acceptances of its own proposals to disk. If `sync_first` is off, counts
-    /// them towards the quorum without waiting for the write.
+    /// Writes the leader's new proposals to disk, which records that the leader itself accepted
+    /// them. If `sync_first` is off, these acceptances count towards the quorum at once, without
+    /// waiting for the write.
     fn persist_proposals(&mut self) {
         self.save();
         if !self.paxos.spec.sync_first {
@@ -165,8 +168,8 @@ impl Step<'_> {
         }
     }
 
-    /// Handles a completed disk write: counts the leader's acceptances of its own proposals that
-    /// are now durable towards the quorum.
+    /// Handles a completed disk write. The leader's own acceptance of each proposal in that write
+    /// is now durable, so it is counted towards the quorum.
     pub(super) fn on_saved(&mut self, write_id: WriteId) {
         while let Some(own) = self.s.own.pop_front_if(|own| own.ticket <= write_id) {
             let me = self.s.me;
@@ -202,8 +205,8 @@ impl Step<'_> {
         self.send_to_others(&Message::Heartbeat { ballot, decided });
     }
 
-    /// Sends a heartbeat, and retransmits the proposals that were already unacknowledged at the
-    /// previous heartbeat.
+    /// Sends a heartbeat, and retransmits any proposal that was sent before the previous heartbeat
+    /// and is still not chosen.
     pub(super) fn heartbeat_due(&mut self) {
         if self.s.role != Role::Leader {
             return;

@@ -21,8 +21,8 @@ impl Step<'_> {
             let Some(command) = entry.command.filter(|_| self.s.role == Role::Leader) else {
                 continue;
             };
-            // Only the leader responds to clients. A client that sent its request to an earlier
-            // leader will retry with the current one.
+            // Send the result to the client. Only the leader gets here; a client that sent its
+            // request to an earlier leader will retry with the current one.
             match applied {
                 Some(Applied::Fresh(outcome)) => self.out.answer(command.call, outcome),
                 Some(Applied::Duplicate(outcome)) => {
@@ -97,9 +97,9 @@ impl Step<'_> {
         }
     }
 
-    /// Stores the `entries` up to slot `upto` and marks them as chosen, since the sender knows them
-    /// to be decided. Also promises each entry's ballot, so that a lower ballot cannot overwrite
-    /// it.
+    /// Stores decided entries received from another node and marks them as chosen, ignoring any
+    /// after slot `upto`. Also promises each entry's ballot, so that a proposal with a lower ballot
+    /// cannot overwrite the entry.
     pub(super) fn learn_decided(&mut self, entries: &Entries, upto: u64) {
         for (slot, entry) in entries.as_slice() {
             if *slot > self.s.decided && *slot <= upto && !self.s.chosen.contains(slot) {

@@ -66,9 +66,9 @@ use crate::sim::{
 /// Maximum number of proposed but undecided slots at a leader (`α` in §3). Further requests are
 /// dropped, and their clients retry.
 pub const OPEN_MAX: u64 = 1_024;
-/// How many slots past its last decided slot an acceptor will accept proposals for. The limit stops
-/// a Byzantine node from exhausting memory, and exceeds `OPEN_MAX` so that a lagging acceptor can
-/// still take part.
+/// An acceptor ignores proposals for slots more than this far past its last decided slot, so that a
+/// Byzantine node cannot exhaust its memory. The limit exceeds `OPEN_MAX` so that a lagging
+/// acceptor can still take part.
 pub const AHEAD_MAX: u64 = 8 * OPEN_MAX;
 /// Maximum number of decided log entries that an acceptor includes in a `Promise`. A proposer that
 /// is further behind must catch up before it receives a promise.

@@ -19,8 +19,9 @@ pub type Log = OrdMap<u64, Entry>;
 pub struct Stable {
     /// The highest ballot promised, for all slots.
     pub promised: Ballot,
-    /// The slot up to which all entries are known to be decided. It is only persisted along with
-    /// other writes, because a node can fetch decisions again.
+    /// The slot up to which all entries are known to be decided. A change to this field alone does
+    /// not trigger a disk write, because a restarted node can learn the decisions again from its
+    /// peers.
     pub decided: u64,
     /// The entries that this node has accepted, keyed by log slot.
     pub log: Log,

@@ -76,8 +76,9 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// Persists pending changes so that later messages wait for the disk (§2.5). Does nothing if
-    /// `sync_first` is off, in which case a crash may lose acknowledged state.
+    /// Starts writing pending changes to disk. Messages sent afterwards are held until the write is
+    /// durable (§2.5). Does nothing if `sync_first` is off, in which case a crash may lose
+    /// acknowledged state.
     pub fn save_before_sending(&mut self) {
         if self.paxos.spec.sync_first {
             self.save();

@@ -13,11 +13,12 @@ const FORGED_SERIAL_BIT: u32 = 1 << 31;
 /// corrupted value is still plausible.
 const BITS: u64 = 24;
 
-/// Returns the message that a Byzantine node sends instead of `msg`, if any.
+/// Returns the message that a Byzantine node sends instead of `msg`, if any. The forgery depends on
+/// `lie_kind`.
 ///
-/// `Value` and `Contrary` put a fabricated value into every proposal; `Contrary` is sent to only
-/// some recipients. With `Denial`, an acceptor denies what it accepted, and promises ballots that
-/// it should reject.
+/// With `Value` or `Contrary`, the node puts a fabricated value into every proposal. A `Contrary`
+/// forgery goes to only some recipients. With `Denial`, an acceptor hides the proposal that it
+/// accepted, and answers with `Promise` when it should refuse.
 pub(super) fn forge(msg: &Message, lie_kind: LieKind) -> Option<Message> {
     if lie_kind == LieKind::Denial {
         return match *msg {

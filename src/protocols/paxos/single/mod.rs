@@ -39,9 +39,9 @@ use crate::sim::{
 pub const WAITING_MAX: usize = 1_024;
 /// Maximum number of times that the backoff doubles. By then it far exceeds any round trip.
 pub const DOUBLINGS_MAX: u8 = 6;
-/// Maximum number of times that the quorum timeout doubles. It must grow because the delay bound is
-/// unknown (Dwork, Lynch and Stockmeyer 1988), but is capped so that a cluster recovers quickly
-/// after a long partition.
+/// Maximum number of doublings of the time that a proposer waits for a quorum. The wait must grow
+/// because the maximum message delay is unknown (Dwork, Lynch and Stockmeyer 1988). It is capped so
+/// that a cluster recovers quickly after a long partition.
 pub const PATIENCE_DOUBLINGS_MAX: u8 = 2;
 
 /// Configuration of single-decree Paxos.

@@ -5,8 +5,8 @@ use crate::protocols::common::vote_set::Voters;
 use crate::protocols::paxos::Ballot;
 use crate::sim::{CallId, Op, WriteId};
 
-/// Persistent acceptor state (§2.5). It also covers the highest ballot that the node has used as a
-/// proposer, because a proposer first promises its own ballot.
+/// Persistent acceptor state (§2.5). The proposer role needs no state of its own on disk: a node
+/// promises each of its own ballots before using it, so `promised` also prevents ballot reuse.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Stable {
     /// Highest ballot promised.
@@ -56,8 +56,9 @@ pub struct Waiting {
     pub call: CallId,
     /// The read or write that the client requested.
     pub op: Op,
-    /// Whether the request arrived before the current round sent its `Prepare`. Only then can the
-    /// round answer a read with "no value" without risking a stale result.
+    /// Whether the request arrived before the current round sent its `Prepare`. If a round finds
+    /// that no value was chosen, it may tell only such reads so. For a later read, that result
+    /// could be stale.
     pub before_round: bool,
 }
 
@@ -80,7 +81,8 @@ pub struct State {
     pub round: Option<Round>,
     /// Whether the proposer is backing off before a retry.
     pub backing_off: bool,
-    /// Consecutive failed rounds, capped at the maximum backoff exponent.
+    /// Number of consecutive failed rounds, which determines how often the backoff is doubled.
+    /// Capped at `DOUBLINGS_MAX`.
     pub failures: u8,
 
     // Learner state.

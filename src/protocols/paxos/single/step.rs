@@ -60,8 +60,9 @@ impl Step<'_> {
         }
     }
 
-    /// Persists state so that later messages wait for the disk (§2.5). With `sync_first` off this
-    /// does nothing, and a crash can lose a promise or acceptance that was already sent.
+    /// Starts writing the acceptor state to disk. Messages sent afterwards are held until the write
+    /// is durable (§2.5). With `sync_first` off this does nothing, and a crash can lose a promise
+    /// or acceptance that was already sent.
     fn save_before_sending(&mut self) {
         if self.paxos.spec.sync_first {
             self.save();
@@ -147,8 +148,8 @@ impl Step<'_> {
         }
     }
 
-    /// Rejects a stale ballot. If the chosen value is known, replies with that instead, so that a
-    /// proposer that missed the decision need not win a round to learn it (§2.3).
+    /// Rejects a stale ballot with a `Refusal`. If this node knows the chosen value, it sends that
+    /// value in a `Learn` instead, so that the proposer need not win a round to learn it (§2.3).
     fn refuse(&mut self, from: u16, ballot: Ballot) {
         self.report_containment("ballot check", from);
         let refusal = Message::Refusal { ballot, promised: self.s.promised };
@@ -173,8 +174,9 @@ impl Step<'_> {
         self.send_to_others(Message::Prepare { ballot });
         let (promises, highest) = (Voters::default(), None);
         self.s.round = Some(Round { ballot, phase: Phase::Prepare { promises, highest } });
-        // The node's own promise can count at once: `Prepare` waits for the disk write, so the
-        // promise is durable before any other arrives.
+        // Count this node's own promise without waiting for the disk. This is safe because
+        // `Prepare` is sent only after the write, so no other promise can arrive before this one is
+        // durable.
         let (me, accepted) = (self.s.me, self.s.accepted);
         self.on_promise(me, ballot, accepted);
     }
@@ -216,8 +218,8 @@ impl Step<'_> {
         self.propose(Proposal { ballot, value });
     }
 
-    /// Responds with "no value" to the reads that arrived before this round began, since the round
-    /// has shown that no value had been chosen by then.
+    /// Ends a round which found that no value has been chosen, and responds with "no value" to the
+    /// reads that arrived before the round began.
     fn answer_empty_reads(&mut self) {
         self.end_round();
         let out = &mut *self.out;
@@ -236,8 +238,8 @@ impl Step<'_> {
     fn propose(&mut self, proposal: Proposal) {
         self.send_to_others(Message::Accept(proposal));
         self.accept(proposal);
-        // `save` returns `None` if this acceptance is already on disk, so there is no write to wait
-        // for.
+        // Persist this node's own acceptance and keep the write's ID. If the acceptance is already
+        // on disk, `own` is the default ID, which means that there is no write to wait for.
         let own = self.save().unwrap_or_default();
         let accepted = Voters::default();
         let phase = Phase::Accept { value: proposal.value, accepted, own };
@@ -248,8 +250,8 @@ impl Step<'_> {
         }
     }
 
-    /// Handles a completed disk write: counts the node's acceptance of its own proposal towards the
-    /// quorum if it is now durable.
+    /// Handles a completed disk write. If this node's acceptance of its own proposal is now
+    /// durable, counts that acceptance towards the quorum.
     fn on_saved(&mut self, write_id: WriteId) {
         let Some(Round { ballot, phase: Phase::Accept { value, own, .. } }) = &self.s.round else {
             return;
@@ -260,8 +262,8 @@ impl Step<'_> {
         }
     }
 
-    /// Handles a higher ballot, seen by the local acceptor or reported in a refusal. Abandons the
-    /// round (§2.5) and retries, after a backoff if that is enabled. Without backoff, two dueling
+    /// Abandons this node's round if another proposer's `ballot` is higher (§2.5), and retries with
+    /// a new round. The retry waits for a backoff if `back_off` is set; otherwise two dueling
     /// proposers can livelock (§2.4).
     fn abandon_if_preempted(&mut self, ballot: Ballot) {
         if self.s.round.as_ref().is_none_or(|round| round.ballot >= ballot) {

@@ -94,8 +94,8 @@ fn acceptor_honors_its_promise_and_reports_its_accepted_proposal() {
     let refusal = Message::Refusal { ballot: Ballot(5), promised: Ballot(6) };
     assert_eq!(node.sent(), [(Address::Node(2), refusal)]);
     assert_eq!((node.state.promised, node.state.accepted), (Ballot(6), last));
-    // An acceptor still accepts `Accept` and `Prepare` messages whose ballot equals the one that it
-    // promised.
+    // An acceptor refuses only lower ballots. It must still process an `Accept` or `Prepare` for
+    // the ballot that it has promised.
     node.deliver(3, Message::Accept(proposal(6, 3)));
     assert_eq!(node.state.accepted, Some(proposal(6, 3)));
     node.deliver(3, prepare(6));
@@ -144,7 +144,8 @@ fn a_proposer_adopts_the_highest_value_and_counts_each_acceptor_once() {
     let adopted = Proposal { ballot: Ballot(1), value: proposal(2, 2).value };
     assert_eq!(node.sent().len(), 4);
     assert!(node.sent().iter().all(|(_, msg)| *msg == Message::Accept(adopted)));
-    // The node's own acceptance counts once it is durable. Duplicates from others count once.
+    // A duplicated `Accepted` from `n2` counts once. With the node's own acceptance, that makes two
+    // of the three needed, so nothing is decided until `n4` accepts.
     node.deliver(2, Message::Accepted(adopted));
     node.deliver(2, Message::Accepted(adopted));
     node.step(Event::Saved(node.written));
