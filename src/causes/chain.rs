@@ -6,11 +6,12 @@ use crate::sim::{EventId, FaultId};
 /// Whether and how a cause was confirmed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Confirmed {
-    /// Suggested by the trace, but not yet tested by a rerun.
+    /// The trace suggests this fault as a cause, but no rerun has tested it yet.
     Proposed,
     /// A necessary cause: the finding does not occur in a rerun without this fault.
     ButFor,
-    /// Part of a minimal set of faults that together suffice. Other faults can replace it.
+    /// The fault belongs to a minimal set of faults that is enough to cause the finding. It is not
+    /// necessary, because other faults cause the finding without it.
     Minimal,
     /// The trace points clearly to this fault, but reruns could not test it: with all faults pinned
     /// to their targets, the finding did not recur.

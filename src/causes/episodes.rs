@@ -26,9 +26,9 @@ const CONTAINED_MAX: usize = 16;
 /// A group of findings of one kind that belong to the same incident.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Episode {
-    /// The finding that represents the episode: its first failure, or else its first error. If it
-    /// has neither, a finding is built from the first event in which a mechanism contained an
-    /// error, with the mechanism's name as the property.
+    /// The finding that represents the episode: its first failure, or else its first error. An
+    /// episode about a contained fault has neither. It gets a synthetic finding whose `property` is
+    /// the name of the mechanism that contained the fault.
     pub finding: Finding,
     /// The episode's other findings, in the order in which they were raised.
     pub also: Vec<Finding>,
@@ -49,8 +49,8 @@ pub fn episodes(session: &Session) -> Vec<Episode> {
     let index = Index::read(session, session.next_record(), &session.scenario().network);
     let raised = || session.signals().filter_map(Signal::raised);
     let injections: Vec<Instant> = session.faults().iter().map(|(fault, _)| fault.at).collect();
-    // A stall that is detected only because time has passed raises no oracle signal, so take it
-    // from the oracle's verdict instead.
+    // Oracles raise signals only when a record arrives, so a stall with no later record has no
+    // signal. Take such stalls from the oracles' verdicts.
     let verdicts = session.verdicts().into_iter().filter(|verdict| verdict.count == 0);
     let silent = verdicts.filter_map(|verdict| verdict.first);
     let silent: Vec<Finding> =
@@ -60,8 +60,9 @@ pub fn episodes(session: &Session) -> Vec<Episode> {
     // time.
     let mut latest: BTreeMap<Option<Harm>, (usize, Instant)> = BTreeMap::new();
     for finding in raised().filter(|it| it.grade != Severity::Deviation).chain(&silent) {
-        // A finding continues the latest episode unless it comes more than `EPISODE_GAP` later and
-        // a new fault was injected in between.
+        // Start a new episode only if this finding comes more than `EPISODE_GAP` after the latest
+        // one ended and a fault was injected in between. Otherwise, add the finding to that
+        // episode.
         let continues = |(_, last): &&(usize, Instant)| {
             finding.at.since(*last) <= EPISODE_GAP
                 || !injections.iter().any(|at| at > last && *at <= finding.at)
@@ -116,8 +117,9 @@ pub fn contained(session: &Session, named: &BTreeSet<FaultId>) -> Vec<Episode> {
         .collect()
 }
 
-/// Builds the episode for a fault whose effects a mechanism contained. A containment event long
-/// after the fault's first effect counts only if the fault caused that event directly.
+/// Builds the episode for `fault` from one of the containment events in `stopped`. An event
+/// qualifies if it occurred soon after the fault's first effect, or if the fault caused it
+/// directly.
 fn contained_episode(
     session: &Session,
     index: &Index,
@@ -135,8 +137,8 @@ fn contained_episode(
         );
         is_rule.then_some((record, stopped.containment.by))
     });
-    // Prefer containment of the fault's direct effects over that of indirect ones. A clock fault
-    // does not count as direct, because the trace cites it for everything that its node does.
+    // Prefer a containment event that the fault caused directly. Never count a clock fault as a
+    // direct cause, because the trace lists it as a cause of every event on the affected node.
     let is_clock = |id: EventId| {
         session
             .record(id)

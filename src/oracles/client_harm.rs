@@ -97,8 +97,8 @@ struct Entry {
 #[derive(Clone, Debug)]
 pub(crate) struct HarmLog {
     slo: Span,
-    /// The mean latency before the first fault. If set, as for service graphs, a response is slow
-    /// only if it exceeds both the SLO and ten times this mean.
+    /// The mean latency before the first fault, tracked in scenarios such as service graphs. If
+    /// present, a response is slow only if it exceeds both the SLO and ten times this mean.
     usual_latency: Option<UsualLatency>,
     open: BTreeMap<Request, Instant>,
     entries: Vec<Entry>,
@@ -194,15 +194,16 @@ impl HarmLog {
         entries.filter(move |entry| harm.includes(entry.harm))
     }
 
-    /// Returns the amount of `harm` in `period`: the number of affected requests or, for a
-    /// violation, 1 if it occurs.
+    /// Returns the amount of `harm` in `period`. For slow, partial or failed requests, this is
+    /// their number. For a violation, it is 1 if one occurs and 0 otherwise.
     pub fn size(&self, harm: Harm, period: (Instant, Instant)) -> u64 {
         let most = if harm.is_counted() { usize::MAX } else { 1 };
         self.within(harm, period).take(most).count() as u64
     }
 
-    /// Counts the requests in the whole run that suffered exactly this harm. As in the `faultlab
-    /// run` report, a late transaction abort counts as both failed and slow.
+    /// Counts the requests in the whole run that suffered `harm` itself; a failed request is not
+    /// also counted as slow. The exception is a late transaction abort, which counts as both, as in
+    /// the `faultlab run` report.
     pub fn count(&self, harm: Harm) -> u64 {
         let late_aborts = if harm == Harm::Slow { self.late_aborts } else { 0 };
         self.entries.iter().filter(|entry| entry.harm == harm).count() as u64 + late_aborts
@@ -214,8 +215,8 @@ impl HarmLog {
         spans.reduce(|all, next| (all.0.min(next.0), all.1.max(next.1)))
     }
 
-    /// Returns the completion times of the first and last requests in `period` that suffered
-    /// exactly this harm.
+    /// Returns the completion times of the first and last requests in `period` that suffered `harm`
+    /// itself, as opposed to a more serious harm.
     pub fn ends(&self, harm: Harm, period: (Instant, Instant)) -> Option<(Instant, Instant)> {
         let mut ends = self.within(harm, period).filter(|it| it.harm == harm).map(|it| it.ended);
         let first = ends.next()?;

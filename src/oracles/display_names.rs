@@ -28,7 +28,8 @@ impl FailureClass {
     }
 }
 
-/// The kind of a property. Variants are ordered by how serious a violation is, most serious first.
+/// The category of a checked property, such as safety or liveness. Variants are ordered by how
+/// serious a violation is, most serious first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Category {
     /// A safety property: nothing bad ever happens.
@@ -63,7 +64,7 @@ pub(crate) struct Property {
     pub(crate) headline: Option<Headline>,
 }
 
-/// The situation in which the UI shows a violation's status headline.
+/// When the UI shows a headline, the short status text (such as "STALE READ") for a violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum HeadlineGroup {
     /// The headline is shown after a safety violation.
@@ -78,7 +79,8 @@ pub(crate) enum HeadlineGroup {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Headline {
     pub(crate) group: HeadlineGroup,
-    /// Priority among simultaneous violations in the same `group`. The lowest rank is shown.
+    /// Priority of this headline if several in the same `group` apply at once. The one with the
+    /// lowest rank is shown.
     pub(crate) rank: u8,
     /// The headline's text, in capitals and at most twelve characters long.
     pub(crate) text: &'static str,
@@ -116,7 +118,7 @@ impl Headline {
 /// The ID and display names of a property that an oracle checks.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Names {
-    /// The id used in files and JSON.
+    /// The property's id, as used in scenario files and JSON output.
     pub(crate) id: &'static str,
     /// The display name of the property when it holds, such as "linearizability" or "no stale
     /// leader".
@@ -154,12 +156,12 @@ pub(crate) fn all() -> impl Iterator<Item = Names> {
     })
 }
 
-/// Returns the name to show for a violation of the property `id` when it appears as the error in a
-/// chain of fault, error and failure.
+/// Returns the display name for a violation of the property `id`, for use in the "error" step of a
+/// fault → error → failure explanation.
 pub(crate) fn as_error(id: &'static str) -> &'static str {
     match id {
-        // "Gray failure" and "overloaded" usually name failures, so use names that describe the
-        // error inside the node instead.
+        // Readers would take "gray failure" and "overloaded" for the client-visible failure. Use
+        // names that describe the node's internal error instead.
         "gray failure" => "undetected errors",
         "overloaded" => "saturation",
         id => for_property(id).violation,

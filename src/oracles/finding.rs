@@ -24,7 +24,7 @@ pub enum Severity {
 }
 
 impl Severity {
-    /// Returns the lowercase name.
+    /// Returns the severity's name in lowercase.
     pub const fn word(self) -> &'static str {
         match self {
             Severity::Deviation => "deviation",
@@ -102,9 +102,9 @@ impl Finding {
         self.property == other.property && self.subject == other.subject
     }
 
-    /// Returns whether an oracle reported this finding, as opposed to the cause analysis creating
-    /// it. A safety violation always comes from an oracle, even if it is a custom one that is not
-    /// in the built-in list.
+    /// Returns whether an oracle reported this finding. Other findings are created by the cause
+    /// analysis. A finding of severity `Breach` always counts, because it may come from a custom
+    /// oracle that is not in the built-in catalogue.
     pub(crate) fn is_from_oracle(&self) -> bool {
         self.grade == Severity::Breach || super::find(self.property).is_some()
     }
@@ -186,7 +186,7 @@ pub enum State {
 }
 
 impl State {
-    /// Returns the lowercase name.
+    /// Returns the state's name in lowercase.
     pub const fn word(self) -> &'static str {
         match self {
             State::Held => "held",
@@ -207,8 +207,8 @@ pub struct Verdict {
     pub state: State,
     /// Time of the first violation.
     pub at: Option<Instant>,
-    /// The first violation found. If the oracle has raised none, this is an ongoing violation that
-    /// explains the verdict, such as an overdue request.
+    /// The first violation that the oracle reported. If it reported none, this may be a violation
+    /// that exists only because time has passed, such as an overdue request.
     pub first: Option<Finding>,
     /// Total number of findings.
     pub count: u64,
@@ -276,9 +276,9 @@ pub(super) fn describe_entry(slot: Slot) -> String {
     }
 }
 
-/// Describes two log entries so that a reader can tell them apart. If they have the same ID, a
-/// short digest of each entry's contents is appended. For a block, it is the same digest that is
-/// shown in messages.
+/// Describes two log entries so that a reader can tell them apart. If they have the same request ID
+/// but different contents, appends a short digest to each. A block's digest matches the one shown
+/// in protocol messages.
 pub(super) fn describe_distinctly(a: Slot, b: Slot, name: fn(Slot) -> String) -> [String; 2] {
     let same = a.value == b.value && a.content != b.content;
     [a, b].map(|slot| match name(slot) {

@@ -41,8 +41,8 @@ impl<'a> Evidence<'a> {
         if self.finding.subject == Subject::World {
             return BTreeSet::new();
         }
-        // If a read violated linearizability, leave out the other requests that wrote or read the
-        // same value. The write of that value is not at fault.
+        // If one read violated linearizability, exclude the other requests that wrote or read the
+        // value it returned. They behaved correctly.
         let read = self.bad_read();
         let is_disputed = |record: &&&Record| {
             read.is_none_or(|read| read.id == record.id || value(read) != value(record))
@@ -61,8 +61,9 @@ impl<'a> Evidence<'a> {
         let mut nodes = Vec::new();
         for record in &self.records {
             match record.what {
-                // Skip a node that appears only because it committed the entry earlier. It is
-                // involved only if the finding is about two conflicting decisions.
+                // An earlier commit in the evidence only proves that the entry was committed, so
+                // skip the node that made it. Keep that node if the finding is about conflicting
+                // decisions for a slot.
                 EventKind::Noted(ProtocolEvent::Decided { .. })
                     if record.id != event && !matches!(subject, Subject::Slot(_)) => {}
                 EventKind::Noted(ProtocolEvent::Voted { candidate, .. }) => nodes.push(candidate),
@@ -91,8 +92,8 @@ impl<'a> Evidence<'a> {
 
     /// Returns whether a client read a value that no client had written.
     pub(crate) fn is_invented_value(&self) -> bool {
-        // A read of a value that was never written is the only evidence needed. Every other anomaly
-        // cites at least two requests.
+        // Only this kind of violation cites a single record, the read itself. Every other
+        // linearizability violation cites at least two requests.
         self.finding.evidence.len() == 1
     }
 }

@@ -17,8 +17,8 @@ struct Failure {
     /// Whether the failure violates a safety guarantee, as opposed to being a late or failed
     /// request or a stall.
     violates_guarantee: bool,
-    /// Start time. For a request, this is when it was issued, because the detection time depends on
-    /// how long it waits.
+    /// Time at which the failure began. For a slow or failed request, this is when the request was
+    /// sent, because the time at which it is reported varies with its latency.
     at: Instant,
     weight: u32,
 }
@@ -147,8 +147,8 @@ impl FailureImpact {
 
     /// Returns the count and total weight of the `findings` that also occur in this run.
     pub fn same<'a>(&self, findings: impl Iterator<Item = &'a Finding>) -> (u32, u32) {
-        // A request that is late in one run may fail in another, so match such findings by their
-        // request and ignore the property.
+        // Match slow and failed requests by request ID alone, ignoring the violated property. A
+        // request that is slow in one run may fail outright in another.
         let class = |property: &'static str, breaks: bool, subject: Subject| {
             let is_call = !breaks && matches!(subject, Subject::Call(..));
             ((!is_call).then_some(property), subject)

@@ -230,9 +230,9 @@ pub trait Oracle: Send + Sync + Debug {
     /// Returns the oracle's catalogue entry.
     fn kind(&self) -> &'static Kind;
 
-    /// Processes one record, which `truth` already reflects, and appends signals to `out`. After
-    /// raising a violation for a subject (such as a node or key), an oracle must clear it before
-    /// raising another for the same subject.
+    /// Processes one record and appends any signals to `out`. `truth` already reflects the record.
+    /// After raising a violation for a subject (such as a node or key), an oracle must clear it
+    /// before raising another for the same subject.
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>);
 
     /// Returns an independent copy of the oracle.
@@ -244,9 +244,9 @@ pub trait Oracle: Send + Sync + Debug {
         false
     }
 
-    /// Returns whether the run counts as stalled even while the cluster is still allowed time to
-    /// recover from its last fault. That is the case if the run stalled earlier with no fault to
-    /// explain it, or if the oracle's time bound applies regardless of faults.
+    /// Returns whether to report a stall even though the cluster is still within its recovery time
+    /// after a fault. This is true if the run had already stalled with no fault to explain it, or
+    /// if the oracle's time bound applies regardless of faults.
     fn unforgiven(&self, now: Instant) -> bool {
         self.stalled(now)
     }
@@ -272,8 +272,8 @@ pub trait Oracle: Send + Sync + Debug {
     }
 }
 
-/// The catalogue of oracles, in the order in which they receive each record: errors before
-/// failures.
+/// The catalogue of oracles, in the order in which they receive each record. Oracles for internal
+/// errors come before those for client-visible failures.
 pub(crate) static CATALOGUE: &[&Property] = &[
     &errors::false_suspicion::PROPERTY,
     &errors::gray_failure::PROPERTY,

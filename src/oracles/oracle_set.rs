@@ -106,7 +106,7 @@ pub(super) fn new_traitors(record: &Record) -> &[Address] {
 pub struct OracleSet {
     truth: GroundTruth,
     states: Vec<OracleState>,
-    /// For each record kind, a bitmask of the subscribed oracles.
+    /// For each category in `Subscriptions`, a bitmask of the oracles that receive its records.
     listeners: [u128; Subscriptions::KINDS],
     /// The nodes that have ever been Byzantine. Their protocol events are ignored.
     byzantine: BTreeSet<Address>,

@@ -82,8 +82,8 @@ pub(super) fn causes(
         return Ok(Some(Causes::new()));
     }
     let scale = HarmScale { whole, background };
-    // The trace usually points to every cause, so try to rule out all other faults at once instead
-    // of testing them one by one.
+    // The faults in `proposed` usually include every cause. Check that with two reruns, one without
+    // them and one with only them, to avoid testing each other fault separately.
     let named: BTreeSet<FaultId> = proposed.iter().copied().collect();
     let others: BTreeSet<FaultId> = all.difference(&named).copied().collect();
     let suffice = !scale.persists(without(&named)?) && scale.persists(without(&others)?);
@@ -102,8 +102,9 @@ pub(super) fn causes(
         if confirmed != Confirmed::ButFor {
             continue;
         }
-        // A fault may seem necessary only because it shifted the real cause's timing or target.
-        // Drop it if the failure recurs without it under other seeds or newly resolved targets.
+        // A fault may seem necessary only because it changed when or where another fault hit. Omit
+        // it in more reruns, with other seeds or with targets such as "the leader" resolved again.
+        // If the failure persists in any of them, it is not a cause.
         let reseeded = (1..=VARIATIONS).map(|seed| Omission::Reseeded(fault, seed));
         let variations = std::iter::once(Omission::Retargeted(fault)).chain(reseeded);
         let mut is_replaceable = false;

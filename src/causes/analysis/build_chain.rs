@@ -68,8 +68,8 @@ impl CauseAnalysis {
                 return false;
             };
             let around = (Instant(failure.at.0.saturating_sub(GRACE.0)), failure.at + GRACE);
-            // The rerun without the causes stops after the most serious failures, so it cannot show
-            // whether later failures of another kind would also have occurred.
+            // The baseline rerun (without the causing faults) stops at `target.until`. It therefore
+            // cannot show whether a later failure of another kind depends on those faults.
             let is_later = failure.at > self.target.until && Some(harm) != Harm::of(&self.finding);
             let is_own = failure.same(&self.finding) || is_later && self.is_aftermath(failure);
             !is_own
@@ -151,8 +151,9 @@ impl CauseAnalysis {
         let steps =
             select_relevant::steps(&watcher.log, baseline.map(|it| &it.log), &failure, &group);
         let dated = |step: &select_relevant::Step<'_>| {
-            // Date each error no earlier than its fault, so that the cause is listed first. A
-            // delayed message may have been sent before the fault that delayed it.
+            // Move the error's time up to the start of its fault, so that the timeline lists the
+            // fault first. Otherwise a delayed message would appear at its send time, which can
+            // precede the fault that delayed it.
             let onset = step.first().fact.fault.and_then(|fault| original.onsets.get(&fault));
             let error = narrator.error(step);
             (

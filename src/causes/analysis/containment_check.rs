@@ -13,9 +13,9 @@ fn is_built_in(mechanism: &str) -> bool {
     mechanisms::find(mechanism).is_some_and(|found| found.switch.is_none())
 }
 
-/// Returns whether `rerun` has a new kind of harm (other than slow responses), or clearly more of
-/// an existing kind, compared with `original`. If `is_outage`, only slow, partial and failed
-/// requests are compared.
+/// Returns whether clients suffer more in `rerun` than in `original`. That means clearly more of
+/// some kind of harm, or any amount of a new kind other than slow responses. If `is_outage`, only
+/// slow, partial and failed requests are compared.
 fn is_worse(rerun: &HarmLog, original: &HarmLog, is_outage: bool) -> bool {
     rerun.kinds().into_iter().filter(|harm| !is_outage || harm.is_counted()).any(|harm| {
         let [there, here] = [rerun, original].map(|log| log.size(harm, HarmLog::WHOLE_RUN));
@@ -30,8 +30,9 @@ impl CauseAnalysis {
         baseline.and_then(|(answer, _)| answer.ruled.get(mechanism)).copied().unwrap_or(0)
     }
 
-    /// Returns whether the finding only reflects normal operation: it is about an always-on
-    /// mechanism that fires more than half as often without the faults as with them.
+    /// Returns whether the finding only reflects normal operation. That is the case if it reports a
+    /// mechanism that cannot be disabled, and the mechanism acts more than half as often in the
+    /// rerun without the faults as in the original run.
     pub fn is_of_every_day(&self) -> bool {
         let by = self.finding.property;
         let here = self
@@ -46,8 +47,9 @@ impl CauseAnalysis {
     /// Returns the mechanisms that contained effects of the faults reported as causes.
     pub(super) fn credited_mechanisms(&self, original: &OriginalRun) -> Vec<ContainmentEvent> {
         let (named, harm) = (self.blamed_faults(original), Harm::of(&self.finding));
-        // Credit no mechanism if safety was violated. In an outage, credit only mechanisms that a
-        // rerun can disable and so test.
+        // Decide which mechanisms the explanation may say contained the fault. After a safety
+        // violation, none may. After an outage, a rerun must be able to test the mechanism, except
+        // that a quorum also counts if requests were only slow.
         let is_creditable = |stopped: &ContainmentEvent| match harm {
             None => {
                 let by = stopped.containment.by;
@@ -68,8 +70,8 @@ impl CauseAnalysis {
                 && (stopped.faults.is_empty() || is_caused(stopped))
         };
         let mut all = containment::merge_by_mechanism(original.containments.iter().filter(is_ours));
-        // If the finding is itself an instance of a mechanism containing an error, report that
-        // instance instead of the mechanism's earliest one.
+        // The finding being explained may itself be a containment event. If so, report that event
+        // in place of the earliest one of the same mechanism.
         for stopped in &mut all {
             let own = (stopped.containment.by, self.finding.event);
             if let Some(own) = original

@@ -1,4 +1,5 @@
-//! Defines the kind of harm and the time window by which reruns are checked for a failure.
+//! Defines what counts as the same failure in a rerun: which kind of harm, such as failed requests,
+//! in which time window.
 
 use super::blame_faults::NOISE;
 use crate::causes::counterfactual::rerun::GRACE;
@@ -40,8 +41,9 @@ impl FailureWindow {
                 };
                 FailureWindow::around(counted, extents.fold((cutoff, cutoff), join), end)
             }
-            // A violation of the same property matches whatever its subject or time, so search the
-            // whole run except for earlier violations, which are explained separately.
+            // For a safety violation or a stall, any violation of the same property counts as a
+            // recurrence. Extend the window to the end of the run, but start it after earlier
+            // violations, which are explained separately.
             Some(_) => {
                 let raised = session.signals().filter_map(Signal::raised);
                 let earlier = raised.filter(|it| Harm::of(it) == harm && it.at < before(cutoff));
@@ -62,8 +64,9 @@ impl FailureWindow {
         FailureWindow { harm: Some(harm), window: (since, until), cutoff: last, until }
     }
 
-    /// Chooses the kind of harm by which to compare reruns. If only one or two requests failed
-    /// among many slow ones, that is chance, so slow requests are counted too.
+    /// Chooses the kind of harm by which to compare reruns, normally that of `finding`. If only one
+    /// or two requests failed while many were slow, returns `Harm::Slow`, because so few failures
+    /// may be chance.
     fn measure(finding: &Finding, also: &[Finding]) -> Option<Harm> {
         let count = |harm| also.iter().filter(|other| Harm::of(other) == Some(harm)).count() as u64;
         let is_few = finding.subject != Subject::World && count(Harm::Failed) < NOISE;

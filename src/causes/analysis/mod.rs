@@ -74,8 +74,8 @@ enum Verdict {
 struct TraceReplay {
     run: IncrementalRun,
     records: RegeneratedTrace,
-    /// The measurements of the second replay pass. `None` during the first pass, whose records
-    /// determine which requests and nodes to measure.
+    /// The harm and abnormal conditions measured during the second pass of the replay. `None`
+    /// during the first pass, which determines the requests and nodes to measure.
     measurements: Option<Measurements>,
 }
 
@@ -92,12 +92,12 @@ pub struct CauseAnalysis {
     target: FailureWindow,
     focus: Focus,
     sought: FindingCriteria,
-    /// If any of these faults turns out to be a cause, the explanation names only causes from this
-    /// set.
+    /// The faults that this analysis is meant to explain. If any of them is a cause, the
+    /// explanation leaves out all causes that are not in this set.
     preferred_faults: BTreeSet<FaultId>,
-    /// Whether this analysis covers failures that an earlier one left unexplained. If so, failed
-    /// requests are not counted when measuring slow or partial responses, since they are already
-    /// explained.
+    /// Whether this is a follow-up analysis of failures that an earlier analysis left unexplained.
+    /// A follow-up ignores failed requests when it measures slow or partial responses, because the
+    /// earlier analysis explained those requests.
     is_remainder: bool,
     trace_replay: Option<Box<TraceReplay>>,
     original: Option<OriginalRun>,
@@ -209,8 +209,8 @@ impl CauseAnalysis {
 
     pub fn progress(&self) -> Progress {
         let done = self.results.len() as u32 + u32::from(self.original.is_some());
-        // Estimate one run per candidate fault, plus four: the original, one with all faults, one
-        // with none, and one without the confirmed causes.
+        // Estimate the total number of runs: the original run, one rerun per candidate fault, and
+        // three more reruns (with all faults, with no faults, and without the confirmed causes).
         let planned =
             self.original.as_ref().map_or(5, |original| 4 + original.slice.proposals.len() as u32);
         Progress { done, of: if self.complete { done } else { planned.max(done + 1) } }
@@ -358,8 +358,9 @@ impl CauseAnalysis {
             necessary_faults::decide(suspects, shows).map_err(|it| Omission::Faults(it.0))
         };
         match decide(&proposed)? {
-            // No candidate is a cause, so test the most recent faults instead. One fault can hide
-            // another from the trace, as when two partitions cut the same link.
+            // None of the faults that the trace points to is a cause, so test the most recent
+            // faults. The trace can miss a fault: if two partitions cut the same link, it may blame
+            // only one.
             Some(causes) if causes.is_empty() && all.len() > proposed.len() => {
                 let recent = all.iter().rev().take(blame_faults::SUSPECTS_MAX);
                 decide(&recent.map(|fault| (*fault, Strength::Strong)).collect::<Vec<_>>())

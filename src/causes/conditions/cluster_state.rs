@@ -273,8 +273,8 @@ fn impairment_of(primitive: &FaultPrimitive) -> Option<Impairment> {
         }
         FaultPrimitive::Lie { .. } => Impairment::Byzantine,
         FaultPrimitive::Omit { rate, .. } if *rate != Rate::ALWAYS => Impairment::LosesMessages,
-        // Blame no node if the link fault is between equal-sized groups (neither side is singled
-        // out), or if it affects only links to clients.
+        // A link fault impairs no particular node if both ends have equally many members, or if one
+        // end contains no cluster nodes (only clients, for example).
         FaultPrimitive::Link { from, to, .. }
             if from.members().len() == to.members().len()
                 || [from, to].iter().any(|end| end.members().iter().all(|it| !it.is_node())) =>

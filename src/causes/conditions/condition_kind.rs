@@ -239,7 +239,7 @@ pub(crate) enum Kind {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Explains {
     Safety,
-    /// Slow and failed requests, and stalls.
+    /// The condition can explain slow requests, failed requests and stalls.
     Liveness,
     Both,
 }

@@ -67,8 +67,9 @@ pub(crate) struct Condition {
 }
 
 impl Condition {
-    /// Returns how much of the condition falls between `begin` and `end`: in microseconds for a
-    /// lasting state, or in thousandths of an occurrence for a recurring event.
+    /// Returns the size of this condition between `begin` and `end`. For a lasting state, that is
+    /// its duration in microseconds. For a recurring event, it is the number of occurrences times
+    /// 1000.
     pub fn weight(&self, (begin, end): (Instant, Instant)) -> u64 {
         let until = self.until.unwrap_or(end);
         if self.since > end || until < begin {
@@ -88,7 +89,8 @@ impl Condition {
 #[derive(Debug, Default)]
 pub(crate) struct ConditionLog {
     pub conditions: Vec<Condition>,
-    /// For each recurring event, the index in `conditions` of its latest entry.
+    /// For each recurring event, such as messages being dropped on one link, the index of its
+    /// latest entry in `conditions`.
     latest: BTreeMap<Fact, usize>,
 }
 
@@ -120,8 +122,8 @@ impl ConditionLog {
         self.conditions[index].until = Some(at);
     }
 
-    /// Updates a detection rule's ongoing states in `open` to be exactly `facts`: logs the start of
-    /// the new ones and the end of those no longer listed.
+    /// Replaces `open`, the abnormal states that a detection rule considers ongoing, with `facts`.
+    /// Logs the start of each new state and the end of each state that is no longer in `facts`.
     pub fn set_open_states(&mut self, open: &mut OpenStates, facts: Vec<Fact>, record: &Record) {
         for (_, index) in open.extract_if(.., |fact, _| !facts.contains(fact)) {
             self.close(index, record.at);

@@ -12,8 +12,8 @@ use super::condition_kind::{Explains, Importance, Kind};
 use super::condition_log::{Condition, ConditionLog};
 use crate::sim::{Address, EventId, FaultId, Instant};
 
-/// Returns the length limit of a failure's explanation: a step of this importance is added only
-/// while the explanation has fewer steps than this.
+/// Returns how many steps a failure's explanation may have once a step of this importance has been
+/// added. Less important steps have a lower limit, so they appear only in short explanations.
 const fn steps_max(importance: Importance) -> usize {
     match importance {
         Importance::Key => 6,
@@ -23,11 +23,11 @@ const fn steps_max(importance: Importance) -> usize {
 }
 /// Maximum number of steps in a failure's explanation that describe the same kind of condition.
 const STEPS_PER_KIND_MAX: usize = 2;
-/// A condition is attributed to the faults only if its duration or count exceeds that in the rerun
-/// without them by more than this factor.
+/// An abnormal condition is blamed on the faults only if it is more than this many times as long,
+/// or as frequent, as in the rerun without them.
 const EXCESS_MIN: u64 = 2;
-/// A step is left out of a failure's explanation if the best step of the same kind exceeds it in
-/// duration or count by more than this factor.
+/// If two explanation steps are of the same kind, the lower-ranked one is dropped when the other
+/// lasted longer, or occurred more often, by more than this factor.
 const DOMINANCE: u64 = 4;
 
 /// The failure to explain.
@@ -69,9 +69,9 @@ impl<'a> Step<'a> {
         self.conditions[0]
     }
 
-    /// Iterates over the occurrences behind this step of the explanation. For a recurring event,
-    /// these are all of its conditions. For a lasting state, they are only those identical to the
-    /// most relevant one, including its nodes.
+    /// Iterates over the logged conditions that count as occurrences of this explanation step. For
+    /// a recurring event, such as a dropped message, all of the step's conditions count. For a
+    /// lasting state, only those with the same `Fact` as the most relevant condition count.
     pub fn occurrences(&self) -> impl Iterator<Item = &'a Condition> {
         let main = self.main();
         self.conditions.iter().copied().filter(move |it| main.count > 0 || it.fact == main.fact)
@@ -154,7 +154,8 @@ fn choose(ranked: Vec<Step<'_>>, is_single: bool) -> Vec<Step<'_>> {
         let is_tangential =
             is_single && !step.is_related && (*count > 0 || step.importance() > Importance::Key);
         if *count < STEPS_PER_KIND_MAX && !is_dwarfed && !is_tangential {
-            // Rank a repeated kind of condition one level lower, so that other kinds come first.
+            // Rank a step lower if the same kind of condition already has a step, so that the
+            // explanation covers different kinds first.
             let rank = match step.importance() {
                 Importance::Minor => 3,
                 Importance::Key => *count,
@@ -200,7 +201,8 @@ impl Failure<'_> {
         let kind = &condition.fact.kind;
         let (_, (explains, _)) = kind.describe();
         let fits = explains == self.class || [explains, self.class].contains(&Explains::Both);
-        // Skip a condition about one request if many requests failed, and a state of zero duration.
+        // Skip conditions about a single request when explaining many failed requests. Also skip
+        // states that ended at the instant they began.
         let is_one_of_many = kind.is_evidence() && !self.is_single;
         let is_empty = condition.count == 0 && condition.until == Some(condition.since);
         let place = (condition.fact.node, condition.fact.peer);
@@ -236,14 +238,16 @@ impl Failure<'_> {
         Step { is_related: self.is_related(conditions[0]), weight: weights.sum(), conditions }
     }
 
-    /// Returns a sort key that puts the most relevant explanation steps first. Ties go to the
-    /// latest step for a single violation, and to the earliest for an outage.
+    /// Returns a sort key that puts the most relevant explanation steps first. Among equally
+    /// relevant steps, the latest comes first when explaining a single violation, and the earliest
+    /// when explaining an outage.
     fn rank(&self, step: &Step<'_>) -> impl Ord + use<> {
         let since = step.first().since.0;
         let time = if self.is_single { u64::MAX - since } else { since };
         let is_state = step.main().count == 0;
         let is_far = self.is_single && !step.is_related;
-        // In an outage, rank dropped and delayed messages lower, since they only restate the fault.
+        // When explaining an outage, rank steps about dropped or delayed messages lower. They
+        // mostly repeat what the description of the network fault already says.
         let restates_fault = !self.is_single
             && matches!(step.main().fact.kind, Kind::Dropped(_) | Kind::Delayed { .. });
         (

@@ -26,11 +26,11 @@ use crate::sim::{
 
 /// How long after a finding to keep searching the trace for mechanisms that contained errors.
 pub(super) const LOOK_AHEAD: Span = Span::secs(5);
-/// The name of the mechanism that is credited when a decision is reached without some nodes, which
-/// masks the messages that those nodes missed.
+/// The mechanism name reported when a quorum masked a fault, by reaching a decision without the
+/// nodes that missed its messages.
 pub(super) const QUORUM: &str = "quorum";
-/// How long before a commit a dropped message is assumed to belong to that commit, if the trace
-/// does not show when the entry was proposed.
+/// Assumed duration of one consensus round. A message dropped at most this long before a commit is
+/// treated as part of the round that led to the commit.
 const ROUND: Span = Span::millis(100);
 /// Name of the client's per-attempt timeout.
 pub(super) const ATTEMPT_TIMER: &str = ClientTimer::Patience { serial: 0 }.name();
@@ -42,8 +42,8 @@ const FAULTS_MAX: usize = 64;
 #[derive(Clone, Debug)]
 pub(super) struct ContainmentEvent {
     pub containment: Containment,
-    /// The faults that caused the contained error. Empty if the trace links the event to no fault,
-    /// and it was included only because it involves a node that had an error at the time.
+    /// The faults that caused the contained error. Empty if the trace shows no such fault; the
+    /// event is then listed only because it involves a node that had an error at the time.
     pub faults: Vec<FaultId>,
     /// Number of times that the mechanism contained such an error.
     pub times: u32,
@@ -144,8 +144,7 @@ struct Search<'a> {
     skewed: BTreeMap<Address, FaultSet>,
     /// For each client, the faults that made it time out.
     timed_out: BTreeMap<Address, FaultSet>,
-    /// For each (monitor, node) pair, the faults that led clients to send the monitor reports about
-    /// that node.
+    /// The faults that caused clients to report a node to a monitor, keyed by (monitor, node).
     reported: BTreeMap<(Address, u64), FaultSet>,
     /// Whether any node was overloaded. The timing of retries matters only then.
     overloaded: bool,
@@ -168,8 +167,8 @@ pub(super) fn find(
     let over = last.map_or(Instant::ZERO, |record| record.at);
     let mut error_periods = BTreeMap::new();
     for Condition { fact, since: began, until, .. } in errors {
-        // Extend the error's period by `GRACE`, so that recovery shortly after the error and the
-        // fault have ended still counts as containment.
+        // Treat the error as lasting until `GRACE` after both it and the faults have ended. A
+        // mechanism that repairs the damage in that time still counts as containing the error.
         let ended = until.map_or(Instant(u64::MAX), |until| until.max(over) + GRACE);
         for who in fact.node.into_iter().chain(fact.peer) {
             let (since, until) = error_periods.entry(who).or_insert((*began, ended));
@@ -251,8 +250,8 @@ impl Search<'_> {
             EventKind::Noted(ProtocolEvent::Appended { slot, .. }) => {
                 self.appended.insert((who, *slot), record.at);
             }
-            // Consider crediting the quorum only if this decision agrees with the first one for its
-            // slot. A conflicting decision is a violation, not containment.
+            // Check whether a quorum masked a fault in reaching this decision. Skip a decision that
+            // conflicts with the first one for its slot, since that is a safety violation.
             EventKind::Noted(ProtocolEvent::Decided { slot, entry })
                 if self.decided.entry(*slot).or_insert(*entry).holds_same(entry) =>
             {
@@ -286,8 +285,8 @@ impl Search<'_> {
         };
         let count = if late { record.because.len() } else { 1 };
         let causes = record.because.iter().take(count).skip(skipped).map(|cause| cause.id());
-        // Follow a clock fault only from timer events. The trace cites it for everything that its
-        // node does, but it affects only timers.
+        // Ignore clock faults unless `record` is a timer expiry. The trace lists a clock fault as a
+        // cause of every event on the affected node, but only timers depend on it.
         let is_timer = matches!(record.what, EventKind::Fired { .. });
         let is_clock = |id: &EventId| {
             let primitive = self.memory.record(*id).and_then(lever_of);
@@ -384,8 +383,9 @@ impl Search<'_> {
         })
     }
 
-    /// Returns the faults behind a containment event that its causal parents do not reveal: updates
-    /// missed while down, messages lost in a partition, or timestamps from a skewed clock.
+    /// Returns the faults whose effects the mechanism `by` contained, in cases where the trace
+    /// records no causal link. Those effects are updates missed during downtime, messages lost in a
+    /// partition, and timestamps from a skewed clock.
     fn hidden_causes(&self, by: &str, who: Address, from: Address) -> FaultSet {
         let known = match by {
             "catch-up" | "reconciliation" => self.missed.get(&who),
@@ -426,8 +426,9 @@ impl Search<'_> {
     /// proposal.
     fn decided(&mut self, record: &Record, who: Address, slot: u64) {
         let appended = self.appended.get(&(who, slot)).copied();
-        // Treat this as a quorum decision only if a message from another node triggered it. A
-        // decision triggered by a timeout or a client request did not come from counting votes.
+        // Find when replication of the entry began: when `who` appended it, or else one `ROUND`
+        // ago. Use that fallback only if a peer's message triggered the decision, since otherwise
+        // no votes were counted.
         let told = record.because.first().and_then(|cause| self.memory.record(cause.id()));
         let is_from_peer = told.is_some_and(
             |told| matches!(told.what, EventKind::Delivered { from, .. } if from.is_node()),
@@ -435,8 +436,9 @@ impl Search<'_> {
         let lately = is_from_peer.then(|| Instant(record.at.0.saturating_sub(ROUND.0)));
         let Some(since) = appended.or(lately) else { return };
         let Some(dropped_requests) = self.dropped_requests.get(&who) else { return };
-        // Ignore an old dropped message if the peer has since received another message from this
-        // node, because the peer may then have been part of the quorum.
+        // Select the dropped messages whose recipient may still lack the entry. Skip a drop older
+        // than `ROUND` if `who` has reached that peer since, because the peer may then have been
+        // part of the quorum.
         let round = Instant(record.at.0.saturating_sub(ROUND.0));
         let lacks = |(_, at, peer, _): &&(EventId, Instant, Address, FaultSet)| {
             *at >= round || self.last_delivery.get(&(who, *peer)).is_none_or(|heard| heard < at)
@@ -453,8 +455,9 @@ impl Search<'_> {
                 peers.push(*peer);
             }
         }
-        // Credit the quorum only if at most half of the nodes missed the messages. If more did,
-        // they must have learned of the entry another way.
+        // Report that a quorum masked the fault only if at most half of the nodes missed messages.
+        // If more did, the rest are no quorum, so some of them must have received the entry another
+        // way.
         let nodes = self.index.states.len();
         if fault_set != 0 && peers.len() * 2 <= nodes {
             peers.sort_unstable();
@@ -526,8 +529,8 @@ impl Search<'_> {
                 }
             }
             ClientReport::Returned { call, .. } => {
-                // Credit the retry only if a later attempt succeeded. A late response to the first
-                // attempt would have arrived without the retry.
+                // Report that a retry contained the error only if the response is to a second or
+                // later attempt. A late response to the first attempt would have arrived anyway.
                 let lost = self.failed_attempts.remove(&key).filter(|_| call.attempt > 1);
                 if let Some(fault_set) = lost {
                     let attempt = call.attempt;

@@ -42,7 +42,8 @@ fn placement_containment(
     if targets.is_empty() || targets.len() >= majority(nodes) {
         return None;
     }
-    // Find a request that started after the fault and completed.
+    // Find the requests that started after the fault and got a response. They show that the
+    // unaffected nodes kept serving.
     let answers = index.calls.values().filter_map(|notes| {
         let (first, last) = (*notes.first()?, *notes.last()?);
         let returned =

@@ -15,7 +15,8 @@ use crate::lab::text::fault_descriptions;
 use crate::lab::{Change, ComparisonRun, Incident, Session};
 use crate::sim::{FaultId, Instant};
 
-/// Maximum number of faults offered for omission, newest first.
+/// Maximum number of faults for which the user is offered a comparison run without that fault. The
+/// newest faults are chosen.
 const FAULTS_MAX: usize = 6;
 
 /// How a comparison run differs from the original.
@@ -48,9 +49,9 @@ impl fmt::Display for RunVariant {
 }
 
 impl RunVariant {
-    /// Lists the comparison runs on offer: omitting each recent fault, applying each change that
-    /// the incident file suggests or that `asked` lists, toggling each mechanism, and using another
-    /// algorithm.
+    /// Lists the variants that the user can compare with the current run. Each one omits a recent
+    /// fault, toggles a mechanism, uses another algorithm, or applies a change that the incident
+    /// file suggests or that `asked` lists.
     pub fn all(session: &Session, asked: &[String]) -> Vec<RunVariant> {
         let faults = session.faults();
         let without = faults.iter().rev().take(FAULTS_MAX).map(|(fault, stage)| {

@@ -23,12 +23,13 @@ pub const FUTURES: u32 = 12;
 const INITIAL_SAMPLES: u64 = 10;
 /// Maximum number of times to bisect the interval in which the failure probability rises most.
 const BISECTIONS_MAX: u32 = 4;
-/// Maximum time between the first sample and the finding.
+/// Maximum time before the finding at which the failure probability is estimated.
 const LOOKBACK_MAX: Span = Span::secs(3);
-/// How long before the first fault the first sample is taken, unless that is more than
-/// `LOOKBACK_MAX` before the finding.
+/// How long before the first fault the first probability estimate is made. `LOOKBACK_MAX` takes
+/// precedence.
 const LEAD_TIME: Span = Span::millis(100);
-/// An interval between two sample times is not bisected if it is at most this long.
+/// Minimum interval worth bisecting: no probability sample is added between two that are at most
+/// this far apart.
 const INTERVAL_MIN: Span = Span::millis(1);
 
 /// The failure probability at one sample time.
@@ -150,8 +151,8 @@ impl FailureProbability {
     }
 
     fn largest_rise(&self) -> Option<(usize, u32)> {
-        // Measure each rise to the lowest failure count from that sample on, so that a temporary
-        // peak is not taken for the turning point.
+        // The rise at sample `k` is the lowest failure count from `k` onwards, minus the count at
+        // `k - 1`. Using the lowest count keeps a temporary peak from looking like a lasting rise.
         let stays = |k: usize| self.samples[k..].iter().map(|sample| sample.odds.failed).min();
         let rise = |k: usize| {
             let before = self.samples[k - 1].odds.failed;

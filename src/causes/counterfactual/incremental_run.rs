@@ -33,7 +33,7 @@ impl IncrementalRun {
     ) -> (u64, bool) {
         let (before, stop) = (self.trial.world().events(), stop.min(self.until));
         loop {
-            // Skip over idle periods.
+            // Advance by `SLICE`, or straight to the next event if that is later.
             let next = self.trial.world().next_at().unwrap_or(stop);
             let target = (self.trial.world().now() + SLICE).max(next).min(stop);
             let reseed = self.reseed.take_if(|(at, _)| *at <= target);

@@ -1,4 +1,5 @@
-//! Reruns with one thing changed, which confirm causes and test fixes.
+//! Counterfactual reruns, which repeat a run with one fault or setting changed in order to confirm
+//! causes and test fixes.
 
 pub mod comparison_variants;
 pub mod failure_probability;

@@ -45,7 +45,7 @@ pub fn decide(
     if whole == Shows::Nothing {
         return Ok(None);
     }
-    // If the finding occurs without any of the candidates, none is a cause.
+    // If the finding recurs with all candidate faults omitted, none of them is a cause.
     if ask(&candidates)? >= whole {
         return Ok(Some(causes));
     }
@@ -54,14 +54,14 @@ pub fn decide(
             causes.insert(*fault, Confirmed::ButFor);
         }
     }
-    // The faults in the minimal sufficient sets found so far. Later searches omit them, in order to
-    // find a different set.
+    // Each iteration finds one minimal set of faults that reproduces the finding. `spent` collects
+    // those faults, so that the next iteration omits them and finds a different set.
     let mut spent = BTreeSet::new();
     for _ in 0..SETS_MAX {
         let left = |fault: &&FaultId| !causes.contains_key(*fault);
         let rest: BTreeSet<FaultId> = candidates.iter().filter(left).copied().collect();
-        // If only weak candidates remain, stop once the faults that the trace strongly implicates
-        // explain the finding.
+        // Stop early if the trace links the remaining candidate faults only weakly to the finding,
+        // and the strongly linked causes found so far already explain it.
         let is_strong = |fault: &FaultId| suspects.contains(&(*fault, Strength::Strong));
         if !rest.iter().any(is_strong) {
             let minimal = |(fault, how): (&FaultId, &Confirmed)| {
@@ -86,8 +86,8 @@ pub fn decide(
     Ok(Some(causes))
 }
 
-/// Returns the strongly implicated candidate faults whose omission alone removes the finding or
-/// leaves only a similar one.
+/// Omits each strong candidate fault on its own, and returns those without which the rerun
+/// reproduces the finding less closely or not at all.
 ///
 /// # Errors
 /// Returns the rerun that is needed before the search can continue.
@@ -131,8 +131,9 @@ fn minimal_set(
     Ok(needed)
 }
 
-/// Returns how closely a rerun without a fault must reproduce the finding to rule that fault out as
-/// a cause. If the trace links the fault only weakly, a similar finding is enough.
+/// Returns how closely the finding must recur in a rerun without a fault to rule that fault out as
+/// a cause. This is normally `level`. For a fault that the trace links only weakly to the finding,
+/// a similar finding (`Shows::Alike`) is enough.
 fn required_match(strength: Strength, level: Shows) -> Shows {
     match strength {
         Strength::Strong => level,
@@ -150,7 +151,8 @@ mod tests {
         (1..=count).map(|k| (FaultId(k), STRONG)).collect()
     }
 
-    /// Runs `decide` with a predicate that says whether the remaining faults produce the finding.
+    /// Runs `decide` on faults 1 to `count` and returns the causes. `comes` stands in for a rerun:
+    /// given a test for whether a fault is present, it returns whether the finding occurs.
     fn causes(count: u32, comes: impl Fn(&dyn Fn(u32) -> bool) -> bool) -> Vec<(u32, Confirmed)> {
         let ask = |gone: &BTreeSet<FaultId>| {
             let there = comes(&|k| !gone.contains(&FaultId(k)));

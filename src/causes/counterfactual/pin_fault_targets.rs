@@ -58,8 +58,8 @@ pub fn named(session: &Session) -> Vec<TimedInput> {
     for timed in &mut journal {
         let Input::Inject(fault, plan) = &mut timed.input else { continue };
         let applied = pulls.get(fault).map_or(&[][..], Vec::as_slice);
-        // A fault's primitives are applied in plan order and traced with their actual targets, so
-        // zipping the two lists shows which nodes a target such as "the leader" resolved to.
+        // Map each planned target, such as "the leader", to the nodes that it resolved to. The
+        // trace records the applied steps in plan order, so the two lists can be zipped.
         let known: Vec<(NodeSelector, NodeSelector)> = plan
             .steps
             .iter()
@@ -118,8 +118,8 @@ fn widen(plan: &mut Plan, nodes: u16) {
     for (_, primitive) in &mut plan.steps {
         let (one, two) = primitive.groups_mut();
         for target in std::iter::once(one).chain(two) {
-            // Replace the original targets with the majority. Any other group is the far side of a
-            // partition, and gets the remaining nodes.
+            // Widen the fault's original targets to the majority `within`. If the fault is a
+            // partition, its other side becomes `outside`, the remaining nodes.
             let group = if target.members() == targets { within } else { outside };
             *target = NodeSelector::Only(group.to_vec());
         }
@@ -151,8 +151,9 @@ fn pin_plan(plan: &Plan, at: Instant, applied: &[(Instant, FaultPrimitive)]) -> 
     let planned = |after: Span| begins.contains(&after) || follow.contains(&after);
     let steps = applied.iter().map(|(when, primitive)| {
         let after = when.since(at);
-        // Delay a primitive that waited for a leader by 1 µs to preserve the event order: it ran
-        // after the other events of its instant, but as a scheduled input it would run before them.
+        // If this step ran at an unplanned time, it had waited for a leader to be elected. Schedule
+        // it 1 µs later, because a scheduled input runs before other events with the same timestamp
+        // and would otherwise precede the election.
         let after = if planned(after) { after } else { after + Span(1) };
         (StartCondition::After(after), primitive.clone())
     });

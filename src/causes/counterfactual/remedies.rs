@@ -22,20 +22,21 @@ use crate::oracles::client_harm::{Harm, HarmLog};
 use crate::oracles::impact_score::GIVEN_UP;
 use crate::sim::{Address, FaultId, Instant, TraceLevel};
 
-/// A rerun is cut off after this multiple of the original run's event count, plus `EVENTS_MARGIN`
-/// in case the original stalled and so had few events.
+/// Limits the length of a rerun, as a multiple of the original run's event count. `EVENTS_MARGIN`
+/// is added to the limit, because an original run that stalled has few events.
 const EVENTS_FACTOR: u64 = 4;
 const EVENTS_MARGIN: u64 = 300_000;
-/// The budget of simulated events for each phase of the search (trying changes, then confirming
-/// them). It is exceeded if it would allow too few reruns.
+/// Number of events that each phase of the remedy search (trying changes, then confirming them) may
+/// simulate. A phase always makes a minimum number of reruns, even if they exceed this budget.
 const PHASE_EVENT_BUDGET: u64 = 3_000_000;
 /// Minimum number of candidate remedies to try, even if that exceeds the event budget.
 const CANDIDATES_MIN: u64 = 6;
 /// Maximum number of candidate remedies to confirm with more seeds, for each kind of harm (such as
 /// failed requests).
 const SHORTLIST_MAX: u64 = 6;
-/// Number of seeds used to confirm a remedy for, respectively, slow or failed requests, a safety
-/// violation, and a safety violation that few seeds reproduce.
+/// Number of seeds used to confirm a remedy. The first entry applies if the run has no safety
+/// violation, and the second if it has one. The third applies if few seeds reproduce that
+/// violation.
 const SEEDS: [u64; 3] = [5, 10, 30];
 /// Maximum number of fixes reported for one failure.
 const FIXES_MAX: usize = 3;
@@ -45,13 +46,13 @@ pub const SENTENCES_MAX: usize = 3;
 /// The effect of a configuration change on a failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Outcome {
-    /// The failure is eliminated, or nearly so.
+    /// The change eliminates the failure, or nearly so.
     Prevented,
-    /// There are fewer or shorter failures.
+    /// The change leads to fewer or shorter failures.
     Less,
-    /// There is no confirmed difference.
+    /// The change makes no confirmed difference.
     Same,
-    /// There are more failures, or a guarantee that held is violated.
+    /// The change causes more failures, or violates a guarantee that held without it.
     Worse,
 }
 
@@ -72,8 +73,8 @@ impl Outcome {
 pub struct Remedy {
     pub change: Change,
     pub outcome: Outcome,
-    /// The number of failures of the kind being explained, as (with the change, without it), using
-    /// the original seed.
+    /// The number of failures of the kind being explained, as (with the change, without the
+    /// change). Both counts come from reruns with the original seed.
     pub left: (u32, u32),
     /// Weighted number of failures in the rerun with this change. A slow response counts as 1, and
     /// any other failure as 4.
@@ -189,8 +190,9 @@ impl Remedies {
         wanted.min((PHASE_EVENT_BUDGET / self.events / 3).max(AGREEING_MIN)) as usize
     }
 
-    /// Returns the indexes of the candidate changes that helped most with the original seed, except
-    /// those that other seeds have refuted.
+    /// Returns the indexes of the candidate changes worth confirming: those that reduced the harm
+    /// most with the original seed. Excludes changes that have already failed to help with too many
+    /// other seeds.
     fn shortlist(&self) -> BTreeSet<usize> {
         let original = &self.tried[0].1[0];
         let most = (PHASE_EVENT_BUDGET / self.events / SEEDS[0]).clamp(2, SHORTLIST_MAX) as usize;
@@ -231,8 +233,8 @@ impl Remedies {
         change.start(&self.written, self.custom.as_ref(), self.seed)
     }
 
-    /// Returns the size of the failure that `chain` explains, such as its number of failed
-    /// requests, in `run`, a rerun with the original seed.
+    /// Returns how much of the failure that `chain` explains occurs in `run`, for example as a
+    /// number of failed requests. `run` must be a rerun with the original seed.
     fn size_of(chain: &Chain, harm: Harm, run: &HarmLog) -> u64 {
         let (first, last) = (chain.failures.first(), chain.failures.last());
         match first.zip(last) {
@@ -256,11 +258,11 @@ impl Remedies {
         let hit = hit.collect::<BTreeSet<_>>().len();
         let nature = match change {
             _ if self.truncated.contains(&index) => return None,
-            // Do not suggest more nodes if the cluster should already tolerate this many faulty
-            // ones.
+            // Do not suggest adding nodes if the cluster is already large enough to tolerate the
+            // `hit` nodes that the faults affected.
             Change::Nodes(_) if hit <= usize::from(down) => return None,
-            // If even the larger cluster has more Byzantine nodes than it tolerates, adding nodes
-            // only makes a violation less likely.
+            // If the faults affect more nodes than even the enlarged cluster's Byzantine limit,
+            // classify adding nodes as `Tuning`: it makes the violation rarer but not impossible.
             Change::Nodes(_) if harm.is_unsafe() && hit > usize::from(byzantine_max) => {
                 SafetyEffect::Tuning
             }
@@ -283,7 +285,8 @@ impl Remedies {
         if fixes.first().is_some_and(|best| best.grade == Grade::Complete) {
             fixes.retain(|fix| fix.grade != Grade::Probabilistic);
         }
-        // Keep only the best fix for each setting, across its values and across services.
+        // Keep only the best fix for each setting, even if other fixes use a different value or
+        // apply the setting to a different service.
         let mut seen = BTreeSet::new();
         fixes.retain(|fix| seen.insert(fix.change.subject().rsplit('.').next().map(str::to_owned)));
         fixes.truncate(FIXES_MAX);

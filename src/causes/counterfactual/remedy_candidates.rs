@@ -46,8 +46,8 @@ pub(crate) fn safety_effect(change: &Change) -> SafetyEffect {
 /// scenario of `session`.
 pub(super) fn changes(session: &Session, written: &Scenario) -> Vec<Change> {
     let mut switches = session.trial(Vec::new(), TraceLevel::Nothing).world().scene().switches;
-    // Add the feature toggles that are missing from `switches` because the simulator lists them
-    // only after a relevant fault has been injected.
+    // The simulator lists some feature toggles only after a relevant fault has been injected.
+    // `switches` comes from a run with no faults, so add those toggles here.
     if hampers_disks(written) && !switches.iter().any(|(name, _)| *name == WATCHDOG) {
         switches.push((WATCHDOG, false));
     }
@@ -65,8 +65,8 @@ pub(super) fn changes(session: &Session, written: &Scenario) -> Vec<Change> {
             }
         }
     }
-    // Do not suggest disabling a protective mechanism, which would help only by chance. The
-    // exception is retries, which can overload the nodes.
+    // Do not suggest disabling a protective mechanism, since that could help only by chance. The
+    // exception is `retry`: retries can overload the nodes, so disabling them can really help.
     changes.retain(|change| match change {
         Change::Switch { switch, on: false } if safety_effect(change) == SafetyEffect::Tuning => {
             *switch == "retry" && written.service.is_some()

@@ -10,7 +10,8 @@ use crate::causes::analysis::blame_faults::NOISE;
 use crate::lab::Change;
 use crate::oracles::client_harm::{Harm, HarmLog};
 
-/// Minimum number of seeds with which a change must help.
+/// Minimum number of seeds with which a configuration change must reduce the harm to count as a
+/// fix.
 pub(super) const AGREEING_MIN: u64 = 3;
 
 /// How well a fix works, best first.
@@ -71,8 +72,7 @@ impl Comparison<'_> {
         self.before.iter().zip(self.after).map(move |(a, b)| (size(a, harm), size(b, harm)))
     }
 
-    /// Counts the seeds for which the change fails to clearly reduce `harm`: more than 80% of it
-    /// remains.
+    /// Counts the seeds with which more than 80% of `harm` remains despite the change.
     pub fn dissenting(&self, harm: Harm) -> u64 {
         let dissents = |(before, after): &(u64, u64)| *after > 0 && after * 5 > before * 4;
         self.sizes(harm).filter(dissents).count() as u64
@@ -98,12 +98,13 @@ impl Comparison<'_> {
         is_clear.then_some(effect)
     }
 
-    /// Returns `change` as a `Fix` if the reruns confirm that it reduces `harm` without causing
-    /// something worse.
+    /// Returns `change` as a `Fix` if the reruns confirm that it reduces `harm` without increasing
+    /// a more serious kind of harm.
     pub fn fix(&self, change: &Change, class: SafetyEffect, harm: Harm) -> Option<Fix> {
         let (before, after) = self.sizes(harm).fold((0, 0), |sum, it| (sum.0 + it.0, sum.1 + it.1));
         let agreeing = self.sizes(harm).filter(|(before, after)| after < before).count() as u64;
-        // Count extra requests still pending at the end as harmed: the change only postponed them.
+        // If the change leaves more requests pending at the end of the run, count those as harmed.
+        // The change has only postponed their failure.
         let unfinished = |runs: &[HarmLog]| runs.iter().map(|run| run.unfinished).sum::<u64>();
         let postponed = unfinished(self.after).saturating_sub(unfinished(self.before));
         let after = after + if harm.is_counted() { postponed } else { 0 };
@@ -120,8 +121,8 @@ impl Comparison<'_> {
         let mut effects = vec![self.effect(harm)];
         let others = [Harm::Failed, Harm::Partial, Harm::Slow].into_iter().filter(|it| *it != harm);
         effects.extend(others.filter_map(|other| self.clear_effect(other)));
-        // Also report what the change leaves behind: requests that still fail after a stall is
-        // fixed, or slow requests in place of failed ones.
+        // Also report the harm that remains with the change. After fixing a stall, some requests
+        // may still fail. After fixing failed requests, many may be slow instead.
         let is_stall = matches!(harm, Harm::Stalled(_));
         let rest = self.effect(if is_stall { Harm::Failed } else { Harm::Slow });
         let remains =
@@ -130,8 +131,9 @@ impl Comparison<'_> {
             effects.push(Effect { before: rest.after, ..rest });
         }
         let still_fails = remains && is_stall;
-        // Reject a change that increases a more serious kind of harm. A change that only makes a
-        // safety violation less likely may not add failed requests either.
+        // Reject a change that increases any harm more serious than `limit`, which is normally the
+        // harm being fixed. If the change only makes a safety violation less likely, choose `limit`
+        // so that more failed requests also disqualify it.
         let limit =
             if harm.is_unsafe() && class == SafetyEffect::Tuning { Harm::Partial } else { harm };
         let is_worse = |effect: &Effect| effect.harm < limit && effect.after > effect.before;

@@ -29,15 +29,15 @@ pub const GRACE: Span = Span::millis(500);
 pub enum Question {
     /// Does the finding occur without these faults?
     Without(BTreeSet<FaultId>),
-    /// Does a similar finding occur without this fault, if the other faults resolve targets such as
-    /// "the leader" again instead of reusing their original nodes?
+    /// Does a similar finding occur without this fault? In this rerun, the other faults resolve
+    /// targets such as "the leader" again instead of reusing their original nodes.
     AsWritten(FaultId),
     /// What fails by the end of the run without these faults?
     Rest(BTreeSet<FaultId>),
     /// What fails with this mechanism disabled from the start?
     SwitchedOff(&'static str),
-    /// What fails if this fault affects a majority, as it would if a majority shared one failure
-    /// domain?
+    /// What fails if this fault affects a majority of the nodes, as it would if they all shared one
+    /// zone or software version?
     Majority(FaultId),
 }
 
@@ -49,7 +49,7 @@ pub enum Shows {
     Nothing,
     /// The same property is violated for another subject at about the same time.
     Alike,
-    /// The same finding occurs.
+    /// The rerun violates the same property for the same subject, such as the same node or request.
     Exactly,
 }
 
@@ -82,8 +82,8 @@ pub struct FindingCriteria {
     /// Start time of the request, if the finding is about one. A request that starts much earlier
     /// in a rerun does not match, since it is waiting for a different reason.
     requested_at: Option<Instant>,
-    /// Earliest time at which a finding in the rerun counts as a match. It is never before the
-    /// original run last cleared the same finding.
+    /// Earliest time at which a finding in the rerun counts as a match. If the original run had an
+    /// earlier violation with the same property and subject, this is no earlier than its end.
     since: Instant,
     at: Instant,
     /// Latest time at which a finding in the rerun counts as a match.
@@ -197,9 +197,11 @@ pub struct Retrial {
 }
 
 impl Retrial {
-    /// Prepares the rerun for `question`. A rerun that only checks whether the finding recurs stops
-    /// once it is too late for a match. Other reruns continue to the end of the original run,
-    /// because a failure that a mechanism prevented may come late.
+    /// Prepares the rerun that answers `question`.
+    ///
+    /// A rerun that only checks whether the finding recurs stops shortly after the finding's
+    /// original time. Other reruns, such as one with a mechanism disabled, continue to the end of
+    /// the original run, because new failures may appear late.
     pub fn new(
         (scenario, seed): (&Scenario, u64),
         journal: &[TimedInput],
@@ -229,8 +231,8 @@ impl Retrial {
             Question::SwitchedOff(switch) => {
                 let input = Input::Set { switch, on: false };
                 let off = TimedInput { at: Instant::ZERO, input };
-                // Drop the inputs that set this mechanism's switch, so that it stays disabled for
-                // the whole rerun.
+                // Remove every input that toggles `switch`, so that the mechanism stays disabled
+                // for the whole rerun.
                 let stays = |placed: &&TimedInput| match placed.input {
                     Input::Set { switch: other, .. } => other != *switch,
                     _ => true,
@@ -318,9 +320,11 @@ impl Retrial {
         other
     }
 
-    /// Builds the result of the finished rerun. A finding that was raised early but is still active
-    /// at the time of the original finding counts as a match. Overdue requests count as failed,
-    /// even if no oracle has reported them yet.
+    /// Builds the result of the finished rerun.
+    ///
+    /// The rerun reproduces the original finding if the same violation is active at that finding's
+    /// time, however early it began. Overdue requests count as failed, even if no oracle has
+    /// reported them yet.
     fn conclude(&mut self) -> Answer {
         let mut answer = std::mem::take(&mut self.answer);
         let open = self.run.trial.oracles().truth().history().open();
@@ -346,8 +350,8 @@ fn collect_errors(signals: &[Signal], answer: &mut Answer) {
 fn match_containment(sought: &FindingCriteria, record: &Record, answer: &mut Answer) {
     let by = match record.what {
         EventKind::Noted(ProtocolEvent::Contained { by, .. }) => by,
-        // Count a dropped message as masked by the quorum if it has a cause besides the send, which
-        // means that its recipient was down or a fault dropped it.
+        // Treat a message that was dropped by a fault or a stopped recipient as an error that the
+        // quorum masked. Such a record has a second cause in addition to the send.
         EventKind::Withheld { .. } if record.because.len() > 1 => QUORUM,
         _ => return,
     };
@@ -387,8 +391,8 @@ fn match_signal(
             if finding.at <= sought.at && found == Shows::Exactly {
                 active.insert(finding.subject);
             }
-            // The same request may finish sooner in the rerun and still miss its deadline, so
-            // accept it even if it is reported before the usual matching period.
+            // A finding normally matches only from `sought.since` on. Also accept an earlier one
+            // about the same request, which may finish sooner in the rerun and still be too slow.
             let is_same =
                 found == Shows::Exactly && sought.requested_at.is_some_and(|at| at < finding.at);
             if finding.at >= sought.since || is_same {

@@ -21,8 +21,8 @@ use crate::sim::{FaultId, Instant, Rate};
 pub const LINES_MAX: usize = 10;
 /// Maximum number of faults that an explanation describes. Any others are shown as "and N more".
 const FAULTS_MAX: usize = 4;
-/// Mechanisms that every client has. They are not credited with limiting an outage, since that
-/// would be true of almost any outage.
+/// Fault-tolerance mechanisms that every client has. An explanation never says that they limited an
+/// outage, since that would be true of almost any outage.
 const BASIC_MECHANISMS: [&str; 2] = ["timeout", "retry"];
 
 /// An intermediate error in a causal chain, between the faults and the finding, ready for display.
@@ -89,7 +89,8 @@ impl Chain {
             let by = Vec::from_iter(self.limited_by());
             return (!by.is_empty()).then(|| format!("Partly contained by {}.", list(&by, "and")));
         }
-        // Prefer the mechanism that the finding is about, then a confirmed one.
+        // Choose one mechanism to describe: preferably the one that the finding reports, and
+        // otherwise one that a rerun confirmed.
         let weight = |held: &&Containment| (held.by == self.finding.property, held.confirmed);
         let Containment { by, text, confirmed, .. } = self.containment.iter().max_by_key(weight)?;
         let by = mechanisms::title(by);

@@ -25,8 +25,8 @@ const INDIRECT_STEPS_MAX: u8 = 2;
 /// Maximum number of trace records that one backward search visits. Faults beyond this limit are
 /// not proposed as causes.
 const VISITED_MAX: usize = 60_000;
-/// Maximum number of dropped messages per node from which the backward search starts, for a finding
-/// raised by a timeout.
+/// If a timeout raised a finding, the search for its causes also starts from the messages that a
+/// node missed. This is the maximum number of such messages per node.
 const DROPPED_ROOTS_MAX: usize = 16;
 /// How far back to search for dropped messages if a finding's evidence gives no start time.
 const LOOK_BACK: Span = Span::secs(1);
@@ -120,7 +120,8 @@ impl Slice {
             return;
         }
         let path = self.path_from(applied);
-        // The record next to the fault record is the fault's first effect on this path.
+        // `path` ends at the fault's record, so the second-to-last entry is the fault's first
+        // effect.
         let via = path.len().checked_sub(2).map_or(applied, |place| path[place]);
         let strength = if level == 0 { Strength::Strong } else { Strength::Weak };
         self.proposals.push(Proposal { fault, strength, via, path });
@@ -160,8 +161,8 @@ fn roots(memory: &dyn Memory, index: &Index, finding: &Finding) -> Steps {
     let since = first.unwrap_or(Instant(finding.at.0.saturating_sub(LOOK_BACK.0)));
     let mut evidence_nodes: SmallVec<[Address; 4]> = SmallVec::new();
     match finding.subject {
-        // Start from the client's records of the request only if the finding was raised at the
-        // client. Those records cannot explain a violation that was detected at a node.
+        // If the finding was raised at the client, also search from the client's earlier records of
+        // this request. They cannot explain a violation that was detected at a node.
         Subject::Call(client, serial) => {
             let told = memory.record(finding.event).and_then(|record| record.who) == Some(client);
             let notes = index.calls.get(&(client, serial)).filter(|_| told).into_iter().flatten();
@@ -189,8 +190,8 @@ fn roots(memory: &dyn Memory, index: &Index, finding: &Finding) -> Steps {
     if matches!(finding.grade, Severity::Breach | Severity::Failure) {
         evidence_nodes.extend(lasting_fault_effects::evidence_nodes(memory, finding));
     }
-    // A node that contradicts its earlier messages may have lost disk state, so add its last
-    // restart with lost writes as a direct cause.
+    // Lost disk state can make a node contradict its earlier messages. For each node involved, add
+    // the latest restart at which it lost writes as a direct cause.
     for who in evidence_nodes {
         let boots = Index::recent(&index.boots, who, memory, (Instant::ZERO, finding.event));
         let mut boots = boots.filter_map(|id| memory.record(id));
@@ -218,8 +219,9 @@ fn add_missed_message_roots(
     let mut changes = changes.filter_map(|id| memory.record(id));
     let (last, before) = (changes.next(), changes.next());
     let stopped = last.filter(|last| match last.what {
-        // A node that is back up may still lack what it missed, so its downtime counts if it ended
-        // recently and exceeded the normal message latency.
+        // The node is running again but may still lack the messages that it missed. Count its
+        // downtime as a cause if it ended at or after `since` and lasted longer than the normal
+        // message latency.
         EventKind::Life(ProcessState::Up) => {
             let away = before.map_or(Span::ZERO, |before| last.at.since(before.at));
             last.at >= since && away > index.noise
@@ -270,8 +272,8 @@ fn steps_back(memory: &dyn Memory, index: &Index, record: &Record) -> Steps {
         EventKind::Withheld { why, .. } => {
             let mut causes = record.because.iter();
             steps.extend(causes.next().map(|sent| (sent.id(), true)));
-            // If a pause made the inbox overflow, treat the pause as an indirect cause. All other
-            // causes of the drop, such as the messages ahead in a full queue, are direct.
+            // Add the causes of the message drop as direct causes, with one exception: a process
+            // pause that made the recipient's inbox overflow is indirect.
             let brief = |id| {
                 let cause = memory.record(id);
                 *why == DropReason::Overflow
@@ -279,8 +281,8 @@ fn steps_back(memory: &dyn Memory, index: &Index, record: &Record) -> Steps {
             };
             steps.extend(causes.map(|cause| (cause.id(), brief(cause.id()))));
         }
-        // A node reports why it writes to disk just before it does so. If the preceding record is
-        // such a report, treat it as the cause of the write.
+        // The cause of a disk write is the protocol event that the node reported immediately before
+        // it, if there is one. Otherwise use the write's recorded causes.
         EventKind::Saved { .. } => {
             let report = record.id.0.checked_sub(1).and_then(|id| memory.record(EventId(id)));
             let report = report.filter(|report| {
@@ -298,8 +300,9 @@ fn steps_back(memory: &dyn Memory, index: &Index, record: &Record) -> Steps {
             let origin = original_suspicion(memory, index, record);
             steps.extend(origin.map(|id| (id, false)));
             steps.extend(record.because.first().map(|cause| (cause.id(), origin.is_some())));
-            // Of the remaining causal parents, follow only faults (which may have triggered an
-            // early send) and reports of impairment (which explain why this node is impaired too).
+            // Besides the triggering event, follow only two kinds of cause. A fault may have made
+            // the node send early. A dependency's report of an impairment explains why this node is
+            // impaired too.
             let rest = record.because.iter().skip(1).map(|cause| cause.id());
             let is_why = |id: &EventId| {
                 memory.record(*id).is_some_and(|cause| {
@@ -328,8 +331,8 @@ fn steps_of_timer(
     (record, timer): (&Record, &str),
     steps: &mut Steps,
 ) {
-    // The event that started a timer is an indirect cause, except for a retry timer, which follows
-    // directly from the failed attempt.
+    // Add the event that started the timer as an indirect cause. For a retry timer it is a direct
+    // cause, because that event is the failed attempt.
     let armed = record.because.first().copied().map(CausalParent::id);
     steps.extend(armed.map(|id| (id, timer != "retry")));
     let armed = armed.and_then(|id| memory.record(id));
@@ -338,8 +341,8 @@ fn steps_of_timer(
     let known = causes().filter_map(|cause| memory.record(cause.id()));
     let lost = known.clone().filter(|parent| matches!(parent.what, EventKind::Withheld { .. }));
     let lost: SmallVec<[&Record; 4]> = lost.collect();
-    // Ignore a node's impairment if it began after a message to that node was lost, since the loss
-    // already explains the missing reply.
+    // Do not blame the timeout on a node's impairment if a message to that node was lost before the
+    // impairment began. The lost message already explains the missing reply.
     let is_later = |id: EventId| {
         known.clone().find(|parent| parent.id == id).is_some_and(|parent| {
             matches!(parent.what, EventKind::Noted(ProtocolEvent::Impaired { .. }))
@@ -418,9 +421,9 @@ pub(crate) fn original_suspicion(
     Some(original_suspicion(memory, index, theirs).unwrap_or(theirs.id))
 }
 
-/// Classifies one causal parent of a timer's expiry, which is either a reason why an awaited
-/// message did not arrive or something that delayed the timer. Returns the parent's record and
-/// whether it is an indirect cause, or `None` if it is irrelevant.
+/// Classifies `cause`, a causal parent of the timer expiry `fired`. Such a parent either kept an
+/// awaited message from arriving or delayed the timer. Returns its record ID and whether it is an
+/// indirect cause, or `None` if it is irrelevant.
 fn step_of_timer(
     memory: &dyn Memory,
     index: &Index,
@@ -431,11 +434,11 @@ fn step_of_timer(
     let id = cause.id();
     let parent = memory.record(id)?;
     let CausalParent::LackOf(_) = cause else {
-        // The timer was delayed by a pause, a slow node or clock skew. A pause within normal
-        // network latency does not count.
+        // `parent` is a pause, slowdown or clock skew that shifted the timer, so it is an indirect
+        // cause. Ignore a pause that is no longer than the normal network latency.
         let brief = fired.at.since(parent.at) <= index.noise;
         let pause = matches!(parent.what, EventKind::Life(_));
-        // A load surge is a direct cause of the requests that it adds.
+        // If a load surge started this timer's request, count the surge as a direct cause.
         if lever_of(parent)
             .is_some_and(|primitive| matches!(primitive, FaultPrimitive::Surge { .. }))
         {

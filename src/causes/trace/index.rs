@@ -269,8 +269,8 @@ impl Index {
         place.checked_sub(1).map(|place| these[place])
     }
 
-    /// Iterates over the records of node `who` in the given per-node table, from time `since` up to
-    /// and including record `end`, newest first.
+    /// Iterates over the record IDs that the table `of` (such as `Index::boots`) lists for node
+    /// `who`, newest first. Covers the records from time `since` up to and including record `end`.
     pub fn recent<'a>(
         of: &'a BTreeMap<Address, Vec<EventId>>,
         who: Address,

@@ -4,8 +4,8 @@ use super::index::{Index, Memory};
 use crate::oracles::{Finding, finding_facts};
 use crate::sim::{Address, EventId, EventKind, ProtocolEvent, Record};
 
-/// Lists the nodes whose trace records the finding cites as evidence. If a safety violation cites
-/// only client records, returns the node that sent the client its response.
+/// Lists the nodes whose trace records the finding cites as evidence. If the finding is a safety
+/// violation and cites only client records, returns the node that responded to the client instead.
 pub(crate) fn evidence_nodes(memory: &dyn Memory, finding: &Finding) -> Vec<Address> {
     let evidence = finding.evidence.iter().chain([&finding.event]);
     let nodes = evidence.filter_map(|id| memory.record(*id)?.who);

@@ -8,7 +8,7 @@ use crate::causes::chain::Named;
 use crate::oracles::Finding;
 use crate::sim::{EventId, EventKind, ProtocolEvent, Record};
 
-/// Maximum number of records in a path.
+/// Maximum number of trace records in a causal path shown to the user.
 pub const LINKS_MAX: usize = 6;
 
 /// Returns the causal path from the finding to one of the faults in `named`, preferring direct

@@ -41,8 +41,8 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::safety(250, "BAD EVIDENCE", "The evidence does not identify the culprits."),
 };
 
-/// The accountability oracle. It tracks the faulty nodes, the accused nodes, and how long the nodes
-/// have been able to exchange evidence since conflicting decisions (a fork) occurred.
+/// The accountability oracle. After two nodes make conflicting decisions (a fork), it checks that
+/// enough faulty nodes are accused in time. It also checks that no correct node is accused.
 #[derive(Clone, Debug)]
 struct Accountability {
     within: Span,
@@ -51,7 +51,7 @@ struct Accountability {
     accused_nodes: BTreeSet<Address>,
     /// The nodes that were Byzantine or lost their persisted state.
     faulty: BTreeSet<Address>,
-    /// The nodes that have booted at least once, which tells a restart from a first boot.
+    /// The nodes that have booted at least once. Another boot of such a node is a restart.
     booted: BTreeSet<Address>,
     just_restarted: Option<Address>,
     /// The active faults that may prevent correct nodes from communicating.

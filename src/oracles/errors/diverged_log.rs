@@ -32,8 +32,8 @@ pub(crate) static PROPERTY: Property = Property {
     headline: None,
 };
 
-/// The entries at the end of a node's log that the leader did not have. They are determined when a
-/// leader is elected or the node restarts.
+/// The entries at the end of a node's log that the leader does not have. The oracle computes them
+/// when a leader is elected or the node restarts.
 #[derive(Clone, Copy, Debug)]
 struct Tail {
     /// The last log index at which the node's log matches the leader's.

@@ -36,8 +36,9 @@ pub(crate) static PROPERTY: Property = Property {
 #[derive(Clone, Debug, Default)]
 struct FalseAlarm {
     active: BTreeSet<(Address, Address)>,
-    /// Recipient and time of the latest response. If that recipient is a monitor and reports a node
-    /// as unhealthy at the same instant, the response was wrong, so the alarm is justified.
+    /// Recipient and time of the latest response. A monitor that reports a node as unhealthy at the
+    /// instant it receives a response must have found that response wrong, so its alarm is not
+    /// false.
     last_response: Option<(Address, Instant)>,
 }
 

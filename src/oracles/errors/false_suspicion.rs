@@ -76,7 +76,8 @@ impl FalseSuspicion {
     }
 }
 
-/// The lowest address. Together with `LAST`, it selects all pairs of one node in a range query.
+/// The lowest possible address. The range `(node, FIRST)..=(node, LAST)` selects every pair that
+/// starts with `node`.
 const FIRST: Address = Address::Node(0);
 const LAST: Address = Address::Client(u16::MAX);
 

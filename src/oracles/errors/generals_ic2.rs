@@ -1,10 +1,11 @@
 //! Condition IC2 of the Byzantine generals problem: if the commander is loyal, every loyal
 //! lieutenant obeys the commander's order.
 //!
-//! A traitor's own reports are ignored, so without a loyal commander there is no order to compare
-//! with. If the commander becomes a traitor, its earlier orders are discarded too. The order and
-//! the decision may come in either sequence: a commander that loses its state reuses order numbers,
-//! and the new orders conflict with earlier decisions.
+//! The oracle ignores a traitor's reports, so it checks nothing if the commander is a traitor. If
+//! the commander becomes one during the run, its earlier orders are discarded too.
+//!
+//! A lieutenant's decision can appear in the trace before the order that it conflicts with. This
+//! happens when a commander loses its state and reuses order numbers.
 
 use std::collections::BTreeSet;
 

@@ -71,8 +71,9 @@ impl Oracle for LeaderCompleteness {
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
         match (&record.what, record.who) {
             (EventKind::Noted(ProtocolEvent::Role { role: Role::Leader, epoch }), Some(who)) => {
-                // A node that leads the same term again must also have the entries that it
-                // committed in that term.
+                // A term's first leader can take office again in that term, for example after a
+                // restart. It must then also have the entries committed in that term, not just in
+                // earlier ones.
                 let again = *self.first_leaders.entry(*epoch).or_insert(who) == who;
                 let term = if again { *epoch } else { epoch.saturating_sub(1) };
                 self.check_leader(record, truth, (who, truth.logs().decided_up_to(term)), out);

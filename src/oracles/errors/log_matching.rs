@@ -35,8 +35,9 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::safety(140, "DIVERGED", "Log matching is violated."),
 };
 
-/// Stores a hash of the log prefix for each log index and term. Most indices are written in only
-/// one term, whose hash is in `first`; those of other terms are in `later`.
+/// The log matching oracle. For each (index, term), it stores a hash of the log up to that entry.
+/// `first` holds the hash for the first term seen at each index, which is usually the only one.
+/// `later` holds the hashes for any other terms.
 #[derive(Clone, Debug, Default)]
 struct LogMatching {
     first: ChunkedList<(u64, u64)>,

@@ -30,9 +30,9 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::safety(70, "DIVERGED", "Two quorums certified different requests."),
 };
 
-/// Number of prepared certificates to remember; those with the lowest sequence numbers are dropped
-/// first. This exceeds the range of sequence numbers that any protocol here has in progress at once
-/// (its watermark window).
+/// Maximum number of prepared certificates to remember. Those with the lowest sequence numbers are
+/// dropped first. No protocol here has this many sequence numbers in progress at once (its
+/// watermark window).
 const NUMBERS_MAX: usize = 4_096;
 
 /// The first certificate for a sequence number in a view.

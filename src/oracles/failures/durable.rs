@@ -64,8 +64,8 @@ impl Durable {
         out: &mut Vec<Signal>,
     ) {
         let (Some(member), log_tracker) = (truth.member(who), truth.logs()) else { return };
-        // A leader that is elected late, in an old epoch, need not have the entries of later
-        // epochs.
+        // Check only the writes committed up to this leader's `epoch`. A node can win an old
+        // election late, and is not required to have entries from newer epochs.
         let up_to = log_tracker.acknowledged().min(log_tracker.decided_up_to(epoch));
         let missing = |slot: u64, decision: &Decision| {
             member.log.get(slot).is_none_or(|entry| entry.slot != decision.entry)

@@ -137,8 +137,8 @@ fn operations_in(cycle: &Cycle) -> Vec<RegisterOp> {
 
 /// Explains in one sentence why two values cannot be ordered.
 fn describe_conflict(register: u64, cycle: &Cycle) -> String {
-    // `None` (the key has no value) can only be the key's initial state, so put it first in the
-    // description.
+    // If one of the two conflicting values is `None` (the key is unset), describe it first, because
+    // it can only be the key's initial state.
     let (values, there, back) = match cycle.values {
         (_, None) => ((None, cycle.values.0), cycle.back, cycle.there),
         values => (values, cycle.there, cycle.back),

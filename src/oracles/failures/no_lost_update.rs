@@ -1,8 +1,9 @@
 //! No lost update: an acknowledged write is overwritten only by later writes.
 //!
-//! In a store where the highest version wins, an acknowledged write is lost if a write that
-//! completed before it began has a higher version, because no replica will ever return it. It is
-//! also lost once no replica stores it or a newer version.
+//! In a store where the highest version wins, an acknowledged write can be lost in two ways. A
+//! write that completed before it began may have a higher version, so that no replica ever returns
+//! the newer write. Or every replica that stored the write may lose it, with no newer version to
+//! replace it.
 
 use std::collections::BTreeMap;
 
@@ -34,7 +35,7 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::safety(20, "LOST WRITE", "Durability is violated."),
 };
 
-/// Maximum number of lost keys reported per restart.
+/// Maximum number of keys for which a lost write is reported after one node restart.
 const NAMED_MAX: usize = 8;
 
 /// How long after its acknowledgement a write may still be on its way to the replicas.
@@ -42,7 +43,7 @@ const IN_FLIGHT_MAX: Span = Span::millis(100);
 
 type Version = (u64, Address);
 
-/// Among the writes to a key that were acknowledged by time `at`, the one with the highest version.
+/// A write that has the highest version among the writes to its key acknowledged by time `at`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct AckedWrite {
     at: Instant,

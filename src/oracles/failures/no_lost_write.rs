@@ -32,7 +32,7 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::safety(30, "LOST WRITE", "Durability is violated."),
 };
 
-/// Maximum number of writes in a finding's evidence, oldest first.
+/// Maximum number of lost writes that a finding cites as evidence. The oldest are chosen.
 const NAMED_MAX: usize = 8;
 
 /// Maximum number of acknowledged writes tracked per key. The newest are kept.
@@ -45,9 +45,11 @@ struct NoLostWrite {
 }
 
 impl NoLostWrite {
-    /// Removes and returns the acknowledged writes that are missing from `stored`, a new primary's
-    /// state. A write counts as lost only if it began after the write that the primary stores had
-    /// completed, since a concurrent write may legitimately have been overwritten.
+    /// Removes and returns the acknowledged writes that a new primary has lost. `stored` holds the
+    /// primary's value for each key.
+    ///
+    /// A write is lost only if it began after the write of the stored value had completed. A
+    /// concurrent write may legitimately have been overwritten.
     fn take_lost_writes(&mut self, stored: &[StoredVersion]) -> Vec<Operation> {
         let mut lost = Vec::new();
         let keys: Vec<u64> = self.acked.keys().copied().collect();

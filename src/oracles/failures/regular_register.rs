@@ -30,7 +30,8 @@ pub(crate) static PROPERTY: Property = Property {
     headline: Headline::safety(110, "STALE READ", "A read missed a completed write."),
 };
 
-/// Among the writes to a key that had completed by time `at`, the one that started last.
+/// A write that is the latest for its key as of time `at`. Of the writes that had completed by
+/// then, it started last.
 #[derive(Clone, Copy, Debug)]
 struct CompletedWrite {
     at: Instant,

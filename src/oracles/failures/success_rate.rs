@@ -99,8 +99,8 @@ impl UsualLatency {
         self.is_frozen = true;
     }
 
-    /// Adds a response's latency to the mean, unless the mean is frozen by a fault. Returns whether
-    /// the latency is more than ten times the frozen mean.
+    /// Returns whether `latency` is more than ten times the mean from before the first fault. Until
+    /// `freeze` is called, this instead adds `latency` to that mean and returns false.
     pub(crate) const fn is_exceeded(&mut self, latency: Span) -> bool {
         if !self.is_frozen {
             (self.responses, self.total) = (self.responses + 1, self.total + latency.0);
@@ -109,9 +109,10 @@ impl UsualLatency {
     }
 }
 
-/// Length of the sliding window.
+/// Length of the sliding window of requests over which the SLO is checked.
 pub const WINDOW: Span = Span::secs(10);
-/// Minimum number of requests in a window. The window is extended if requests are rare.
+/// Minimum number of requests in the sliding window over which the SLO is checked. If requests are
+/// rare, the window reaches further back to include this many.
 const CALLS_MIN: usize = 10;
 /// Minimum number of failures for a single request type or traffic source to violate the SLO by
 /// itself.
@@ -237,8 +238,9 @@ impl Oracle for ServiceLevel {
             self.kinds.entry(request.op.key()).or_default().push(record, wrong);
             self.sources.entry(request.call.0).or_default().push(record, wrong);
         }
-        // Check a single request type or source only if it has enough failures, since in a small
-        // window one or two would exceed the percentage by chance.
+        // Check a single request type or traffic source only if it has `KIND_FAILURES_MIN`
+        // failures. With few requests, one or two failures would exceed the allowed percentage by
+        // chance.
         let kinds = self.kinds.values().map(|it| (it, ", counting only one kind of request"));
         let sources = self.sources.values().map(|it| (it, ", counting only one traffic source"));
         let groups = kinds.chain(sources).filter(|(window, _)| window.bad >= KIND_FAILURES_MIN);

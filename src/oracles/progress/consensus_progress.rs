@@ -1,8 +1,10 @@
 //! Consensus progress: while requests are pending, something is committed within a time bound.
 //!
 //! A read that is served without a commit (`ReadIndex`) counts as progress for reads, but not for
-//! pending writes. A client timeout does not reset the measured waiting time: it carries over to
-//! the next request of the same kind, unless no request arrives for as long as the bound.
+//! pending writes.
+//!
+//! If a client times out, the oracle keeps counting the wait for the next read or write. It starts
+//! again from zero only if no such request arrives within the time bound.
 
 use crate::oracles::display_names::{Headline, Property};
 use crate::oracles::{Bounds, GroundTruth, Kind, Oracle, Severity, Signal, Subject, Subscriptions};
@@ -39,8 +41,8 @@ struct PendingRequests {
     open: u32,
     /// The time and trace record at which requests began waiting without progress.
     since: Option<(Instant, EventId)>,
-    /// Time at which the last pending request timed out, leaving none. `None` once a new request
-    /// arrives or progress is made.
+    /// Time at which a timeout left no requests pending. `None` once a new request arrives or
+    /// progress is made.
     idle_since: Option<Instant>,
 }
 

@@ -206,8 +206,9 @@ impl Converges {
         for key in keys {
             if let Some(key_state) = self.keys.get_mut(&key) {
                 let was = key_state.held.remove(&who);
-                // The restarted node may have lost a version that all replicas had, which must be
-                // tracked again, or one that only it had, which can no longer spread.
+                // A restart can lose data. Track the newest version again, in case this replica now
+                // lacks it. Then stop tracking versions newer than any replica still stores,
+                // because they can no longer spread.
                 let newest = was.into_iter().chain(key_state.held.values().copied()).max();
                 if let Some(newest) = newest
                     && key_state.open.is_empty()
@@ -276,8 +277,8 @@ impl Oracle for Converges {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        // Report overdue replicas before applying the new record, because their deadlines expired
-        // before it occurred.
+        // Before applying `record`, report each replica that has lagged for too long. Its deadline
+        // passed before `record` occurred.
         let overdue: Vec<_> = self.overdue(record.at).collect();
         for (since, who, key) in overdue {
             let first = self.reported.is_empty() && self.divergent_key.is_none();

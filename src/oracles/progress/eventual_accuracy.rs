@@ -96,7 +96,8 @@ impl Oracle for EventualAccuracy {
     }
 
     fn observe(&mut self, record: &Record, truth: &GroundTruth, out: &mut Vec<Signal>) {
-        // If some suspicion was false at the previous trace record, it stayed false until now.
+        // `wrong_now` means that a false suspicion was active after the previous record. It has
+        // lasted until this record, so update `wrong_at`.
         if self.wrong_now {
             self.wrong_at = Some(record.at);
         }

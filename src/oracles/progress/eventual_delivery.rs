@@ -1,13 +1,14 @@
 //! Eventual delivery: every update that one node stores reaches all running nodes within a bound.
 //!
-//! A newer version of the same key also counts. The bound starts when the update is first stored,
-//! or when a node that lacks it comes back up, whichever is later. No bound can hold during a
-//! partition or total message loss, so a delay while faults are active is reported but tolerated.
-//! An update that is still missing at the end of the run is a violation.
+//! A node that receives a newer version of the key counts as having the update. The time is
+//! measured from when the update is first stored, or from when a node that lacks it comes back up,
+//! whichever is later. No bound can hold during a partition or total message loss, so a delay while
+//! faults are active is reported but tolerated. An update that is still missing at the end of the
+//! run is a violation.
 //!
-//! If both sides of a partition accept writes, each side's newer versions would hide the updates
-//! that it never received. A key therefore also counts as undelivered if its replicas never agreed
-//! while they were split into sides that exchanged no updates.
+//! If both sides of a partition keep writing a key, each side's newer versions hide the updates
+//! that it missed. The oracle therefore also reports a key whose replicas keep differing while the
+//! sides exchange no updates.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -166,8 +167,8 @@ impl EventualDelivery {
         let before = std::mem::replace(&mut replicas.held[index], version);
         if version > replicas.newest {
             (replicas.newest, replicas.event) = (version, record.id);
-            // Count all running nodes as lacking the new version for now. The node that stored it
-            // is subtracted below.
+            // Count every running node as lacking the new version. `update_missing_counts` below
+            // then subtracts the node that has just stored it.
             if self.count > 1 {
                 replicas.due.push((version, record.at));
                 let due = Due { event: record.id, missing: self.count };

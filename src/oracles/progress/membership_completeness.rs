@@ -81,8 +81,9 @@ impl Completeness {
         self.up.len() - self.declared_dead_by.get(&target).map_or(0, OrdSet::len)
     }
 
-    /// Cancels the detection deadline for the crashed node `target` if all running nodes have
-    /// declared it dead, and otherwise starts one if none is running.
+    /// Updates the deadline by which every running node must declare the crashed node `target`
+    /// dead. Cancels the deadline if they all have, and otherwise sets one unless it is already
+    /// set.
     fn update_deadline(&mut self, target: Address, now: Instant) {
         let Some((since, event)) = self.down.get(&target).copied() else { return };
         if self.missing(target) == 0 {

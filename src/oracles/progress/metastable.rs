@@ -101,7 +101,7 @@ struct Conditions {
 #[derive(Clone, Copy, Debug, Default)]
 struct Period {
     count: Count,
-    /// Time of the period's first request.
+    /// Time of the first request in this measurement period.
     begun: Option<Instant>,
     span: Span,
 }
@@ -238,7 +238,8 @@ impl Metastable {
         }
     }
 
-    /// Returns the totals and the duration of the window, excluding the incomplete newest bucket.
+    /// Returns the request counts in the sliding window and the time that they cover. Excludes the
+    /// newest bucket, which is still filling.
     fn window(&self) -> (Count, Span) {
         let newest = (self.newest_bucket % BUCKETS as u64) as usize;
         let others = self.buckets.iter().enumerate().filter(|(k, _)| *k != newest);
@@ -246,8 +247,8 @@ impl Metastable {
         (sum, Span(self.within.0 / BUCKETS as u64 * (BUCKETS as u64 - 1)))
     }
 
-    /// Compares recent load and goodput with those of the earlier period `baselines`. Returns
-    /// `None` if that period has zero duration.
+    /// Compares recent load and goodput with those of the baseline period `before`. Returns `None`
+    /// if that period has zero duration.
     fn assess(&self, before: &Period, truth: &GroundTruth) -> Option<Assessment> {
         let span = Some(before.span).filter(|span| *span > Span::ZERO)?;
         let (now, window) = self.window();
@@ -256,8 +257,8 @@ impl Metastable {
         let (called, answered) = (scaled(before.count.called), scaled(before.count.answered));
         let load = now.called * 100 <= called * LOAD_PERCENT_MAX;
         let tried = now.tried * 100 >= now.called * TRIES_PERCENT_MIN;
-        // If the nodes are stateless services and none reports an impairment, only a backlog can
-        // explain low goodput, even if no queue is full.
+        // For stateless services (no node ever took a role) that report no impairment, blame low
+        // goodput on a request backlog even if no queue is full. Nothing else could explain it.
         let is_stateless = truth.members().all(|(_, member)| member.took_role == EventId(0));
         let is_backlog = is_stateless && self.impaired.is_empty();
         let sustained = now.called > 0 && (tried || !self.full.is_empty() || is_backlog);
@@ -296,9 +297,9 @@ impl Oracle for Metastable {
         };
         let turned = self.advance_window(record.at);
         self.fold(record, note);
-        // Overload is expected while the triggering fault lasts, and afterwards until its requests
-        // have timed out and the queues have drained. Only a collapse beyond that time is
-        // metastable.
+        // After the triggering fault ends, allow time for pending requests to time out and for
+        // queues to drain. Low goodput counts as a metastable failure only if it outlasts that
+        // time.
         let aftermath = self.within + self.deadline + self.backlog;
         let over =
             record.at.since(self.since) >= aftermath && !self.starting.values().any(|it| *it);

@@ -15,9 +15,9 @@ const CHECK_INTERVAL: Span = Span::millis(250);
 /// Tracks when each node last stored a write from each other node.
 #[derive(Clone, Debug)]
 pub(super) struct Sides {
-    /// Time without exchanged writes after which two groups of nodes count as separate sides of a
-    /// partition. It is twice the time allowed for delivery, so that any write from its first half
-    /// has had time to arrive.
+    /// Two groups of nodes count as partitioned if they exchange no writes for this long. This is
+    /// twice the delivery time bound, so that a write made in the first half of the period has had
+    /// time to arrive.
     silence_min: Span,
     /// The last time that a node stored another node's write, by (receiver, writer).
     last_received: OrdMap<(Address, Address), Instant>,
@@ -55,9 +55,11 @@ impl Sides {
         due
     }
 
-    /// Returns the key whose replicas have differed the longest, if a partition is the cause: they
-    /// have differed for at least `silence_min`, and the running nodes `up` form separate sides.
-    /// `differing` yields each differing key with the time since which it has differed.
+    /// Returns the key whose replicas have differed the longest because of a partition. Returns
+    /// `None` unless they have differed for at least `silence_min` and the running nodes, `up`, are
+    /// split into groups that exchange no writes.
+    ///
+    /// `differing` lists the keys whose replicas differ, as (start of the difference, key).
     pub fn longest_divergence(
         &self,
         differing: impl Iterator<Item = (Instant, u64)>,

@@ -54,7 +54,8 @@ impl Member {
         self.is_learner
     }
 
-    /// Describes the state of a live node: `running` or `only paused`.
+    /// Returns `running` or `only paused`, for messages such as "n1 suspects n2, which is only
+    /// paused". The node must not have crashed.
     pub const fn way_of_life(&self) -> &'static str {
         if matches!(self.life, ProcessState::Paused) { "only paused" } else { "running" }
     }
@@ -197,9 +198,9 @@ impl GroundTruth {
         self.settled_since.map_or(Span::ZERO, |since| now.since(since))
     }
 
-    /// Returns whether a stall at `now` counts as a violation. It does not during the recovery time
-    /// that follows a change of faults or process states, provided that the cluster should tolerate
-    /// the faults that remain.
+    /// Returns whether the cluster should be making progress at `now`, so that a stall counts as a
+    /// violation. Returns false only while the cluster is recovering: a fault or process state
+    /// changed recently, and the remaining faults are few enough to tolerate.
     pub fn is_due(&self, now: Instant) -> bool {
         self.settled_since.is_none_or(|since| now.since(since) >= self.tolerance.1)
     }
@@ -273,7 +274,8 @@ impl GroundTruth {
             (EventKind::Pulled { fault, lever: primitive }, _) => {
                 let (one, two) = primitive.groups();
                 let groups = || std::iter::once(one).chain(two).map(NodeSelector::members);
-                // A fault on a monitor's link affects the monitor, not the node at the other end.
+                // If the fault involves a monitor, such as a cut link between a monitor and a node,
+                // do not record any node as affected. Only the monitor's view is impaired.
                 let watches =
                     |group: &[Address]| matches!(group.first(), Some(Address::Monitor(_)));
                 let held = self.affected_nodes.entry(*fault).or_default();

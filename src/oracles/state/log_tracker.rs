@@ -92,8 +92,8 @@ impl Log {
         }
     }
 
-    /// Extends the prefix of this log that is known to match the committed log by one entry, if
-    /// possible. One new entry or decision can extend it by at most one.
+    /// Advances the count of leading entries that match the committed log by one, if the next entry
+    /// matches. A single append or decision cannot add more than one match.
     pub(super) fn extend_match(&mut self, log_tracker: &LogTracker) {
         let next = self.held + 1;
         if next > log_tracker.len() || next > self.len() {
@@ -219,8 +219,8 @@ impl LogTracker {
         self.dense.push(Decision { chain: self.chain, ..decision });
         let slot = self.dense.len() as u64;
         self.last_in.entry(decision.epoch).or_default();
-        // `last_in[e]` covers all epochs up to `e`, so a stale leader's late decision must also
-        // update every later epoch.
+        // `last_in[e]` is the last slot decided in epoch `e` or earlier. Update the later epochs
+        // too, since a stale leader may decide a slot after they have begun.
         self.last_in.range_mut(decision.epoch..).for_each(|(_, last)| *last = slot);
     }
 
@@ -238,7 +238,7 @@ impl LogTracker {
         }
     }
 
-    /// Iterates over the acknowledged slots in `(after, up_to]`, scanning a bounded number of
+    /// Iterates over the acknowledged log slots in `(after, up_to]`. Scans at most `SCAN_MAX`
     /// slots.
     pub fn acknowledged_in(
         &self,

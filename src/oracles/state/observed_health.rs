@@ -21,7 +21,8 @@ pub const BAD_MIN: u32 = 2;
 /// unhealthy.
 pub const BAD_PERCENT: u32 = 1;
 
-/// A node's differential-observability state: its health according to users and to a monitor.
+/// A node's health state, which combines the users' view with one monitor's view. The two can
+/// differ (differential observability).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Cell {
     /// Both users and the monitor see the node as healthy: there is no fault, or it is latent.
@@ -123,7 +124,8 @@ impl NodeHealth {
 /// A transition in a node's observed health.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Change {
-    /// The monitor whose view, combined with the users', changed state.
+    /// The monitor that this transition applies to. A node has a separate health state for each
+    /// monitor.
     pub monitor: Address,
     pub node: Address,
     /// The node's health state before the transition.
@@ -302,9 +304,11 @@ impl ObservedHealth {
         })
     }
 
-    /// Returns whether a request attempt got no response or exceeded this run's latency bound. In a
-    /// service graph, a fault must also have been injected, and a response must be far slower than
-    /// before that fault.
+    /// Returns whether a request attempt got no response or exceeded the latency bound.
+    ///
+    /// A graph of services has some such attempts even when healthy. There, an attempt is bad only
+    /// after a fault has been injected, and a late response must also be far slower than before the
+    /// fault.
     pub fn is_bad(&self, sample: &Sample) -> bool {
         let is_unusual = |services: &ServiceBaselines| {
             let mut usual = self.node_index(sample.node).map(|index| services.usual[index]);

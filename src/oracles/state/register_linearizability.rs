@@ -40,9 +40,9 @@ pub(crate) const OPEN: u64 = u64::MAX;
 /// The contents of a register. `None` is the initial, empty state.
 type Value = Option<u64>;
 
-/// The time interval (zone) spanned by a write and the reads that returned its value, given by the
-/// two operations at its ends. It is forward if the earliest response precedes the latest
-/// invocation, and backward otherwise.
+/// The time interval of one value, between the earliest response and the latest invocation among
+/// the operations that wrote or read it. The zone is *forward* if that response comes first, and
+/// the register must then have held the value throughout. Otherwise it is *backward*.
 #[derive(Clone, Copy, Debug)]
 struct Zone {
     value: Value,
@@ -77,7 +77,7 @@ pub(crate) enum Violation {
     Unwritten,
     /// A rejected write, and a read that returned its value.
     Refused(RegisterOp, RegisterOp),
-    /// Two values cannot be ordered.
+    /// The history requires each of two values to have been written before the other.
     Cycle(Box<Cycle>),
 }
 
@@ -120,8 +120,9 @@ impl Register {
         self.pending.insert(value, write);
     }
 
-    /// Records the completion of a write. This cannot violate linearizability: the write may have
-    /// taken effect just now, after every interval in which the register had to hold another value.
+    /// Records the completion of a write. This never violates linearizability: unless a read has
+    /// already returned its value, the write can be ordered after every operation that has
+    /// completed so far.
     pub fn write_ended(&mut self, value: u64, ended: u64) {
         if let Some(write) = self.pending.remove(&value) {
             let write = RegisterOp { ended, ..write };
@@ -150,8 +151,8 @@ impl Register {
     /// non-linearizable, and the register must not be used again.
     pub fn read_ended(&mut self, value: Value, read: RegisterOp) -> Result<(), Violation> {
         let Some(place) = self.zone_index(value) else {
-            // No operation on this value has completed before, so its interval ends now and cannot
-            // lie within another value's. It is enough to check that the value was written.
+            // This read is the first completed operation on `value`, so it cannot conflict with the
+            // order of other values. Only check that a pending write supplied `value`.
             let write = value.and_then(|value| self.pending.remove(&value));
             let Some(write) = write else {
                 let refused = value.and_then(|value| self.refused.get(&value));
@@ -206,10 +207,12 @@ impl Register {
         }
     }
 
-    /// Checks for conflicts with the forward zone `zone`, an interval throughout which the register
-    /// must have held one value. Another zone whose earliest response falls within it conflicts if
-    /// it is forward (overlap), or backward and starts after `zone` does (containment). The
-    /// remaining ones were pending when `zone` started, so there is at most one per client.
+    /// Checks `zone` against the zones created after it. `zone` must be a forward zone, an interval
+    /// throughout which the register held one value.
+    ///
+    /// Only a zone whose earliest response falls within `zone` can conflict. It does if one of its
+    /// operations was invoked after `zone` began. The zones that pass were pending when `zone`
+    /// began, so the scan visits at most one of them per client.
     fn check_later_zones(&self, place: usize, zone: &Zone) -> Result<(), Violation> {
         let after = (place + 1..self.zones.len()).map_while(|index| self.zones.get(index));
         let mut within = after.take_while(|other| other.first.ended < zone.last.began);
@@ -305,11 +308,13 @@ mod tests {
         let mut register = Register::new();
         register.write_began(9, write(1, 2));
         register.write_began(7, write(2, 3));
-        // A read of 9 starts at time 4 and the write of 7 completes at time 5, so 9 may precede 7.
+        // The first read of 9 starts at time 4, before the write of 7 completes at time 5. The
+        // register may therefore have held 9 first and 7 afterwards.
         register.write_ended(7, 5);
         assert_eq!(register.read_ended(Some(9), read(3, 4, 7)), Ok(()));
         assert_eq!(register.read_ended(Some(7), read(4, 8, 9)), Ok(()));
-        // Another read of 9 starts at time 6, between two times at which the register held 7.
+        // The register must hold 7 from time 5 (write completed) to time 8 (read started). A read
+        // that starts at time 6 and returns 9 therefore violates linearizability.
         assert_eq!(clash(register.read_ended(Some(9), read(5, 6, 10))), (Some(7), Some(9)));
     }
 

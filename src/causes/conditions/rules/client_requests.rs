@@ -36,9 +36,9 @@ pub(super) struct Meter {
 }
 
 impl Meter {
-    /// Counts a request. If the interval that just ended had at least about twice the baseline
-    /// rate, logs a load rise for the (caller, callee) pair in `path`, or else for the whole
-    /// cluster.
+    /// Counts one request, and logs a `LoadRise` condition if the interval that just ended had
+    /// about twice the baseline request rate or more. `path` is the (caller, callee) pair to log it
+    /// for; `None` means the whole cluster.
     pub fn send(
         &mut self,
         seen: &Observation<'_>,
@@ -55,7 +55,8 @@ impl Meter {
         if seen.cluster.last_fault.is_none() {
             self.baseline = (self.baseline.0 + 1, self.baseline.1 + count);
         } else if let Some(normal) = self.baseline.1.checked_div(self.baseline.0)
-            // The `+ 15` keeps random variation at low rates from counting as a rise.
+            // Require 1.8 times the normal request rate, plus 15 so that random variation at low
+            // rates does not count as a rise.
             && count >= normal * 9 / 5 + 15
         {
             self.high_until = Some(seen.record.at);
@@ -98,8 +99,8 @@ pub(super) struct Requests {
     has_capacity: bool,
     retries: bool,
     meter: Meter,
-    /// The attempts that await a response, keyed by the event that made the client send the attempt
-    /// and start its timeout.
+    /// The request attempts that await a response. The key is the event that the client was
+    /// handling when it sent the attempt, which is also the cause of the attempt's timeout.
     attempts: BTreeMap<EventId, Attempt>,
     /// For each pending request, the key in `attempts` of its latest attempt.
     latest: BTreeMap<(Address, u32), EventId>,
@@ -129,7 +130,7 @@ impl Rule for Requests {
             EventKind::Sent { to, detail } if detail.kind == &CALL => {
                 let attempt =
                     Attempt { node: *to, sent: record.at, impairment: cluster.impairment(*to) };
-                // Do not track a broadcast attempt, since its timeout cannot be blamed on one node.
+                // Skip an attempt sent to several nodes, since no one node causes its timeout.
                 let is_broadcast = self.last_cause.replace(cause) == Some(cause);
                 if is_broadcast {
                     self.attempts.remove(&cause);
@@ -147,7 +148,8 @@ impl Rule for Requests {
                 };
                 let impairment = impairment.or(cluster.impairment(node));
                 let is_cut = !cluster.are_linked(client, node);
-                // Skip timeouts at a healthy node; another rule logs what is blocking it.
+                // Log the timeout only if the node is impaired, unreachable or overloaded. If a
+                // healthy node is blocked, another rule logs the reason.
                 if impairment.is_some() || is_cut || cluster.overloaded.contains(&node) {
                     let kind = Kind::Timeouts {
                         impairment,

@@ -14,7 +14,8 @@ use crate::sim::{Address, EventKind, ProtocolEvent, Role};
 pub(super) struct Rounds {
     /// The epoch of the election in progress, and its candidates that can reach a quorum.
     election: Option<(u64, BTreeSet<Address>)>,
-    /// The latest view, or height and round, that has failed.
+    /// The latest consensus round that ended without a decision, as (view, 0) or, in a blockchain
+    /// protocol, as (height, round).
     last_failed: Option<(u64, u64)>,
 }
 
@@ -53,8 +54,8 @@ impl Rounds {
         else {
             return;
         };
-        // Count only timeouts at responsive nodes that can reach a quorum. A partitioned node times
-        // out whatever the leader does.
+        // Log the round as failed only if the node that timed out is responsive and can reach a
+        // quorum. A partitioned node would time out even with a healthy leader.
         let is_witness = |node| {
             let is_responsive =
                 seen.cluster.impairment(node).is_none_or(|it| it > Impairment::Slow);

@@ -25,7 +25,7 @@ pub(super) struct Leadership {
     last_elected: Option<(Address, u64)>,
     /// The nodes that some failure detector has suspected.
     suspected: BTreeSet<Address>,
-    /// Since when the leader has been impaired without any node starting an election.
+    /// Time since which the leader has been impaired without any node starting an election.
     unchallenged_since: Option<Instant>,
     open: OpenStates,
 }
@@ -70,8 +70,8 @@ impl Leadership {
         if !role.is_alone() {
             let (before, on) = (self.leaders.remove(&node), seen.cluster.trigger(node));
             let kind = match before.zip(on) {
-                // With a lock service, stepping down on a timer or a client request means that the
-                // primary found its lease expired.
+                // A primary that holds a lease from a lock service steps down on a timer or a
+                // client request only if it finds that the lease has expired.
                 Some((
                     _,
                     Trigger::Timer(_) | Trigger::Message { from: Address::Client(_), .. },
@@ -82,7 +82,8 @@ impl Leadership {
             return log.note(Fact::at(node, kind), seen.record);
         }
         self.leaders.insert(node, (role, epoch));
-        // Log no election if a restarted primary merely resumes its previous view.
+        // If a restarted primary resumes the view that it already led, there was no election to
+        // log.
         if self.last_elected.replace((node, epoch)) == Some((node, epoch))
             && !self.votes.contains_key(&node)
         {
@@ -115,7 +116,7 @@ impl Rule for Leadership {
                 self.take_role(seen, node, log);
             }
             (EventKind::Noted(ProtocolEvent::Voted { epoch, candidate }), Some(voter)) => {
-                // Proposers win no elections, so log a vote cast after disk loss right away.
+                // A proposer never becomes leader, so check its voters for disk loss now.
                 let is_proposer = cluster.role(*candidate).is_some_and(|it| it.0 == Role::Proposer);
                 if is_proposer && self.lost_disk.contains(&voter) {
                     let kind = Kind::VoteAfterDiskLoss { epoch: *epoch };

@@ -46,7 +46,8 @@ impl Rule for OracleErrors {
             }
             let Signal::Raised(finding) = signal else { continue };
             let Some(mut profile) = relevance(finding) else { continue };
-            // For a pair such as (suspecting node, suspected node), the error concerns the second.
+            // If the subject is a pair, such as (observer, suspect), attribute the error to the
+            // second node.
             let (node, peer) = match finding.subject {
                 Subject::Node(node) => (Some(node), None),
                 Subject::Pair(peer, node) => (Some(node), Some(peer)),
@@ -65,8 +66,8 @@ impl Rule for OracleErrors {
             {
                 continue;
             }
-            // In a protocol with a leader, treat a suspicion as minor unless the suspected node is
-            // impaired but still reachable.
+            // In a protocol with a leader, mark a false suspicion as minor if the suspected node is
+            // healthy or is cut off from the node that suspects it.
             if let Some((suspect, by)) = node.zip(peer).filter(|_| seen.cluster.leader.is_some())
                 && finding.grade == Severity::Deviation
                 && (!seen.cluster.are_linked(suspect, by) || impairment.is_none())

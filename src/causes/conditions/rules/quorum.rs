@@ -47,14 +47,15 @@ impl Quorum {
             let mut unavailable =
                 troubled(&mut voters.iter().filter(|node| !reachable.contains(node)));
             unavailable.retain(|(impairment, _)| *impairment <= Impairment::CannotReceive);
-            // If only the coordinator is missing, log nothing; the leadership rule reports it.
+            // If the transaction coordinator is the only unavailable node, do not log a lost
+            // quorum. The rule in `leadership.rs` reports that case.
             let coordinator = cluster.leader.filter(|it| it.1 == Role::Coordinator);
             if coordinator.is_some_and(|it| matches!(unavailable[..], [(_, node)] if node == it.0))
             {
                 return Vec::new();
             }
-            // Keep ongoing minority-partition conditions open, so that the quorum loss does not
-            // appear to end them.
+            // Keep reporting any `Minority` condition (a leader or coordinator that cannot reach a
+            // quorum) alongside `QuorumLost`. Otherwise the log would show it as having ended.
             let is_minority = |it: &&Fact| {
                 matches!(it.kind, Kind::Minority { .. })
                     && it.node.is_some_and(|node| {
@@ -65,8 +66,9 @@ impl Quorum {
             return self.open.keys().filter(is_minority).cloned().chain([lost]).collect();
         }
         let mut facts = Vec::new();
-        // With rotating leaders (BFT), a gray failure also impairs a quorum, because replicas act
-        // only on client requests that they have received themselves.
+        // Choose the mildest impairment that weakens a quorum. With rotating leaders (BFT), that is
+        // a gray failure, because a replica acts only on client requests that it has received
+        // itself.
         let mildest = if cluster.protocol.rotation.is_some() {
             Impairment::Gray
         } else {
@@ -77,8 +79,8 @@ impl Quorum {
         };
         let all: Vec<_> = cluster.all_impairments.iter().copied().filter(impairs).collect();
         let worst: Vec<_> = troubled(&mut reachable.iter()).into_iter().filter(impairs).collect();
-        // If nodes with one kind of impairment suffice to impair every quorum, report only those,
-        // so that unrelated faults are left out.
+        // Report a group of impaired nodes that no quorum can avoid. Prefer a group whose nodes all
+        // have the same impairment, so that unrelated faults stay out of the explanation.
         let mut groups = all.chunk_by(|a, b| a.0 == b.0).chain([&worst[..]]);
         if let Some(group) = groups.find(|group| reachable.len() - group.len() < needed) {
             facts.push(Fact::of_cluster(Kind::ImpairedQuorum {
@@ -105,8 +107,8 @@ impl Rule for Quorum {
             (EventKind::Delivered { from: Address::Client(_), .. }, Some(node)) => {
                 seen.cluster.protocol.is_leaderless && self.coordinators.insert(node)
             }
-            // Re-evaluate the quorum for a new leader or primary, but not for a proposer, which may
-            // change with every block.
+            // Re-evaluate the quorum when a node becomes leader or primary. Do not when it becomes
+            // a proposer, because a blockchain may have a new proposer for every block.
             (EventKind::Noted(ProtocolEvent::Role { role, .. }), _) if role.leads() => {
                 role.is_alone()
             }

@@ -20,7 +20,7 @@ use crate::sim::{
 #[derive(Clone, Copy, Debug)]
 struct Write {
     request: Request,
-    /// The highest timestamp that the write has received.
+    /// The highest timestamp that any node has assigned to this write.
     stamp: Option<u64>,
     /// The timestamp and ID of the newest write to the same key that had completed when this write
     /// began.
@@ -39,7 +39,8 @@ pub(super) struct Replicas {
     slots: BTreeMap<Request, u64>,
     /// The version and time of each node's latest delete of a key.
     deletes: BTreeMap<(Address, u64), ((u64, Address), Instant)>,
-    /// When each fault began. Reset to `None` once the fault has crashed a node.
+    /// When each fault began, used to detect a fault that crashes a node only later. The entry
+    /// becomes `None` at the fault's first crash, so that the crash is logged only once.
     onsets: BTreeMap<FaultId, Option<Instant>>,
 }
 

@@ -68,8 +68,9 @@ impl Services {
         let Some(normal) = self.meters.entry(path).or_default().respond(seen, latency) else {
             return;
         };
-        // Log slow responses only from impaired callees, or extremely slow ones between services.
-        // Healthy services have tail latency too, and slowness seen by users is the failure itself.
+        // Log a slow response if the callee is impaired, or if a call between services took over 12
+        // times the normal latency. Other cases are ordinary tail latency, or are the user-visible
+        // failure being explained.
         if caller.is_node() && latency.0 > normal.0 * 12 || impairment.is_some() {
             let fact = Fact::between(callee, caller, Kind::SlowResponses { impairment, normal });
             log.measure(fact, record, call.sent, latency.0);
@@ -123,7 +124,8 @@ impl Services {
         let is_origin = match why {
             CallFailure::Error => impairment.is_some() || has_errors,
             CallFailure::Refused => impairment.is_some(),
-            // Overload rejections are not an origin here, since the overload oracle reports them.
+            // Any other failure originates at the callee, except a timeout or an overload
+            // rejection. The overload oracle already reports the latter.
             why => ![CallFailure::Overloaded, CallFailure::Timeout].contains(&why),
         };
         log.note(Fact::between(callee, caller, Kind::CallsFail { why, is_origin }), record);

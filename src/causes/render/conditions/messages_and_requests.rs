@@ -176,7 +176,8 @@ fn calls(narrator: &Narrator, it: &Subjects<'_>) -> Option<String> {
         }
         Kind::CallsFail { why, .. } => {
             let edge = narrator.edge(it.fact.peer, it.fact.node)?;
-            // If the call was never sent, no instance was chosen, so name the service instead.
+            // Name the instances that were called. A call that failed before it was sent has no
+            // instance, so name the target service in that case.
             let callee = if why.is_sent() { &it.all } else { &node };
             let (calls, fail) = (number(it.count, "call"), it.verb("fails", "fail"));
             format!("{calls} from {peer} to {callee} {fail}, because {}", edge.why_calls_fail(*why))

@@ -196,8 +196,8 @@ impl Narrator {
         families.find_map(|describe| describe(self, &subjects)).unwrap_or_default()
     }
 
-    /// Returns a sentence that says why a condition, such as a late message, harms this protocol.
-    /// It is empty if no rule of the protocol applies.
+    /// Returns a sentence on which rule or setting of the protocol makes a condition harmful, such
+    /// as the timeout that a late message exceeds. Returns an empty string if none applies.
     fn protocol_rule(&self, Fact { kind, node, peer, .. }: &Fact) -> String {
         let of_settings = match *kind {
             Kind::Timeouts { timeout, .. } => {

@@ -125,9 +125,11 @@ impl InDoubtOracle {
         InDoubtOracle::new(kind, bounds.progress_within)
     }
 
-    /// Returns the time from which a participant's wait is measured, or `None` if the wait does not
-    /// count now. For AC5 it counts only while there are no failures, and otherwise only while the
-    /// participant is running.
+    /// Returns the time from which to measure how long participant `who` has waited for a
+    /// transaction's outcome, or `None` if the wait does not count now.
+    ///
+    /// The termination oracle (AC5) counts the wait only while no fault is active and all nodes are
+    /// up. The other oracles count it while `who` is running.
     fn counts_since(&self, who: Address, doubt: &InDoubtVote) -> Option<Instant> {
         if std::ptr::eq(self.kind, &raw const AC5) {
             return self.stable.map(|stable| stable.max(doubt.since));
