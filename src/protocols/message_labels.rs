@@ -10,7 +10,7 @@ pub(crate) type Label = (&'static str, &'static str);
 /// responds to, if any.
 type Labeller = fn(&MessageSummary, Option<&MessageSummary>) -> Option<Label>;
 
-/// The function that labels messages, for each protocol. The array length is the number of
+/// Each protocol's function for labelling its messages. The array length is the number of
 /// protocols, so omitting one is a compile error.
 const LABELLERS: [Labeller; PROTOCOLS.len()] = [
     super::raft::message::label,

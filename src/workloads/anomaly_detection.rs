@@ -11,7 +11,7 @@ use crate::sim::{Instant, Sample, Span};
 
 /// Length of the window of recent request samples that is compared with the baseline.
 pub const LATELY: Span = Span::secs(2);
-/// Maximum age of a baseline sample.
+/// Request samples older than this are not used for the baseline.
 pub const BASELINE_AGE_MAX: Span = Span::secs(12);
 /// Minimum number of samples needed to compute a baseline, or to compare a node with it.
 pub const SAMPLES_MIN: usize = 10;
@@ -24,8 +24,8 @@ pub const SLOW_LATENCY_FACTOR: u64 = 3;
 const LATENCY_PERCENTILE: usize = 99;
 /// Maximum number of samples. The oldest are dropped first.
 const SAMPLES_MAX: usize = 8_192;
-/// Time without enough samples after which an unhealthy node is considered healthy again. Clients
-/// avoid an ejected node, so its recovery would otherwise never be observed.
+/// An unhealthy node is considered healthy again after this long without enough request samples.
+/// Clients avoid an unhealthy node, so its recovery would otherwise never be observed.
 pub const PROBATION: Span = Span::secs(5);
 
 /// Detector state for one node.

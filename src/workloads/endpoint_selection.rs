@@ -29,8 +29,8 @@ pub struct Rotation {
     pick: EndpointPolicy,
     /// The preferred node, or the next one in round-robin order.
     next: Address,
-    /// The last node selected other than by a redirect. If the preferred node fails, the search for
-    /// a responsive one continues after this node.
+    /// The node that the client last selected by itself, ignoring redirects. If the preferred node
+    /// fails, the client tries the node after this one.
     search_position: Address,
     ejects: bool,
     /// Nodes reported as unhealthy, with the time at which each report expires.
@@ -57,8 +57,8 @@ impl Rotation {
         (self.next, self.search_position) = (first, first);
     }
 
-    /// Selects the node for the next attempt. Also returns the preferred node if it was skipped for
-    /// being unhealthy.
+    /// Returns the node for the next attempt. If the preferred node was skipped for being
+    /// unhealthy, the second value names it.
     ///
     /// If more than half of the nodes are reported as unhealthy, none is skipped: the monitor is
     /// probably wrong, and the remaining nodes could not handle the load.
@@ -79,23 +79,27 @@ impl Rotation {
         (chosen, (chosen != wanted).then_some(wanted))
     }
 
-    /// With sticky routing, prefers a node that responded.
+    /// Makes `node`, which has just responded, the client's preferred node. Does nothing unless
+    /// routing is sticky.
     pub fn prefer(&mut self, node: Address) {
         if self.pick == EndpointPolicy::Favourite {
             self.begin(node);
         }
     }
 
-    /// With sticky routing, switches to the target of a redirect.
+    /// Makes `node`, the target of a redirect, the client's preferred node. Does nothing unless
+    /// routing is sticky.
     pub fn follow(&mut self, node: Address) {
         if self.pick == EndpointPolicy::Favourite {
             self.next = node;
         }
     }
 
-    /// With sticky routing, moves on from a node that did not respond, and also from the node that
-    /// redirected the client there, since partitioned nodes keep redirecting to their old leader.
-    /// If several requests fail at one node, only the first advances the selection.
+    /// Stops preferring `node` after it failed to respond. Does nothing unless routing is sticky.
+    ///
+    /// If a redirect led to `node`, the client does not go back to the node that sent the redirect,
+    /// because partitioned nodes keep redirecting to their old leader. If several requests fail at
+    /// one node, only the first failure changes the preferred node.
     pub fn leave(&mut self, node: Address) {
         if self.pick == EndpointPolicy::Favourite && self.next == node {
             self.begin(next_node(self.search_position, self.nodes));

@@ -21,10 +21,10 @@ use crate::sim::{
 pub const MONITORS_MAX: usize = 16;
 /// Monitors' probes read and write keys above this value, which no client workload uses.
 pub const RESERVED_KEYS: u64 = crate::sim::kernel::faults::gray_reads::CHECKED_KEYS;
-/// Keys reserved for each monitor: one per possible node.
+/// Number of keys reserved for each monitor's probes: one per possible node.
 const KEYS_PER_MONITOR: u64 = 10_000;
-/// Offset added to a monitor's number when it generates the values that its probes write, so that
-/// they never equal a value written by a client.
+/// A monitor generates the values that its probes write as if it were a client, whose number is the
+/// monitor's number plus this offset. Its values then never equal those of a real client.
 const WRITER_ID_OFFSET: u16 = 900;
 /// Number of probe intervals for which a health report is valid, so that one report can be lost.
 const REPORT_TTL_INTERVALS: u64 = 3;
@@ -87,8 +87,8 @@ pub struct MonitorSpec {
     /// Probe timeout. Must be less than `every`.
     #[serde(default = "timeout")]
     pub timeout: Span,
-    /// Consecutive failed probes that mark a node unhealthy, and consecutive successful ones that
-    /// mark it healthy again (1 to 100).
+    /// Number of consecutive failed probes after which a node is marked unhealthy (1 to 100). The
+    /// same number of successful probes marks it healthy again.
     #[serde(default = "misses")]
     pub misses: u16,
 }
@@ -121,7 +121,7 @@ enum ExpectedResponse {
     Any,
     /// An acknowledgement that this value was written.
     WriteAck(u64),
-    /// The response to reading back the probe's write, which must return this value.
+    /// The response to the read that follows a probe's write. The read must return this value.
     ReadBack(u64),
 }
 
@@ -146,7 +146,8 @@ pub struct Monitor {
     me: Address,
     spec: MonitorSpec,
     clients: u16,
-    /// Whether the configured probe is enabled. If not, the monitor only pings.
+    /// Whether the monitor uses the probe type in `spec`, such as a deep health check. If not, it
+    /// only pings.
     on: bool,
     serial: u32,
     /// State of each node, in node order.
@@ -155,8 +156,8 @@ pub struct Monitor {
 }
 
 impl Monitor {
-    /// Creates monitor `number` for a system with the given numbers of nodes and clients. `on`
-    /// enables the configured probe.
+    /// Creates monitor `number` for a system with the given numbers of nodes and clients. If `on`
+    /// is false, the monitor only pings, whichever probe type `spec` selects.
     pub fn new(number: u16, spec: MonitorSpec, nodes: u16, clients: u16, on: bool) -> Monitor {
         Monitor {
             me: Address::Monitor(number),
@@ -191,8 +192,8 @@ impl Monitor {
     }
 
     fn send_probe(&mut self, index: usize, out: &mut ClientOutbox) {
-        // The serial number never saturates in practice, because a run ends long before 2^32 trace
-        // records.
+        // Serial numbers stay unique: a run ends long before 2^32 trace records, so this counter
+        // never saturates.
         self.serial = self.serial.saturating_add(1);
         let (serial, to) = (self.serial, node(index));
         let expected = match self.probe() {
@@ -318,8 +319,8 @@ impl Monitor {
         if std::mem::replace(&mut self.nodes[index].reported_unhealthy, is_unhealthy)
             != is_unhealthy
         {
-            // An anomaly monitor also pings. If its pings failed, name the ping, not anomaly
-            // detection, as the source of the report.
+            // Choose the probe type that the trace names as the source of this health report. An
+            // anomaly monitor also sends pings, so name `Ping` if those are what failed.
             let by = match self.probe() {
                 Probe::Anomaly if self.nodes[index].fails_probes => Probe::Ping,
                 probe => probe,

@@ -32,7 +32,7 @@ use crate::sim::{Calls, Span};
 /// The `workload:` section of a scenario file.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum WorkloadSpec {
-    /// Clients that read and write registers with unique values.
+    /// Clients that read and write registers (single-value keys). Every write has a unique value.
     Register(RegisterSpec),
     /// No clients.
     Silent,
@@ -73,8 +73,8 @@ impl WorkloadSpec {
         }
     }
 
-    /// Returns the deadline of a whole request. A request has no recorded outcome only if the run
-    /// ends before this deadline.
+    /// Returns the deadline of a whole request, including retries. Every request has a recorded
+    /// outcome by then, unless the run ends first.
     pub fn deadline(&self) -> Span {
         match self {
             WorkloadSpec::Register(spec) => spec.deadline,

@@ -42,7 +42,8 @@ pub struct CalledService {
     pub within: Span,
     /// Timeout of a single attempt.
     pub timeout: Span,
-    /// Calls per user request, and the probability of one more in parts per million.
+    /// How often one user request calls this service, as (guaranteed calls, probability of one
+    /// extra call in parts per million).
     pub times: (u32, u32),
     /// Whether the request can succeed, with a degraded response, if this service fails.
     pub optional: bool,
@@ -68,8 +69,8 @@ struct OpenRequest {
     expiry: Option<CallFailure>,
     /// The deadline of the current call.
     deadline: Option<Instant>,
-    /// The request's outcome so far: the latest degraded or stale response, or `Written` if all
-    /// responses were complete.
+    /// The outcome to report if the request completes. It starts as `Written`, which stands for
+    /// full success. Each degraded or stale response from a service replaces it.
     outcome: Outcome,
     op: Op,
 }
@@ -316,8 +317,8 @@ impl Client for Users {
             self.dependencies.iter().map(|dependency| dependency.within).max().unwrap_or_default();
         out.note(ClientReport::Watches { probe: HEALTH_CHECK_NAME, within });
         for dependency in &self.dependencies {
-            // Double the first timeout, because an instance's first health report may arrive a
-            // whole interval late.
+            // Wait twice the usual time for each instance's first health report before taking the
+            // instance out of rotation, because that report may arrive a whole interval late.
             let first = Span(dependency.within.0 * 2);
             for serial in dependency.copies.all().filter_map(Address::node).map(u32::from) {
                 out.arm(ClientTimer::Probe { serial }, first..=first);

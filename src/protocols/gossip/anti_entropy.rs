@@ -59,8 +59,8 @@ impl Step<'_> {
             }
             let line = theirs.next_if(|line| line.key == *key);
             let mine = item.line(*key);
-            // In synchronous mode, do not send the peer an update that arrived in the current
-            // round.
+            // `lacked` says whether to send this item to the peer. In synchronous mode, an item
+            // that arrived in the current round is not sent yet.
             let mut lacked = !self.arrived_this_round(item.learnt);
             if let Some(line) = line {
                 if *line == mine {

@@ -31,7 +31,7 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
             updates: updates.iter().map(lie).collect(),
             wants: wants.clone(),
         }),
-        // A digest contains no values to falsify, so send a forged update in its place.
+        // A digest (`Compare`) has no values to falsify, so send a forged update instead of it.
         Message::Compare { .. } => {
             let updates: Batch =
                 state.items.iter().take(1).map(|(k, i)| lie(&i.update(*k))).collect();
@@ -42,14 +42,15 @@ pub(super) fn forge(state: &State, msg: &Message, signer: &ByzantineSigner) -> O
     }
 }
 
-/// Forges an update with a fabricated value and a version high enough to override the real one.
-/// `LieKind::Contrary` instead turns a live value into a tombstone.
+/// Forges an update whose version is high enough to override the real one. The forged update has a
+/// fabricated value. With `LieKind::Contrary`, it deletes a key that has a value.
 fn forge_update(signer: &ByzantineSigner, update: &Update) -> Update {
     let Claim { version, value } = update.claim;
     let contrary = signer.lie_kind() == LieKind::Contrary && value != DELETED;
     let value = if contrary { DELETED } else { value % FORGED_VALUE_OFFSET + FORGED_VALUE_OFFSET };
     let by = signer.me().node().unwrap_or(version.by);
-    // Do not add the offset again to a version that is already forged.
+    // Move the timestamp ahead so that the forged update wins. A timestamp of at least
+    // `FORGED_VERSION_OFFSET` was already forged once, so leave it as it is.
     let stamp = if version.stamp < FORGED_VERSION_OFFSET.0 {
         version.stamp + FORGED_VERSION_OFFSET.0
     } else {

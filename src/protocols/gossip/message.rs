@@ -65,7 +65,7 @@ impl Update {
         })
     }
 
-    /// Converts the update to the form that is reported to the oracles.
+    /// Converts the update to the form in which it is reported to the correctness checks (oracles).
     pub fn held(&self) -> StoredVersion {
         let Claim { version: Version { stamp, by }, value } = self.claim;
         StoredVersion { key: self.key, version: (stamp, Address::Node(by)), value }
@@ -89,7 +89,7 @@ pub struct RumourFeedback {
     pub key: u64,
     /// The version of the update that the rumour carried.
     pub version: Version,
-    /// Whether the receiver already knew the rumour.
+    /// Whether the node that received the rumour already knew it.
     pub knew: bool,
 }
 
@@ -101,7 +101,7 @@ pub enum Message {
     /// The updates that the sender is actively spreading, called hot rumours (§1.4).
     Rumours {
         updates: Batch,
-        /// Whether the sender asks the receiver to reply with the rumours that it is spreading.
+        /// Whether the receiver should reply with its own rumours.
         asks: bool,
     },
     /// Requests the rumours that the receiver is actively spreading.
@@ -117,7 +117,8 @@ pub enum Message {
         first: u64,
         /// The last key of the range that the digest covers, inclusive.
         last: u64,
-        /// The version and checksum of each key that the sender stores in the digest's range.
+        /// One entry for each key that the sender stores in the digest's range, with the key's
+        /// version and a checksum of its value.
         lines: Vec<DigestEntry>,
         /// Whether the sender requests the updates that it lacks.
         pulls: bool,

@@ -122,7 +122,7 @@ impl ExchangeDirection {
         matches!(self, ExchangeDirection::Pull | ExchangeDirection::PushPull)
     }
 
-    /// Returns the display label.
+    /// Returns the direction's display name, such as `push-pull`.
     pub const fn word(self) -> &'static str {
         match self {
             ExchangeDirection::Push => "push",
@@ -141,14 +141,15 @@ pub struct GossipSpec {
     pub rumours: bool,
     /// The direction in which rumours spread.
     pub rumour: ExchangeDirection,
-    /// Whether sending a rumour counts as redundant only if the recipient already knew it. If
-    /// false, every send counts. A node stops spreading a rumour after about `k` redundant sends.
+    /// Whether recipients tell the sender if they already knew a rumour. With feedback, only a send
+    /// to such a recipient counts as redundant; without it, every send does. A node stops spreading
+    /// a rumour after about `k` redundant sends.
     pub feedback: bool,
-    /// Whether a node stops spreading a rumour after `k` redundant sends. Otherwise it stops after
-    /// each with probability 1/k.
+    /// Whether a node stops spreading a rumour after exactly `k` redundant sends. If false, each
+    /// redundant send makes it stop with probability 1/k.
     pub counter: bool,
-    /// How many redundant sends a node makes, exactly or on average, before it stops spreading a
-    /// rumour. From 1 to 100.
+    /// Number of redundant sends after which a node stops spreading a rumour, from 1 to 100. The
+    /// number is exact if `counter` is on, and an average otherwise.
     pub k: u16,
     /// Interval at which a node sends or requests rumours.
     pub period: Span,
@@ -160,9 +161,9 @@ pub struct GossipSpec {
     pub exchange: ExchangeDirection,
     /// Interval at which a node starts an anti-entropy exchange.
     pub exchange_period: Span,
-    /// Whether nodes gossip in synchronous rounds, as the tables in Demers et al. assume. An update
-    /// then counts as unknown to a node until the end of the round in which it arrived. If false,
-    /// each node's timers have a random phase.
+    /// Whether all nodes gossip at the same moments, in rounds, as the tables in Demers et al.
+    /// assume. A node then treats an update as known only from the round after its arrival. If
+    /// false, each node's timers start at a random offset.
     pub synchronous: bool,
     /// Whether a delete leaves a death certificate, or tombstone (§2).
     #[serde(alias = "tombstones")]
@@ -276,7 +277,7 @@ impl Protocol for Gossip {
         let phase = if self.spec.synchronous { 0 } else { out.draw(&(0..=longest - 1)) };
         let state = State::new(me, phase, disk.cloned().unwrap_or_default());
         if disk.is_some() {
-            // Stored items survive a crash, so report the recovered ones to the oracles.
+            // This is a restart. Tell the correctness checks (oracles) which items were on disk.
             out.note(ProtocolEvent::Found(
                 state.items.iter().map(|(key, item)| item.held(*key)).collect(),
             ));

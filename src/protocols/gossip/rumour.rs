@@ -43,8 +43,8 @@ impl Step<'_> {
         self.arm_rumour();
     }
 
-    /// Counts sent rumours. If feedback is disabled, also marks them as redundant, because
-    /// recipients will not say whether they were new.
+    /// Adds `told` to the number of rumours that this node has sent. If feedback is disabled,
+    /// recipients never say whether a rumour was new, so every send is also marked as redundant.
     fn count_sends(&mut self, told: usize) {
         self.s.told += told as u64;
         if !self.gossip.spec.feedback {
@@ -52,8 +52,8 @@ impl Step<'_> {
         }
     }
 
-    /// Drops rumours that were sent redundantly too often. All sends in one period count as one,
-    /// which is redundant only if no recipient found the rumour new.
+    /// Stops spreading the rumours that peers too often knew already. Each gossip period counts as
+    /// at most one redundant send of a rumour, and as none if any recipient found the rumour new.
     fn lose_interest(&mut self) {
         let count_before = self.s.hot.len();
         let spec = &self.gossip.spec;
@@ -101,15 +101,15 @@ impl Step<'_> {
         }
     }
 
-    /// Handles a peer's pull by replying with the rumours that this node is spreading.
+    /// Replies to a peer's request for rumours with the ones that this node is spreading.
     pub fn on_pull(&mut self, from: Address) {
         if let Some(own) = self.own_rumours() {
             self.out.send(from, own);
         }
     }
 
-    /// Builds the reply to a peer's pull from the rumours that this node is spreading, if there are
-    /// any.
+    /// Builds the reply to a peer that asked for this node's rumours. Returns `None` if there are
+    /// none to send.
     fn own_rumours(&mut self) -> Option<Message> {
         let known =
             |key: &u64| self.s.items.get(key).is_some_and(|i| !self.arrived_this_round(i.learnt));

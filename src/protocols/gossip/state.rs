@@ -10,7 +10,7 @@ use crate::sim::{Address, Instant, StoredVersion};
 /// The stored state of one key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Item {
-    /// Version and value.
+    /// The stored value and its version.
     pub claim: Claim,
     /// The client's signature, if update signatures are enabled.
     pub seal: Option<ClientSignature>,
@@ -30,7 +30,7 @@ impl Item {
         DigestEntry { key, version: self.claim.version, print: mix(self.claim.value) as u32 }
     }
 
-    /// Converts the item to the form that is reported to the oracles.
+    /// Converts the item to the form in which it is reported to the correctness checks (oracles).
     pub fn held(&self, key: u64) -> StoredVersion {
         self.update(key).held()
     }
@@ -39,7 +39,8 @@ impl Item {
 /// A hot rumour: an update that the node is still spreading.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Hot {
-    /// The updated key. The rumour carries whatever the node currently stores for this key.
+    /// The key whose update is being spread. The rumour carries whatever the node currently stores
+    /// for this key.
     pub key: u64,
     /// Number of times that the rumour was sent redundantly. The node stops spreading it when this
     /// reaches the configured `k`.
@@ -87,16 +88,17 @@ impl Delta {
 pub struct State {
     /// This node's number.
     pub me: u16,
-    /// Offset of this node's timers within a period, in microseconds.
+    /// Offset of this node's periodic timers, in microseconds, so that nodes do not all gossip at
+    /// the same moment. It is zero in synchronous mode.
     pub phase: u64,
 
-    // State that is persisted or being persisted.
-    /// The stored items, by key.
+    // The next two fields hold the data that is also written to disk.
+    /// The stored value and version of each key.
     pub items: OrdMap<u64, Item>,
     /// Index of the death certificates in `items`, oldest first.
     pub certificates: OrdMap<(Version, u64), ()>,
 
-    // Volatile state.
+    // The remaining fields are kept only in memory.
     /// The highest version that this node has seen.
     pub newest: Version,
     /// The updates that the node is still spreading, oldest first.

@@ -12,8 +12,8 @@ impl Gossip {
     pub(super) fn status_summary(s: &State) -> NodeStatus {
         NodeStatus {
             role: if s.hot.is_empty() { Role::Listener } else { Role::Spreader },
-            // Gossip has no epochs. Report the newest timestamp instead, so that the UI can show
-            // which nodes have the newest update.
+            // Gossip has no epochs, so fill this field with the timestamp of the node's newest
+            // update. The UI uses it to show which nodes have received that update.
             epoch: s.newest.stamp,
             leader: None,
             length: s.items.len() as u64,

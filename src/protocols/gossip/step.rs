@@ -11,20 +11,21 @@ pub(super) struct Step<'a> {
     pub gossip: &'a Gossip,
     pub s: &'a mut State,
     pub out: &'a mut Outbox<Gossip>,
-    /// A peer that offered a stale value for a deleted key, which a tombstone blocked. It is
-    /// reported after the event's other effects, because an earlier report would change the random
-    /// latencies of the messages.
+    /// A peer that sent an old value for a deleted key during this step, which a tombstone then
+    /// blocked. The trace event for this is written last, because an earlier one would change the
+    /// random latencies of the messages that the step sends.
     pub stale_sender: Option<Address>,
 }
 
 /// The result of merging a received update.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Merged {
-    /// The update was new, or first arrived in the current synchronous cycle.
+    /// The update was new to this node. In synchronous mode, this includes an update that first
+    /// arrived earlier in the current round.
     New,
     /// The node already had this update or a newer one.
     Known,
-    /// The update was rejected.
+    /// The update was discarded as invalid, for example because of a bad signature.
     Rejected,
 }
 
@@ -124,15 +125,17 @@ impl<'a> Step<'a> {
         Merged::New
     }
 
-    /// Returns whether death certificates are enabled and this one has not expired.
+    /// Returns whether this node accepts the death certificate (tombstone) in `update`. It does so
+    /// if death certificates are enabled and the certificate has not expired.
     fn accepts_certificate(&self, update: &Update) -> bool {
         let age = Span(self.out.now().0.saturating_sub(update.claim.version.stamp));
         self.gossip.spec.death_certificates && age <= self.gossip.spec.certificate_life
     }
 
-    /// Returns whether `item` is a tombstone that stops the older `version` from being resurrected.
-    /// Returns `false` while this node is still spreading the delete, because peers are then
-    /// expected to have older values.
+    /// Returns whether to report that the tombstone `item` kept a peer's older `version` of `key`
+    /// from being resurrected. Returns `false` while this node is still spreading the delete,
+    /// because peers are then expected to have older values. Also returns `false` if rumours are
+    /// disabled.
     pub fn blocks_resurrection(&self, item: &Item, key: u64, version: Version) -> bool {
         item.claim.is_certificate()
             && version < item.claim.version
@@ -205,16 +208,18 @@ impl<'a> Step<'a> {
         self.report_if_done_spreading(count_before);
     }
 
-    /// Reports the role `Listener` if the node has just stopped spreading its last rumour.
-    /// `count_before` is the number of rumours that it was spreading before.
+    /// If the node has just stopped spreading its last rumour, records in the trace that its role
+    /// is now `Listener`. `count_before` is the number of rumours that it was spreading before the
+    /// change.
     pub fn report_if_done_spreading(&mut self, count_before: usize) {
         if count_before > 0 && self.s.hot.is_empty() {
             self.out.note(ProtocolEvent::Role { role: Role::Listener, epoch: 0 });
         }
     }
 
-    /// Returns whether synchronous mode is on and `learnt` is in the current gossip round. An
-    /// update received in the current round still counts as unknown to this node.
+    /// Returns whether an update received at time `learnt` arrived in the current gossip round, in
+    /// which case it still counts as unknown to this node. Always `false` unless rounds are
+    /// synchronous.
     pub fn arrived_this_round(&self, learnt: Instant) -> bool {
         let spec = &self.gossip.spec;
         let cycle = if spec.rumours { spec.period.0 } else { spec.exchange_period.0 };

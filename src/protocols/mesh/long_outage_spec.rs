@@ -54,8 +54,8 @@ impl Default for ReplicaSpec {
 pub struct ReleaseSpec {
     /// The time at which the update is published.
     pub at: Span,
-    /// The stages of a staged rollout, each as the fraction of subscribers that it covers. A stage
-    /// begins once all subscribers in the previous one have loaded the update.
+    /// The stages of the rollout, each as the cumulative fraction of subscribers that may download
+    /// the update. A stage begins once all subscribers in the previous one have loaded the update.
     #[serde(default)]
     pub stages: Vec<Rate>,
 }
@@ -89,7 +89,8 @@ pub struct ActionSpec {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Action {
-    /// Stops lease renewals and message deliveries. Leases that are valid stay valid.
+    /// Makes the instances stop renewing their leases and delivering queued messages. Leases that
+    /// are currently valid stay valid.
     Pause,
     /// Undoes `Pause`.
     Resume,

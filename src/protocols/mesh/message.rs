@@ -15,8 +15,8 @@ pub enum Message {
         /// The type of the user request (such as `checkout`) that caused this call.
         kind: Kind,
     },
-    /// A request to a dependency that also carries a deadline, or a hop count that limits recursion
-    /// around a dependency cycle.
+    /// A request to a dependency, like `Ask`, with an added deadline or recursion depth. The depth
+    /// limits how often a request can go around a dependency cycle.
     BoundedAsk {
         /// The caller's ID for this call.
         call: u32,
@@ -62,8 +62,8 @@ pub enum Message {
     },
     /// Commands an instance to stop.
     Stop {
-        /// Time after which the stop is rolled back automatically, because it was not confirmed.
-        /// Zero means never.
+        /// The instance resumes by itself after this long, as if the operator had failed to confirm
+        /// the command. Zero means that it stays stopped.
         confirm: Span,
     },
     /// Commands a stopped instance to resume.

@@ -329,8 +329,8 @@ impl Protocol for Mesh {
     fn aside(msg: &Message) -> Option<HealthMessage> {
         match msg {
             Message::Well => Some(HealthMessage::Pong(0)),
-            // The address is a placeholder. The client uses the address of the message's sender
-            // instead.
+            // Tell the client that the sending instance is gone. `Node(1)` is a placeholder,
+            // because the client takes the instance's address from the message's sender.
             Message::Leaving => Some(HealthMessage::Ill(Address::Node(1), Span::ZERO)),
             _ => None,
         }

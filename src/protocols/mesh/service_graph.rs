@@ -31,7 +31,7 @@ pub struct ResolvedService {
     /// Number of instances running at the start. The rest are on standby until the autoscaler adds
     /// them.
     pub(crate) min_instances: u16,
-    /// The positions in `needs` of the dependencies that a request calls, in order.
+    /// The dependencies in the order in which a request calls them, as indices into `needs`.
     pub(crate) call_order: Vec<usize>,
     /// The instances that download the update that this service publishes, in staged rollout order.
     pub(crate) subscribers: Vec<Address>,

@@ -25,8 +25,9 @@ pub struct MeshSpec {
     pub parts: Named<PartSpec>,
 }
 
-/// Deserialises the services. A `service_time` given as a plain mean is moved to the older field
-/// `takes`, so that the scenario's hash is the same whichever name the file uses.
+/// Deserialises the services. A file may give a mean service time as either `service_time` or
+/// `takes`. Both are stored in `takes`, so that the scenario's hash does not depend on which name
+/// the file uses.
 fn services<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Named<PartSpec>, D::Error> {
     let mut services = Named::<PartSpec>::deserialize(deserializer)?;
     for (_, service) in &mut services.0 {
@@ -60,7 +61,8 @@ pub struct PartSpec {
     pub queue: u32,
     /// Mean service time, excluding dependencies. Service times are exponentially distributed.
     pub takes: Span,
-    /// The service time, excluding dependencies. It takes precedence over `takes`.
+    /// The distribution of the time that the service itself spends on a request, excluding calls to
+    /// dependencies. If set, it overrides the mean given in `takes`.
     #[serde(skip_serializing_if = "is_default")]
     pub service_time: Option<ServiceTime>,
     /// Rate at which this service generates requests, such as `"100/s"`. Setting it makes the
@@ -190,8 +192,8 @@ impl PartSpec {
 pub struct KindSpec {
     /// Mean service time. Defaults to the service's `takes`.
     pub takes: Option<Span>,
-    /// The distribution of the service time for this request type. It takes precedence over
-    /// `takes`.
+    /// The distribution of the service time for this request type. If set, it overrides the mean
+    /// given in `takes`.
     #[serde(skip_serializing_if = "is_default")]
     pub service_time: Option<ServiceTime>,
     /// Number of calls to each listed dependency, overriding the dependency's `times`.
@@ -330,7 +332,7 @@ pub struct KeepsSpec {
     pub fresh: Span,
     /// How stale entries are handled.
     pub stale: Stale,
-    /// Time without requests after which all entries are lost. Zero means never.
+    /// The cache empties after this long without a request. Zero disables this.
     #[serde(rename(deserialize = "idle_timeout"), alias = "idle")]
     pub idle: Span,
 }
@@ -374,8 +376,8 @@ pub struct CheckSpec {
     /// Number of consecutive failed checks before the instance stops receiving requests.
     #[serde(rename(deserialize = "failure_threshold"), alias = "misses")]
     pub misses: u16,
-    /// The panic threshold: if the healthy fraction of instances is below this, requests go to all
-    /// instances.
+    /// The panic threshold. If the fraction of healthy instances falls below it, callers ignore
+    /// health checks and send requests to all instances.
     #[serde(rename(deserialize = "panic_threshold"), alias = "keep")]
     pub keep: Rate,
     /// How long an instance keeps advertising itself as healthy after failing its check. Each
@@ -452,11 +454,11 @@ pub struct QueueSpec {
     /// Number of deliveries after which a message is dead-lettered. Unlimited if `None`.
     pub max_deliveries: Option<u16>,
     /// Maximum number of messages that are delivered but not yet acknowledged. If `None`, the limit
-    /// is one message for each worker of the first consumer.
+    /// is the first consumer's number of workers, and failed deliveries do not count towards it.
     pub max_in_flight: Option<u32>,
     /// Number of messages that one instance stores. Further messages are rejected.
     pub capacity: u32,
-    /// How long a message may wait before the backlog is reported.
+    /// If a message waits longer than this, the trace reports that the queue has a backlog.
     pub max_age: Span,
     /// The age at which a message is dropped instead of delivered. Unlimited if `None`.
     #[serde(skip_serializing_if = "is_default")]
@@ -533,8 +535,8 @@ pub struct RepairsSpec {
     /// The dependency that the operators probe at each check to detect an outage. Defaults to the
     /// first.
     pub watches: Option<String>,
-    /// Time to diagnose an outage. The operators then try their tools, which are their
-    /// dependencies.
+    /// Time that the operators need to diagnose an outage. They then try their repair tools, which
+    /// are modelled as the services that the operators depend on.
     pub after: Span,
     /// Additional time for a manual repair if the tools do not work.
     pub by_hand: SpanRange,
@@ -542,8 +544,8 @@ pub struct RepairsSpec {
     /// even if their usual tools fail.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub out_of_band: Option<String>,
-    /// A scripted incident response, in order. If it is empty, the operators instead repair all
-    /// faults at once.
+    /// The steps of the operators' scripted incident response, in order. If there are none, the
+    /// operators repair all faults at once.
     #[serde(skip_serializing_if = "is_default")]
     pub actions: Vec<ActionSpec>,
 }

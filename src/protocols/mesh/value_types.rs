@@ -174,7 +174,7 @@ impl ServiceTime {
             ServiceTime::Mean(Span::ZERO) => Span::ZERO,
             ServiceTime::Mean(mean) => tail(uniform(), mean),
             ServiceTime::Percentiles(of) => {
-                // The Box-Muller transform turns two uniform numbers into a normal one.
+                // Sample a standard normal value from two uniform ones (the Box-Muller transform).
                 let [u, v] = [uniform(), uniform()].map(|drawn| drawn as f64 / TAIL_STEPS as f64);
                 let normal = libm::sqrt(-2.0 * libm::log(u)) * libm::cos(TAU * v);
                 let micros = libm::round(of.p50.0 as f64 * libm::exp(of.sigma() * normal));
@@ -215,9 +215,9 @@ pub(crate) const SERVICE_TIME_SYNTAX: &str =
 /// A request rate, such as `"100/s"`, `"6/m"` or `"0.5/s"`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct PerTime {
-    /// Number of requests, in thousandths.
+    /// Number of requests per period `per`, multiplied by 1,000.
     thousandths: u64,
-    /// The period that the request count refers to: a second, a minute or an hour.
+    /// The time unit of the rate: a second, a minute or an hour.
     per: Span,
 }
 

@@ -62,7 +62,8 @@ impl Window {
         if count == 0 {
             return 0.0;
         }
-        // Use integer arithmetic, so that equal intervals give exactly zero.
+        // Compute the variance with integers, so that it is exactly zero if all intervals are
+        // equal.
         let sum = u128::from(self.sum);
         let spread = (count * self.squares).saturating_sub(sum * sum);
         libm::sqrt(spread as f64) / count as f64

@@ -99,10 +99,12 @@ pub struct PhiSpec {
     pub threshold: Level,
     /// Number of inter-arrival times kept per peer.
     pub window: u16,
-    /// Lower bound on the standard deviation (`Normal` and `Akka`). Without it, a peer with
-    /// perfectly regular heartbeats is suspected at its first delay.
+    /// Lower bound on the standard deviation of heartbeat intervals, used by the `Normal` and
+    /// `Akka` detectors. Without it, a peer with perfectly regular heartbeats is suspected at its
+    /// first delay.
     pub min_deviation: Span,
-    /// Tolerated pause, added to the mean interval (`Normal` and `Akka`).
+    /// How long a peer may pause without raising suspicion. The `Normal` and `Akka` detectors add
+    /// it to the mean heartbeat interval.
     pub acceptable_pause: Span,
     /// The nodes that monitor their peers. If empty, all nodes do.
     pub monitors: Vec<Address>,
@@ -259,7 +261,8 @@ impl ClockReading {
         ClockReading { wall: out.now(), monotonic: out.monotonic() }
     }
 
-    /// Returns the time elapsed since this reading, or zero if the clock was set back before it.
+    /// Returns the time elapsed since this clock reading. Returns zero if the clock has been set
+    /// back to an earlier time than the reading.
     fn elapsed(self, out: &Outbox<PhiAccrual>, monotonic: bool) -> Span {
         if monotonic { out.monotonic().since(self.monotonic) } else { out.now().since(self.wall) }
     }
@@ -284,9 +287,11 @@ pub struct State {
     me: u16,
     // The last heartbeat that this node sent.
     last: Heartbeat,
-    // Per-peer state. `None` for this node, and for all peers if this node is not a monitor.
+    // The failure detector's state for each node. The entry for this node is `None`, and so are all
+    // entries if this node does not monitor its peers.
     peers: Vec<Option<Peer>>,
-    // A local key-value service, independent of the heartbeats.
+    // The data of this node's key-value service. Heartbeats say nothing about that service's
+    // health.
     store: OrdMap<u64, u64>,
 }
 
@@ -322,8 +327,8 @@ impl PhiAccrual {
         out.arm(Timer::Beat, self.spec.heartbeat.0.clone());
     }
 
-    /// Evaluates φ for all peers. This runs periodically, as an application would poll its
-    /// detector, so a clock jump takes effect at once and not only at the expected timeout.
+    /// Recomputes the suspicion level φ of every peer, and schedules the next poll. Because of this
+    /// polling, a clock jump affects suspicion without waiting for a peer's timeout.
     fn poll_peers(&self, state: &mut State, out: &mut Outbox<PhiAccrual>) {
         out.arm(Timer::Look, self.spec.look..=self.spec.look);
         for node in 1..=self.nodes {
@@ -344,8 +349,8 @@ impl PhiAccrual {
         if previous.is_some_and(|last| beat.number <= last.number) {
             return; // A duplicate or reordered heartbeat.
         }
-        // Record an interval only between two heartbeats of the same incarnation. The gap before a
-        // peer's first heartbeat after a boot includes its downtime and would skew the statistics.
+        // Record the interval only if the previous heartbeat came from the same run of the peer's
+        // process. An interval that spans a restart includes downtime and skews the statistics.
         if previous.is_some() {
             let interval = peer.last_heartbeat_at.elapsed(out, self.spec.monotonic_clock);
             peer.window.push(interval, self.spec.window);
@@ -472,8 +477,9 @@ impl Protocol for PhiAccrual {
         vec![("monotonic_clock", &mut self.spec.monotonic_clock)]
     }
 
-    /// Forges a heartbeat with a different incarnation, so that its interval is not sampled, or
-    /// with a far higher sequence number, so that genuine heartbeats look stale.
+    /// Forges a heartbeat. `LieKind::Denial` changes the incarnation, so that the receiver assumes
+    /// a restart and does not record the interval. `LieKind::Value` raises the sequence number, so
+    /// that later genuine heartbeats are discarded as stale.
     fn forge(
         &self,
         _: &State,

@@ -103,9 +103,11 @@ pub struct Judge {
     pub detector: Detector,
     /// The level at which a peer is suspected.
     pub threshold: Level,
-    /// Lower bound on the standard deviation (`Normal` and `Akka`).
+    /// Lower bound on the standard deviation of heartbeat intervals. Used only by the `Normal` and
+    /// `Akka` detectors.
     pub deviation_min: Span,
-    /// Tolerated pause, added to the mean interval (`Normal` and `Akka`).
+    /// How long a peer may pause without raising suspicion. The `Normal` and `Akka` detectors add
+    /// it to the mean heartbeat interval.
     pub pause: Span,
 }
 
@@ -142,8 +144,8 @@ impl Judge {
         silence >= SILENCE_MAX || self.level(silence, window) >= self.threshold
     }
 
-    /// Returns the effective timeout: the shortest silence that causes suspicion, to the
-    /// microsecond.
+    /// Returns the effective timeout: the shortest time without a heartbeat after which the peer is
+    /// suspected, to the microsecond.
     pub fn patience(&self, window: &Window) -> Span {
         if let Detector::Fixed(timeout) = self.detector {
             return timeout;
@@ -170,8 +172,8 @@ impl Judge {
         Span(low)
     }
 
-    /// Estimates when φ reaches the threshold, in microseconds. Uses the secant method on √φ, which
-    /// is almost linear in the silence.
+    /// Estimates how many microseconds without a heartbeat it takes for φ to reach the threshold.
+    /// Uses the secant method on √φ, which grows almost linearly with that time.
     fn estimate_timeout(&self, window: &Window) -> u64 {
         let root = libm::sqrt(f64::from(self.threshold.0) / 1e3);
         let off = |silence: f64| libm::sqrt(self.exact(Span(silence as u64), window)) - root;
@@ -193,14 +195,14 @@ impl Judge {
         guess as u64
     }
 
-    /// Returns the z-score of a silence: how many standard deviations it exceeds the expected
-    /// interval by.
+    /// Returns the z-score of `silence_us`, the time since the last heartbeat: the number of
+    /// standard deviations by which it exceeds the expected interval.
     fn z_score(&self, silence_us: f64, window: &Window) -> f64 {
         let beyond = silence_us - (window.mean_us() + self.pause.0 as f64);
         let deviation = window.deviation_us().max(self.deviation_min.0 as f64);
         match (deviation > 0.0, beyond > 0.0) {
             (true, _) => beyond / deviation,
-            // With zero variance, any delay is treated as a certain failure.
+            // The intervals have no variance, so even the slightest delay makes a failure certain.
             (false, true) => f64::INFINITY,
             (false, false) => f64::NEG_INFINITY,
         }
@@ -212,8 +214,9 @@ fn normal(score: f64) -> f64 {
     -libm::log10(0.5 * libm::erfc(score / std::f64::consts::SQRT_2))
 }
 
-/// Returns −log₁₀ of the tail of Akka's logistic approximation. It is accurate near the mean but
-/// too steep in the tail, so it suspects earlier than the normal distribution.
+/// Returns φ as Akka computes it: −log₁₀ of the tail probability beyond `score` standard
+/// deviations, using a logistic approximation of the normal distribution. The approximation falls
+/// off too fast far from the mean, so it suspects a peer earlier than the exact formula.
 fn logistic(score: f64) -> f64 {
     if score.is_infinite() {
         return if score > 0.0 { f64::INFINITY } else { 0.0 };

@@ -137,8 +137,8 @@ fn invalid_settings_report_their_field() {
 fn timeout_is_exact_to_the_microsecond() {
     use crate::sim::rng::mix;
     for k in 0..6_000 {
-        // Generates pseudo-random numbers of up to `bits` bits, roughly log-uniform, so that the
-        // test covers durations from zero to hours.
+        // `any` returns a pseudo-random number of up to `bits` bits. The numbers are roughly
+        // log-uniform, so that the test covers durations from zero to hours.
         let any = |place: u64, bits: u64| mix(k << 8 | place) >> (63 - mix(!k ^ place) % bits);
         let judge = suspicion_level::Judge {
             detector: [Detector::Normal, Detector::Akka, Detector::Cassandra][(k % 3) as usize],

@@ -19,7 +19,7 @@ pub(super) fn forge(msg: &Message, signer: &ByzantineSigner) -> Option<Message> 
         (LieKind::Value, Message::Copy { epoch, version, store }) => {
             Message::Copy { epoch: *epoch, version: *version, store: falsified(store) }
         }
-        // Claim to have no data.
+        // When a new primary asks for this replica's data, claim to have none.
         (LieKind::Denial, Message::Copy { epoch, .. }) => {
             Message::Copy { epoch: *epoch, version: Version::default(), store: Store::default() }
         }

@@ -5,8 +5,8 @@ use super::{Delta, Step, Timer};
 use crate::sim::{Address, Instant};
 
 impl Step<'_> {
-    /// Boots the lock server. After a restart, an earlier lease may still be valid, so it waits for
-    /// a full lease period.
+    /// Boots the lock server. After a restart, an earlier lease may still be valid, so the server
+    /// grants no new lease for a full lease period.
     pub(super) fn boot_lock_server(&mut self) {
         if self.s.waits {
             self.arm_expiry_timer();

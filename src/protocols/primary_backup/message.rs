@@ -10,7 +10,7 @@ use crate::sim::{Address, Instant, MessageClass, MessageKind, MessageSummary};
 pub struct Version {
     /// Epoch of the primary that produced the snapshot.
     pub epoch: u64,
-    /// Sequence number within the epoch.
+    /// Sequence number of the snapshot within its epoch.
     pub number: u64,
 }
 
@@ -18,21 +18,24 @@ pub struct Version {
 pub enum Message {
     /// Requests the lease from the lock server.
     Acquire {
-        /// Send time on the requester's clock, echoed in the grant.
+        /// When this request was sent, on the requester's clock. The lock server echoes it in
+        /// `Granted`.
         at: Instant,
     },
     /// Requests renewal of the lease.
     Renew {
         /// The epoch of the lease.
         epoch: u64,
-        /// Send time on the requester's clock, echoed in the grant.
+        /// When this request was sent, on the requester's clock. The lock server echoes it in
+        /// `Granted`.
         at: Instant,
     },
     /// Grants or renews the lease, which runs from the time of the request.
     Granted {
         /// Epoch of the lease, used as the fencing token.
         epoch: u64,
-        /// Send time of the request, on the requester's clock.
+        /// When the requester sent the `Acquire` or `Renew` that this grants, on the requester's
+        /// clock.
         at: Instant,
     },
     /// Rejects an `Acquire` or `Renew`.
@@ -79,7 +82,7 @@ pub enum Message {
     Confirmed {
         /// The epoch from the `Confirm` request that this message answers.
         epoch: u64,
-        /// The round number from the `Confirm` request that this message answers.
+        /// The sequence number of the `Confirm` request that this message answers.
         round: u64,
     },
     /// Rejects a primary's message because the replica has already seen a higher epoch.

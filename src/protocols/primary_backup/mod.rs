@@ -98,8 +98,8 @@ pub struct PrimaryBackupSpec {
     pub lock: Address,
     /// Lease duration, which the holder counts from the time of its request.
     pub lease: Span,
-    /// Extra time that the lock server waits before granting the lease again: the tolerated clock
-    /// drift over one lease.
+    /// Extra time that the lock server waits after a lease expires before it grants the next one.
+    /// This is how far the clocks may safely drift apart during one lease.
     pub margin: Span,
     /// Interval at which the holder renews the lease. Should be well below `lease`.
     pub renew: Span,
@@ -129,15 +129,16 @@ pub struct PrimaryBackupSpec {
     pub semi_sync: bool,
 }
 
-/// The optional primary-backup settings, as pairs of the default in scenario file syntax and a
-/// description. They are not serialized while they have their defaults.
+/// The optional primary-backup settings. Each is a pair of the setting with its default value, as
+/// written in a scenario file, and a description. They are not serialized while they have their
+/// defaults.
 pub(super) const OPTIONAL_SETTINGS: &[(&str, &str)] = &[
     ("copy_first: true", "replicate each write before acknowledging it (synchronous replication)"),
     ("semi_sync: false", "with asynchronous replication, still wait for one backup"),
 ];
 
-// Serde predicates that skip a setting while it has its default value, so that existing scenarios
-// serialize unchanged.
+// `is_on` and `is_off` are for serde's `skip_serializing_if`. They omit a setting that has its
+// default value, so that existing scenarios serialize unchanged.
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "this is how serde asks")]
 const fn is_on(switch: &bool) -> bool {

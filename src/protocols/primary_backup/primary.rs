@@ -12,7 +12,7 @@ use crate::sim::{
 /// A snapshot of the primary's data that too few replicas have acknowledged for it to be committed.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Pending {
-    /// Sequence number within the epoch.
+    /// Sequence number of this snapshot within the primary's epoch.
     pub number: u64,
     /// The client write that produced this snapshot, or `None` for the snapshot with which the
     /// primary began its epoch.
@@ -27,8 +27,8 @@ pub struct WaitingRead {
     /// The ID of the client's read request.
     pub call: CallId,
     pub key: u64,
-    /// The read may be served once a majority has answered a `Confirm` request with this round
-    /// number or a later one.
+    /// The read may be served once a majority has answered the `Confirm` request with this sequence
+    /// number, or a later one.
     pub round: u64,
 }
 
@@ -55,10 +55,10 @@ pub struct PrimaryState {
     pub pending: VecDeque<Pending>,
     /// The latest committed snapshot of the data, from which reads are served.
     pub committed: Store,
-    /// Round number of the latest `Confirm` request, with which the primary checks before a read
-    /// that it has not been replaced.
+    /// Sequence number of the latest `Confirm` request. The primary sends `Confirm` before a read,
+    /// to check that it has not been replaced.
     pub round: u64,
-    /// For each replica, the highest `Confirm` round that it has answered.
+    /// For each replica, the highest sequence number of a `Confirm` request that it has answered.
     pub confirmed: BTreeMap<u16, u64>,
     /// Reads waiting for confirmation, oldest first.
     pub reads: VecDeque<WaitingRead>,
@@ -72,7 +72,8 @@ impl Step<'_> {
             lead.until = lead.until.max(until);
             return self.arm_lease_timer();
         }
-        // Ignore a grant for an epoch that was already seen, or one that expired in transit.
+        // Ignore the grant if this node has already seen its epoch or a higher one, or if the lease
+        // expired while the grant was in transit.
         let late = self.p.spec.check_lease && self.out.now() >= until;
         if epoch <= self.s.fence || late {
             return;
@@ -102,7 +103,7 @@ impl Step<'_> {
             self.send_to_others(&Message::Fence { epoch });
             self.try_finish_catch_up();
         } else {
-            // Without catch-up, serve the local state even if it is stale.
+            // Catch-up is disabled, so the new primary serves its own data, which may be stale.
             self.begin_epoch(self.s.store.clone(), true);
         }
     }
@@ -168,9 +169,8 @@ impl Step<'_> {
         self.begin_epoch(store, false);
     }
 
-    /// Makes `store` the data with which this primary begins its epoch, and replicates it. If
-    /// `serves` is set, the primary accepts requests at once instead of waiting for that data to
-    /// commit.
+    /// Starts this primary's epoch with the data in `store`, and replicates that data. If `serves`
+    /// is set, the primary accepts requests at once instead of waiting for the data to commit.
     fn begin_epoch(&mut self, store: Store, serves: bool) {
         let Some(lead) = &mut self.s.lead else { return };
         (lead.copies, lead.serves) = (None, serves);
@@ -342,8 +342,8 @@ impl Step<'_> {
     }
 }
 
-/// Returns the `needed`-th highest of `numbers`, or 0 if there are too few. If `needed` is 0,
-/// returns `default`.
+/// Returns the value of rank `needed` in `numbers`, where rank 1 is the highest. Returns 0 if there
+/// are fewer than `needed` numbers, and `default` if `needed` is 0.
 fn nth_highest(numbers: impl Iterator<Item = u64>, needed: usize, default: u64) -> u64 {
     let mut numbers: smallvec::SmallVec<[u64; 16]> = numbers.collect();
     numbers.sort_unstable_by(|a, b| b.cmp(a));

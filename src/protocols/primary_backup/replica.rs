@@ -62,8 +62,8 @@ impl Step<'_> {
         }
     }
 
-    /// Applies a primary's update. With fencing, updates from fenced epochs are rejected. Without
-    /// it, updates are ordered only within an epoch, so one from any other epoch is applied.
+    /// Applies an update from a primary. With fencing, an update from an older epoch is rejected.
+    /// Without fencing, an update from any other epoch is applied, even if that epoch is older.
     pub(super) fn on_update(&mut self, from: Address, version: Version, store: Store) {
         let newer = if self.p.spec.fencing {
             if self.reject_if_fenced(from, version.epoch) {
@@ -78,8 +78,9 @@ impl Step<'_> {
         if newer {
             self.install_snapshot(version, store);
         }
-        // Ack the version that this replica now holds. It may be newer than the update, but within
-        // one epoch a newer version includes all older ones.
+        // Acknowledge the version that this replica now holds, which may be newer than the update.
+        // That also acknowledges the update, because a version includes all older ones of its
+        // epoch.
         if self.s.version.epoch == version.epoch {
             self.out.send(from, Message::Ack { version: self.s.version });
         }

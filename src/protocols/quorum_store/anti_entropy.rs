@@ -20,11 +20,11 @@ impl Step<'_> {
         let from = self.s.next_key;
         let run: Vec<(u64, VersionedValue)> =
             self.s.store.from(from).take(DIGEST_MAX + 1).collect();
-        // A digest holds at most `DIGEST_MAX` keys. If there are more, end this range just before
-        // the first key left out, where the next range will start.
+        // A digest holds at most `DIGEST_MAX` keys. `next` is the first key that does not fit, if
+        // any. This digest's range ends just before that key, and the following range starts at it.
         let next = run.get(DIGEST_MAX).map(|(key, _)| *key);
         let to = next.map_or(u64::MAX, |key| key - 1);
-        // Advance to the next key range once every peer has received this one.
+        // Move on to the next key range once a digest of the current range has gone to every peer.
         if self.peer_after(peer) == self.first_peer() {
             self.s.next_key = next.unwrap_or(0);
         }

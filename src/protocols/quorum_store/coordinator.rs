@@ -19,8 +19,8 @@ pub(super) struct Step<'a> {
 }
 
 impl Step<'_> {
-    /// Writes a `Contained` trace event for each fault that was contained while handling this
-    /// event.
+    /// Writes a `Contained` trace event for each fault that a mechanism (such as the sloppy quorum)
+    /// masked during this step.
     pub(super) fn emit_contained(self) {
         for (by, from) in self.contained {
             self.out.note(ProtocolEvent::Contained { by, from });
@@ -141,8 +141,9 @@ impl Step<'_> {
         }
     }
 
-    /// Once R replicas have reported their version of the key, continues the request: a write is
-    /// sent to the replicas, and a read is answered or first written back.
+    /// Continues the request `call` once a read quorum of replicas has reported its versions of the
+    /// key. A write is then sent to the replicas. A read is answered, after a write-back if
+    /// `wait_for_repair` is on.
     fn continue_if_read_quorum(&mut self, call: CallId) {
         let Some(pending) = self.s.pending.get(&call) else { return };
         if pending.replies.len() < self.store.read_quorum() {
@@ -165,10 +166,12 @@ impl Step<'_> {
         self.send_puts(call, key, versioned);
     }
 
-    /// Generates the version for a write. With `ask_first`, the new version is higher than those
-    /// that the replicas reported and than the locally stored one, which a concurrent write on this
-    /// coordinator may have raised in the meantime. Two writes to a key from one node get different
-    /// versions, even within one clock tick.
+    /// Generates the version for a write. Two writes to a key from one node get different versions,
+    /// even within one clock tick.
+    ///
+    /// With `ask_first`, the new version is higher than `reported`, the newest that the replicas
+    /// returned. It is also higher than the locally stored version, which a concurrent write on
+    /// this coordinator may have raised since the replicas were asked.
     fn next_version(&mut self, key: u64, reported: Option<VersionedValue>) -> Version {
         let held = self.s.store.get(key);
         let above = |stamp: u64| stamp.saturating_add(1);
@@ -194,8 +197,8 @@ impl Step<'_> {
         pending.phase = Phase::Storing(versioned);
         pending.acked.insert(me);
         let is_read = matches!(pending.op, Op::Read { .. });
-        // When a read writes its result back, replicas that already reported this version or a
-        // newer one count as having acked, and are sent no `Put`.
+        // If this is a read that writes its result back, skip the replicas that already reported
+        // this version or a newer one: count them as acked and send them no `Put`.
         let has = |reported: &Option<VersionedValue>| {
             reported.is_some_and(|held| held.version >= versioned.version)
         };

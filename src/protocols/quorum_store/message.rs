@@ -78,7 +78,7 @@ pub enum Message {
         /// Whether this is a read repair or write-back instead of a client write.
         repairs: bool,
     },
-    /// Acknowledges a `Put`: the replica has this version or a newer one.
+    /// Acknowledges a `Put`: the replica has stored this version or a newer one.
     Kept {
         /// ID of the client request.
         call: CallId,

@@ -247,7 +247,7 @@ pub struct Pending {
     phase: Phase,
     /// The value and version that each replica has reported for the key, or `None` if it has none.
     replies: BTreeMap<u16, Option<VersionedValue>>,
-    /// The version assigned to an earlier attempt of this write.
+    /// If the client is retrying a write, the version that its earlier attempt was given.
     earlier_version: Option<Version>,
     /// Replicas known to have stored the value that this request writes or writes back.
     acked: BTreeSet<u16>,
@@ -257,15 +257,15 @@ pub struct Pending {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct State {
     me: u16,
-    // The replica's stored values, and a count of the writes that it has stored.
+    // `store` holds the replica's values, and `writes_stored` counts the writes stored in it.
     store: ReplicaStore,
     writes_stored: u64,
-    // State for coordinating client requests.
+    // The next three fields are used when this node coordinates client requests.
     highest_stamp: u64,
     pending: BTreeMap<CallId, Pending>,
     sloppy_responses: u64,
-    // Progress of anti-entropy: the position in the round robin of peers, and the first key of the
-    // next range to compare.
+    // Where the next anti-entropy exchange continues: `next_peer` is the position in the round
+    // robin of peers, and `next_key` is the first key of the range to compare.
     next_peer: u16,
     next_key: u64,
 }
@@ -390,9 +390,9 @@ impl Protocol for QuorumStore {
         ]
     }
 
-    /// Forges a value that no client wrote, either with a higher version (`Value`) or with the real
-    /// version, so that comparing versions cannot detect it (`Contrary`). `Denial` claims to have
-    /// no data.
+    /// Forges a message according to the signer's `LieKind`. `Value` sends a value that no client
+    /// wrote, with a higher version. `Contrary` sends such a value with the real version, so that
+    /// comparing versions cannot detect it. `Denial` claims to have no data.
     fn forge(
         &self,
         _: &State,

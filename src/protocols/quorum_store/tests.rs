@@ -132,8 +132,8 @@ fn version_query_orders_writes_despite_clock_skew() {
     }
 }
 
-/// Two concurrent writes on a node with a slow clock see the same newest version, but must still
-/// get different versions.
+/// A coordinator with a slow clock handles two writes at once, so both find the same latest version
+/// on the replicas. The two writes must still be given different versions.
 #[test]
 fn concurrent_writes_on_one_node_get_distinct_versions() {
     for ask_first in [true, false] {
@@ -171,8 +171,8 @@ fn counter_exceeds_only_the_versions_its_node_has_seen() {
     cluster.call(1, call(1, 1), write(10));
     cluster.call(1, call(2, 1), write(11));
     cluster.isolated = vec![];
-    // n3 missed both writes, so its counter gives this write a lower version than the second one.
-    // The write is acknowledged, but the read does not see it.
+    // n3 missed both writes, so its logical clock is behind, and its write of 20 gets a lower
+    // version than the write of 11. The write of 20 is acknowledged, but the read still returns 11.
     assert_eq!(cluster.call(3, call(3, 1), write(20)), Some(Outcome::Written));
     assert_eq!(cluster.call(2, call(4, 1), READ), Some(Outcome::Read(Some(11))));
 }

@@ -10,11 +10,11 @@ const IRREFUTABLE_INCARNATION: u64 = u64::MAX;
 /// Number of low bits of an incarnation number that can be flipped.
 const BITS: u64 = 40;
 
-/// Returns `msg` with forged membership updates.
+/// Returns `msg` with its membership updates forged according to the signer's `LieKind`:
 ///
-/// - `Value`: the member after the sender is dead, with an incarnation too high to refute.
-/// - `Contrary`: the member after the receiver is suspect, so each receiver gets a different claim.
-/// - `Denial`: all suspect and dead updates are removed.
+/// - `Value` declares the member numbered after the sender dead, with an irrefutable incarnation.
+/// - `Contrary` suspects the member numbered after the receiver, so receivers get different claims.
+/// - `Denial` removes all updates that report a member as suspect or dead.
 pub(super) fn forge(
     swim: &Swim,
     state: &State,
@@ -42,9 +42,8 @@ pub(super) fn forge(
     if of == me {
         return None;
     }
-    // The forged claim needs the signature of the member that it is about. A Byzantine member
-    // cannot forge a correct member's signature, so it falls back on replaying the last one that it
-    // saw.
+    // A claim must be signed by `of`, the member that it is about. A Byzantine member cannot forge
+    // a correct member's signature, so it falls back on the last one that it saw.
     let seal = signer.sign(Address::Node(of), claim.incarnation);
     let seal = seal.or_else(|| state.member(of).seal);
     forged.news.retain(|update| update.of != of);

@@ -37,8 +37,9 @@ impl Step<'_> {
         self.out.note(ProtocolEvent::Contained { by: "incarnation signature", from });
     }
 
-    /// Refutes a claim that this member is suspect or dead by raising its incarnation. A claim with
-    /// the maximum incarnation cannot be refuted.
+    /// Handles a membership update about this member itself. If the update says suspect or dead,
+    /// the member refutes it by raising its own incarnation number. An update with the maximum
+    /// incarnation cannot be refuted.
     fn on_update_about_self(&mut self, from: Address, updates: &MembershipUpdate) {
         let Claim { incarnation, health } = updates.claim;
         if self.swim.spec.incarnation_signatures && !has_valid_signature(updates) {
@@ -110,8 +111,8 @@ impl Step<'_> {
             if over > self.s.period {
                 return;
             }
-            // Remove the expired suspicion here, so that the loop advances whatever the member's
-            // status is.
+            // Remove the entry here instead of relying on `update_member`, which may ignore the
+            // update. Otherwise the loop could keep finding the same entry.
             self.s.suspects.remove(&(over, of));
             let Member { claim, seal, .. } = self.s.member(of);
             self.update_member(of, Claim { health: Health::Dead, ..claim }, seal);
@@ -131,7 +132,8 @@ impl Step<'_> {
         self.set_gossip_count(of, Some(0));
     }
 
-    /// Sets how many times a member's status has been gossiped. `None` removes it from the queue.
+    /// Sets how many times the status of member `of` has been gossiped. `None` removes that member
+    /// from the gossip queue.
     fn set_gossip_count(&mut self, of: u16, told: Option<u16>) {
         let Some(member) = self.s.members.get_mut(&of) else { return };
         if let Some(before) = std::mem::replace(&mut member.told, told) {
@@ -142,8 +144,9 @@ impl Step<'_> {
         }
     }
 
-    /// Selects the updates to piggyback on a message to `to`. Any suspect or dead claim about the
-    /// receiver comes first, so that it can refute it, followed by the least gossiped updates.
+    /// Selects the membership updates to piggyback on a message to member `to`. If `to` is
+    /// considered suspect or dead, that update comes first, so that `to` can refute it. The least
+    /// gossiped updates follow.
     pub fn updates_for(&mut self, to: u16) -> SmallVec<[MembershipUpdate; 1]> {
         let mut updates = SmallVec::new();
         if self.s.health(to) != Health::Alive {

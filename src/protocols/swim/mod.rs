@@ -114,8 +114,9 @@ pub struct SwimSpec {
     pub reconnect: bool,
     /// Whether all members start their periods at the same time instead of at random offsets.
     pub synchronous: bool,
-    /// Whether an incarnation number is accepted only if signed by the member that it belongs to,
-    /// and a death reported by another member is treated as only a suspicion.
+    /// Whether to defend against forged membership updates. If set, an incarnation number must be
+    /// signed by the member that it belongs to. Also, a death reported by another member counts
+    /// only as a suspicion.
     pub incarnation_signatures: bool,
 }
 
@@ -191,9 +192,9 @@ pub struct Swim {
 /// A member's timers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Timer {
-    /// End the current probe and start the next period.
+    /// End the current probe and start the next protocol period.
     Period,
-    /// A direct ping timed out.
+    /// The ack to a direct ping did not arrive in time.
     Ack,
 }
 

@@ -14,7 +14,8 @@ pub struct Member {
     pub claim: Claim,
     /// The member's signature on its incarnation number. `None` while the incarnation is still 0.
     pub seal: Option<Signed<u64>>,
-    /// If the member is suspected, the protocol period at whose start it is declared dead.
+    /// For a suspected member, the number of the protocol period in which the suspicion expires.
+    /// The member is declared dead at the start of that period.
     pub over: u64,
     /// Number of times this member's status has been gossiped, or `None` if it is not in the gossip
     /// queue.
@@ -54,15 +55,17 @@ pub struct State {
     pub incarnation: u64,
 
     // This member's view of the group's membership.
-    /// Members whose status is not the default (alive at incarnation 0), including this one.
+    /// The members, possibly including this one, whose status differs from the default. The default
+    /// is alive at incarnation 0.
     pub members: OrdMap<u16, Member>,
-    /// Suspects as (expiry period, member), soonest first.
+    /// The suspected members, as (period in which the suspicion expires, member ID), soonest first.
     pub suspects: OrdSet<(u64, u16)>,
     /// Members declared dead.
     pub dead: OrdSet<u16>,
 
     // State for gossiping membership updates.
-    /// Gossip queue as (times sent, member), least sent first.
+    /// The members whose status is still being gossiped, as (times sent, member ID), least sent
+    /// first.
     pub news: OrdSet<(u16, u16)>,
 
     // State for probing other members.

@@ -40,7 +40,8 @@ impl<'a> Step<'a> {
         if incarnation > 0 {
             self.raise_incarnation(incarnation);
         } else {
-            // Persist incarnation 0, so that a restart can be told from a first boot.
+            // This is the first boot. Write incarnation 0 to disk, so that the next boot finds it
+            // and knows that it is a restart.
             self.out.save(Delta { incarnation });
         }
     }
@@ -95,8 +96,8 @@ impl<'a> Step<'a> {
         (1..=self.swim.nodes).contains(&of) && of != self.s.me
     }
 
-    /// Handles an ack. For an indirect probe, forwards it to the requester if it came from the
-    /// target.
+    /// Handles an ack from member `from`. If this member pinged `target` on behalf of member `by`
+    /// (an indirect probe), it forwards the target's ack to `by`.
     fn on_ack(&mut self, from: u16, target: u16, by: u16, number: u64) {
         if by != self.s.me {
             if self.is_other(by) && from == target {
@@ -150,9 +151,9 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// Pings the suspects whose suspicion timeout is about to expire, except `probed`, which is
-    /// pinged in this period anyway. Earlier gossip may have been lost, so the ping tells them of
-    /// the suspicion and lets them refute it.
+    /// Pings the suspected members that will soon be declared dead. They may have missed the gossip
+    /// about the suspicion, and the ping lets them refute it. Skips `probed`, the member that this
+    /// period's regular probe pings anyway.
     fn ping_expiring_suspects(&mut self, probed: u16) {
         let last = self.s.period + LAST_PERIODS;
         let asked = self.s.suspects.range(..=(last, u16::MAX)).map(|(_, of)| *of);
@@ -160,16 +161,16 @@ impl<'a> Step<'a> {
         asked.into_iter().for_each(|of| self.ping_with_status(of));
     }
 
-    /// Pings a member outside the probe schedule, only to tell it that it is considered suspect or
-    /// dead.
+    /// Pings member `of` outside the probe schedule. The only purpose is to tell `of` that it is
+    /// considered suspect or dead.
     fn ping_with_status(&mut self, of: u16) {
         // Use probe number 0. Real probes are numbered from 1, so the ack to this ping cannot be
         // mistaken for the ack to a probe.
         self.send(of, Body::Ping { by: self.s.me, number: 0 });
     }
 
-    /// Occasionally pings a dead member. The ping carries its dead status, which it refutes if it
-    /// is alive.
+    /// Occasionally pings a member that was declared dead. The ping tells the member so, and if it
+    /// is in fact alive, it refutes the claim.
     fn reconnect(&mut self) {
         if !self.swim.spec.reconnect
             || self.s.dead.is_empty()

@@ -74,7 +74,7 @@ fn claims_are_ordered_by_incarnation_then_status() {
         ((2, Alive), (1, Dead), false),
         ((1, Dead), (1, Suspect), false),
         ((1, Dead), (1, Alive), false),
-        // Unlike in the SWIM paper, death is not final: a higher incarnation overrides it.
+        // `Alive` with a higher incarnation overrides `Dead`. In the SWIM paper, death is final.
         ((1, Dead), (2, Alive), true),
     ];
     for ((old, was), (new, claimed), overrides) in rows {
@@ -113,7 +113,7 @@ fn unrefuted_suspect_is_declared_dead_after_the_timeout() {
     assert_eq!(timeout, 9);
     for _ in 1..timeout {
         harness.step(Event::Timeout(Timer::Period));
-        // All probes fail here, so other members also become suspects. Check only `n3`.
+        // Check only `n3`. No ping is answered in this test, so other members become suspects too.
         assert_eq!(harness.state.health(3), Health::Suspect);
     }
     let last = harness.step(Event::Timeout(Timer::Period));

@@ -8,7 +8,7 @@ use crate::sim::{ByzantineSigner, Flip, LieKind};
 /// Returns the message that a Byzantine node sends instead of `msg`, if any.
 pub(super) fn forge(msg: &Message, signer: &ByzantineSigner) -> Option<Message> {
     Some(match (signer.lie_kind(), *msg) {
-        // Invert the outcome, the vote or the reported phase.
+        // `Contrary` inverts the outcome, the vote or the phase that the message reports.
         (LieKind::Contrary, Message::Outcome(t, commit)) => Message::Outcome(t, !commit),
         (LieKind::Contrary, Message::Vote(t, yes)) => Message::Vote(t, !yes),
         (LieKind::Contrary, Message::StateReply(t, ballot, condition)) => {
@@ -18,13 +18,13 @@ pub(super) fn forge(msg: &Message, signer: &ByzantineSigner) -> Option<Message> 
             };
             Message::StateReply(t, ballot, condition)
         }
-        // Change the value that participants prepare.
+        // A Byzantine coordinator asks participants to write a value that the client never sent.
         (LieKind::Value, Message::Prepare(t, mut write)) => {
             write.value += FALSE_VALUE;
             Message::Prepare(t, write)
         }
-        // Turn a NO vote into YES. When asked for its state, the node claims only to have voted,
-        // even if it is pre-committed or recovering.
+        // `Denial` turns a NO vote into YES. It also makes a participant report its state as
+        // "voted", even if it is pre-committed or recovering.
         (LieKind::Denial, Message::Vote(t, false)) => Message::Vote(t, true),
         (LieKind::Denial, Message::StateReply(t, ballot, _)) => {
             Message::StateReply(t, ballot, Condition::Operational(Phase::Voted))

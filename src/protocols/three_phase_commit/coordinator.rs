@@ -24,9 +24,9 @@ impl Step<'_> {
                 KnownOutcome::Forgotten | KnownOutcome::Nothing => {}
             };
         }
-        // Ignore a retry while another attempt of the same request is undecided. That includes an
-        // attempt from before a restart, which the participants may have committed without this
-        // node.
+        // Ignore a retry while another attempt of the same request is undecided. Attempts from
+        // before this coordinator restarted (`recovering`) count too, because the participants may
+        // have committed them in its absence.
         let attempts = CallId { attempt: 0, ..call }..=CallId { attempt: u16::MAX, ..call };
         let open = self.s.drives.range(attempts.clone()).next().is_some()
             || self.s.recovering.range(attempts).next().is_some();
@@ -36,9 +36,9 @@ impl Step<'_> {
         self.begin(call, Write { key, value });
     }
 
-    /// Starts phase one by sending `Prepare`. Logs the start of the transaction first: unlike in
-    /// two-phase commit, participants can decide without the coordinator, so after a restart it
-    /// must know which outcomes to ask for.
+    /// Logs the start of transaction `t`, then begins phase one by sending `Prepare`. Unlike in
+    /// two-phase commit, participants can decide without the coordinator. The log entry tells a
+    /// restarted coordinator which outcomes it must ask them for.
     fn begin(&mut self, t: CallId, write: Write) {
         self.s.drives.insert(t, CoordinatorState::Voting(BTreeSet::new()));
         self.out.note(ProtocolEvent::TransactionBegan {

@@ -11,7 +11,7 @@ pub type Ballot = u32;
 /// A participant's transaction state, as reported to a backup coordinator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Condition {
-    /// In doubt in the given phase, and has not crashed since voting.
+    /// The participant is in doubt in the given phase, and has not crashed since it voted.
     Operational(Phase),
     /// In doubt after a restart: the participant knows the phase that it logged, but not which
     /// messages it missed while down.
@@ -39,8 +39,8 @@ pub enum Message {
     StateReply(CallId, Ballot, Condition),
     /// Recovery: a restarted node asks for the outcome.
     DecisionRequest(CallId),
-    /// Recovery: the reply to `DecisionRequest` from a node that has also restarted and does not
-    /// know the outcome. Carries the phase in its log.
+    /// The reply to `DecisionRequest` from a node that has also restarted and does not know the
+    /// outcome. It carries the transaction's phase according to that node's log.
     StillInDoubt(CallId, Phase),
 }
 

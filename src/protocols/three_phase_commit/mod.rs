@@ -200,7 +200,8 @@ pub enum Timer {
     PreAcks(CallId),
     /// Timeout for the acknowledgements of the outcome.
     Acks(CallId),
-    /// Timeout for the next message from the current coordinator.
+    /// A node has waited too long for the transaction's outcome, or for any message from its
+    /// coordinator.
     Decision(CallId),
     /// A backup coordinator's timeout for the participants' replies.
     States(CallId),
@@ -209,7 +210,8 @@ pub enum Timer {
 /// Durable state, which survives a crash unless the disk loses it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Stable {
-    /// The store, prepared transactions and outcomes. The coordinator uses only the outcomes.
+    /// This node's key-value store, prepared transactions and known transaction outcomes. A
+    /// coordinator uses only the outcomes.
     pub records: Records,
     /// Coordinator only: transactions that have started but are undecided.
     pub begun: OrdSet<CallId>,
@@ -257,14 +259,16 @@ pub struct BackupCoordinator {
 pub struct State {
     /// This node's number.
     pub me: u16,
-    /// The store, prepared transactions and outcomes. The coordinator uses only the outcomes.
+    /// This node's key-value store, prepared transactions and known transaction outcomes. A
+    /// coordinator uses only the outcomes.
     pub records: Records,
 
     // State used only by participants.
     /// Locked keys and the reads waiting for them.
     pub locks: Locks,
-    /// For each transaction in doubt, the latest coordinator round (ballot) that this participant
-    /// has joined. Messages from coordinators of earlier rounds are ignored.
+    /// For each transaction in doubt, the latest round that this participant has joined. Each
+    /// takeover by a backup coordinator starts a new round, and messages from earlier rounds are
+    /// ignored.
     pub obeyed: OrdMap<CallId, Ballot>,
     /// Transactions for which this participant is the backup coordinator.
     pub leads: OrdMap<CallId, BackupCoordinator>,
@@ -282,8 +286,8 @@ pub struct State {
     pub suspected: BTreeSet<Address>,
 
     // State used by both the coordinator and participants.
-    /// Transactions whose outcome this node must learn from others, for example after a restart.
-    /// Each has the phases that other recovering nodes reported.
+    /// Transactions whose outcome this node must learn from other nodes, for example after a
+    /// restart. Each maps to the phase that every other recovering node has reported for it so far.
     pub recovering: OrdMap<CallId, BTreeMap<u16, Phase>>,
     /// Trace events for votes and outcomes, held back until the corresponding disk write is
     /// durable.

@@ -84,8 +84,8 @@ impl Step<'_> {
         self.arm_decision_timer(t);
     }
 
-    /// Follows the coordinator of round `ballot` for transaction `t`. If this participant is backup
-    /// coordinator of an earlier round, it gives that up.
+    /// Joins round `ballot` of transaction `t`, and from then on ignores coordinators of earlier
+    /// rounds. If this participant was leading an earlier round as backup coordinator, it stops.
     pub(super) fn join_round(&mut self, t: CallId, ballot: Ballot) {
         self.s.obeyed.insert(t, ballot);
         if self.s.leads.get(&t).is_some_and(|lead| lead.ballot < ballot) {

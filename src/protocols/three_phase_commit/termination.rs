@@ -8,8 +8,8 @@ use crate::protocols::common::transactions::{Change, KnownOutcome, Phase, is_ser
 use crate::sim::{Address, CallId, ProtocolEvent};
 
 impl Step<'_> {
-    /// Handles a decision timeout. A recovering node asks for the outcome, and an operational
-    /// participant starts termination.
+    /// Handles the timeout of the wait for transaction `t`'s outcome. A recovering node asks the
+    /// others for the outcome. Any other participant in doubt takes over as backup coordinator.
     pub(super) fn on_decision_timeout(&mut self, t: CallId) {
         if self.s.recovering.contains_key(&t) {
             return self.request_decision(t);
@@ -83,9 +83,11 @@ impl Step<'_> {
         }
     }
 
-    /// Lets the backup coordinator decide from the surviving participants' states: commit if any is
-    /// pre-committed, and abort otherwise (Skeen's rule). Also runs when the backup coordinator's
-    /// `PreCommit` times out, treating silent participants as crashed.
+    /// Decides transaction `t` as backup coordinator, using Skeen's rule: commit if any surviving
+    /// participant is pre-committed, and abort otherwise.
+    ///
+    /// It is called again if the backup's own `PreCommit` times out. It then treats the silent
+    /// participants as crashed and commits.
     pub(super) fn terminate(&mut self, t: CallId) {
         let (Some(lead), Some(prepared)) =
             (self.s.leads.get(&t), self.s.records.prepared.get(&t).copied())
@@ -168,9 +170,9 @@ impl Step<'_> {
         self.out.arm(Timer::Decision(t), self.p.spec.decision_timeout.0.clone());
     }
 
-    /// Responds to a query for a transaction's outcome. An operational participant in doubt does
-    /// not reply, because termination will decide the outcome. A participant that has not voted
-    /// aborts.
+    /// Responds to a node that asks for a transaction's outcome. A participant that has not voted
+    /// aborts. A participant that is in doubt and has not crashed does not reply, because a backup
+    /// coordinator will decide the outcome.
     pub(super) fn on_decision_request(&mut self, node: u16, t: CallId) {
         match self.s.records.outcomes.of(t) {
             KnownOutcome::Committed => return self.send(node, Message::Outcome(t, true)),
@@ -193,8 +195,9 @@ impl Step<'_> {
         self.send(node, Message::Outcome(t, false));
     }
 
-    /// Handles `StillInDoubt`. If all nodes are recovering, none knows the outcome, so the logged
-    /// phases decide it.
+    /// Handles a `StillInDoubt` reply from a restarted node. Once every node has replied this way,
+    /// no node knows the outcome. The transaction then commits if any participant's log shows it as
+    /// pre-committed, and aborts otherwise.
     pub(super) fn on_still_in_doubt(&mut self, node: u16, t: CallId, phase: Phase) {
         let Some(phases) = self.s.recovering.get_mut(&t) else { return };
         phases.insert(node, phase);
@@ -202,7 +205,8 @@ impl Step<'_> {
             return;
         }
         let Some(prepared) = self.s.records.prepared.get(&t) else { return };
-        // The coordinator does not log a phase, so only the participants' phases count.
+        // Commit if any participant logged that it was pre-committed. Ignore the coordinator's
+        // reply, because the coordinator does not log a phase.
         let coordinator = self.p.spec.coordinator;
         let theirs = phases.iter().filter(|(node, _)| Address::Node(**node) != coordinator);
         let commit = prepared.phase == Phase::PreCommitted

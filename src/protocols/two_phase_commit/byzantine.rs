@@ -8,16 +8,16 @@ use crate::sim::{ByzantineSigner, Flip, LieKind};
 /// Returns the message that a Byzantine node sends instead of `msg`, if any.
 pub(super) fn forge(msg: &Message, signer: &ByzantineSigner, coordinates: bool) -> Option<Message> {
     Some(match (signer.lie_kind(), *msg) {
-        // Invert the outcome or the vote.
+        // `Contrary` inverts the outcome or the vote that the message reports.
         (LieKind::Contrary, Message::Outcome(t, commit)) => Message::Outcome(t, !commit),
         (LieKind::Contrary, Message::Vote(t, yes)) => Message::Vote(t, !yes),
-        // Change the value that participants prepare.
+        // A Byzantine coordinator asks participants to write a value that the client never sent.
         (LieKind::Value, Message::Prepare(t, mut write)) => {
             write.value += FALSE_VALUE;
             Message::Prepare(t, write)
         }
-        // Turn a NO vote into YES. A participant that is asked for the outcome also claims an
-        // abort, although it is in doubt or has committed.
+        // `Denial` turns a NO vote into YES. It also makes a participant answer "aborted" when a
+        // peer asks for the outcome, even if the participant is in doubt or has committed.
         (LieKind::Denial, Message::Vote(t, false)) => Message::Vote(t, true),
         (LieKind::Denial, Message::Uncertain(t)) => Message::Outcome(t, false),
         (LieKind::Denial, Message::Outcome(t, true)) if !coordinates => Message::Outcome(t, false),

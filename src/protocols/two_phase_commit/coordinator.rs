@@ -24,8 +24,9 @@ impl Step<'_> {
                 return self.resend_response(call, known);
             }
         }
-        // Ignore a retry while an earlier attempt of the same request is in progress. The response
-        // to that attempt also answers the retry.
+        // Ignore a retry while an earlier attempt of the request is in progress, since that
+        // attempt's response also answers the retry. Also ignore requests beyond the limits on
+        // undecided transactions and on clients.
         if self.is_in_progress(call) || self.s.active.len() >= ACTIVE_MAX || !is_served(call) {
             return;
         }
@@ -65,8 +66,8 @@ impl Step<'_> {
             self.out.note(ProtocolEvent::Trusts(Address::Node(node)));
         }
         let Some(active) = self.s.active.get_mut(&t) else {
-            // This vote is late: the transaction is decided or unknown. A participant that voted
-            // YES is waiting for the outcome, so send it, presuming abort if there is no record.
+            // This vote is late: the transaction is already decided, or unknown. A participant that
+            // voted YES is waiting for the outcome, so send it. An unknown one counts as aborted.
             if yes {
                 self.on_decision_request(node, t);
             }
@@ -120,10 +121,11 @@ impl Step<'_> {
         }
     }
 
-    /// Decides to abort and starts phase two. The outcome is sent once, without waiting for the
-    /// disk: a participant that misses it will ask, and unknown transactions are presumed aborted.
-    /// Only the client's response waits for the disk, so that a late retry cannot commit after the
-    /// request was rejected.
+    /// Decides to abort transaction `t` and tells the participants (phase two).
+    ///
+    /// The abort is sent once, without waiting for a disk write. A participant that misses it will
+    /// ask, and unknown transactions are presumed aborted. The response to the client does wait for
+    /// the disk, so that a late retry cannot commit a request that was rejected.
     fn abort(&mut self, t: CallId, refused_by: Option<u16>) {
         self.s.active.remove(&t);
         self.out.disarm(Timer::Votes(t));

@@ -111,8 +111,8 @@ pub struct TwoPhaseCommitSpec {
     /// Number of decision requests that a participant sends before it decides heuristically (at
     /// least 1).
     pub heuristic_asks: u16,
-    /// If set to n, each participant votes NO on every n-th request, with node k starting at
-    /// request k. 0 disables this.
+    /// Forces NO votes, for tests and lessons. With a value of 10, node `n2` votes NO on requests
+    /// 2, 12, 22 and so on, and `n3` on requests 3, 13, 23. Zero disables this.
     pub refuses: u32,
     /// Whether retried writes are deduplicated.
     pub idempotency: bool,
@@ -234,14 +234,14 @@ pub enum Timer {
     Votes(CallId),
     /// The coordinator's timeout for the acknowledgements.
     Acks(CallId),
-    /// A participant's timeout for the outcome.
+    /// A participant has waited too long for the transaction's outcome.
     Decision(CallId),
 }
 
 /// Durable state of both roles, which survives a crash unless the disk loses it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Stable {
-    /// Participant only: the store, prepared transactions and outcomes.
+    /// Participant only: the key-value store, prepared transactions and known transaction outcomes.
     pub records: Records,
     /// Coordinator only: committed transactions that still await acknowledgements.
     pub committed: OrdSet<CallId>,
@@ -257,7 +257,7 @@ pub enum Delta {
     Records(Change),
     /// The coordinator commits. This write is the commit point.
     Commit(CallId),
-    /// Records that the client's write was rejected because it aborted.
+    /// Records that the transaction aborted, and that the client's write was therefore rejected.
     Refuse(CallId),
     /// Discards a commit record that all participants have acknowledged.
     Forget(CallId),
@@ -279,7 +279,7 @@ pub struct State {
     pub me: u16,
 
     // State used only by participants.
-    /// The store, prepared transactions and outcomes.
+    /// The participant's key-value store, prepared transactions and known transaction outcomes.
     pub records: Records,
     /// Locked keys and the reads waiting for them.
     pub locks: Locks,

@@ -72,15 +72,16 @@ impl Step<'_> {
                 (known, commit),
                 (KnownOutcome::Aborted, true) | (KnownOutcome::Committed, false)
             ) {
-                // This participant already decided the opposite outcome and may not reverse its
-                // decision (property AC2), so only record the conflict. It can result from a
-                // heuristic decision, a Byzantine node or a lost log, and the protocol cannot
-                // repair it.
+                // The received outcome contradicts the one that this participant has already
+                // decided, and a decision is final (property AC2). Only record the conflict, which
+                // the protocol cannot repair. The cause is a heuristic decision, a Byzantine node
+                // or a lost log.
                 self.out
                     .note(ProtocolEvent::Other("outcomes differ", [t.key(), u64::from(commit)]));
             }
         }
-        // Acknowledge duplicates too, since the first acknowledgement may have been lost.
+        // Acknowledge the coordinator's commit even if it is a duplicate, since the first
+        // acknowledgement may have been lost.
         if commit && self.p.spec.acks && self.p.is_coordinator(from) {
             self.out.send(self.p.spec.coordinator, Message::Ack(t));
         }

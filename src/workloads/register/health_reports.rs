@@ -45,8 +45,8 @@ impl RegisterClient {
         }
     }
 
-    /// Reports a response to the monitors, unless it belongs to an earlier transmission of the
-    /// request.
+    /// Reports a node's response to the monitors. A late response to an earlier attempt of the
+    /// request is not reported.
     pub(super) fn report_response(
         &self,
         from: Address,

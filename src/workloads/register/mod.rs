@@ -32,13 +32,15 @@ pub const OPEN_CALLS_MAX: usize = CallId::OPEN_MAX;
 /// Maximum number of redirects that one attempt follows, to break redirect loops.
 pub const HOPS_MAX: u8 = 3;
 
-/// Start of the separate range of serial numbers for requests added by a surge or burst.
+/// First serial number of the extra requests that a traffic surge or burst adds. Scheduled requests
+/// use the numbers below it.
 pub const EXTRA_SERIALS: u32 = CallId::SERIES;
 
-/// Number of consecutive values reserved for one client's writes, which keeps written values
+/// Size of the block of values that only one client may write, which keeps all written values
 /// unique. A client that uses up its block moves on to another.
 const VALUE_BLOCK_SIZE: u64 = 1_000_000;
-/// Number of client IDs that have their own blocks of unique values to write.
+/// Upper bound on client numbers when blocks of unique write values are assigned. A client that
+/// uses up its block continues this many blocks further on.
 const CLIENTS: u64 = 1_000;
 
 /// Returns the value that a request writes. It is unique within the run and readable: `c2`'s 17th
@@ -144,13 +146,14 @@ impl RegisterClient {
         self.open.len()
     }
 
-    /// Starts the next scheduled request. The timer is armed first and the random draws are always
-    /// made, so that neither the timing nor the content of requests depends on earlier responses.
+    /// Starts the next scheduled request. The timing and content of requests must not depend on
+    /// earlier responses. So the timer is armed first, and the random values are drawn even if the
+    /// request is then skipped.
     fn on_tick(&mut self, out: &mut ClientOutbox) {
         let Some(gap) = self.gap else { return };
         out.arm(ClientTimer::Next, jittered_gap(gap));
-        // The serial number never saturates in practice, because a run ends long before 2^32 trace
-        // records.
+        // Serial numbers stay unique: a run ends long before 2^32 trace records, so this counter
+        // never saturates.
         self.serial = self.serial.saturating_add(1);
         self.begin(self.serial, out);
     }
@@ -169,8 +172,8 @@ impl RegisterClient {
             return;
         }
         let Address::Client(number) = self.me else { return };
-        // Make the random choice for a delete last, so that the other random choices are the same
-        // whether or not deletes are enabled.
+        // Draw whether this is a delete after drawing the key and the read/write choice, so that
+        // enabling deletes does not change those two.
         let deletes =
             self.deletes_percent > 0 && out.draw(&(1..=100)) <= u64::from(self.deletes_percent);
         let value = if deletes { DELETED } else { value(number, serial) };
@@ -217,8 +220,8 @@ impl RegisterClient {
         }
     }
 
-    /// Returns `wanted`, or the next node that the circuit breaker allows. Attempts that go to all
-    /// nodes bypass the breaker.
+    /// Returns the first node, starting at `wanted`, that the circuit breaker allows. An attempt
+    /// that is broadcast to all nodes bypasses the breaker.
     fn first_allowed_node(
         &mut self,
         wanted: Address,
@@ -248,8 +251,9 @@ impl RegisterClient {
         None
     }
 
-    /// Sends a request to one node or to all. The choice depends on `tried`, the number of attempts
-    /// so far, which excludes redirects.
+    /// Sends a request to node `to`, or to all nodes if the protocol requires it. Some protocols
+    /// broadcast only retries, so the choice depends on `tried`: the number of attempts so far, not
+    /// counting redirects.
     fn send_request(&self, to: Address, tried: u16, call: CallId, op: Op, out: &mut ClientOutbox) {
         if !self.is_broadcast(tried) {
             return out.call(to, call, op);
@@ -302,8 +306,8 @@ impl RegisterClient {
         let one = !self.is_broadcast(tried);
         let Some(open) = self.open.get_mut(&serial) else { return };
         if outcome == Outcome::Busy {
-            // A busy response fails the attempt only if it was sent to a single node. If it went to
-            // all nodes, the others may still respond.
+            // Fail the current attempt if it went only to this busy node. If the attempt went to
+            // all nodes, keep waiting, because the others may still respond.
             if one && call.attempt == open.attempt && open.awaits_response {
                 self.record_breaker_failure(from, call, out);
                 self.attempt_failed(serial, out);
@@ -315,14 +319,14 @@ impl RegisterClient {
             out.note(ClientReport::Circuit { call, node, state });
         }
         let Outcome::Redirect(to) = outcome else {
-            // Accept a response even if it belongs to an earlier attempt, because it shows that the
-            // request took effect.
+            // The response is not a redirect. Accept it even if it answers an earlier attempt,
+            // because it shows that the request took effect.
             let op = open.op;
             if !self.has_matching_responses(from, serial, outcome) {
                 return;
             }
-            // Prefer the responding node only if one response suffices. If several must match, the
-            // last to respond is no better than the others.
+            // Send later requests to this node, unless the protocol needs several matching
+            // responses. In that case, the last node to respond is no better than the others.
             if self.calls.matching <= 1 {
                 self.rotation.prefer(from);
             }

@@ -28,8 +28,8 @@ pub struct RegisterSpec {
     /// Deadline of a whole request, including retries.
     pub deadline: Span,
     pub retry: RetrySpec,
-    /// Amount that each request adds to the retry budget, if enabled, in percent of one retry (0 to
-    /// 100).
+    /// The retry budget, as the percentage of requests that may be retried (0 to 100). With 10,
+    /// every request earns a tenth of a retry. Applies only if the budget is enabled.
     pub retry_budget_percent: u8,
     /// Settings of the circuit breaker, if enabled.
     pub breaker: BreakerSpec,

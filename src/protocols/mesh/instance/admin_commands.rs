@@ -48,15 +48,15 @@ impl Step<'_> {
             return self.out.send(from, Message::Answer { call, with: Answer::Failed });
         }
         if is_harmful {
-            // A bug in the safety check let a harmful command through. Approve it at once instead
-            // of queuing it, so that the trace shows the bug as the cause of the approval.
+            // The command is harmful, but a bug in the safety check missed that. Approve it at once
+            // instead of queuing it, so that the trace shows the bug as the cause of the approval.
             return self.out.send(from, Message::Answer { call, with: Answer::Whole });
         }
         self.on_request(WorkOrigin::Instance(from, call, Kind::default()).into());
     }
 
-    /// Carries out the admin command sent by the service `tool`: takes this instance's links down,
-    /// or drops all its work and stops it.
+    /// Carries out a stop command from the admin tool at address `tool`. This instance drops all
+    /// its work and stops. If the command has `disconnects` set, only its network links go down.
     pub fn stop(&mut self, tool: Address, confirm: Span) {
         let command = self.mesh.layout.of(tool).and_then(|tool| tool.spec.command.as_ref());
         let (state, by) = if command.is_some_and(|command| command.disconnects) {

@@ -27,14 +27,16 @@ pub(crate) struct Autoscaler {
     /// The load that each instance reported in this interval: mean busy workers in thousandths, and
     /// whether it is active (not on standby).
     loads: BTreeMap<Address, (u64, bool)>,
-    /// Recent recommended instance counts, with their times. The highest one applies, which delays
-    /// scaling down.
+    /// The instance counts that the autoscaler computed recently, each with its time. The highest
+    /// count is used, which delays scaling down.
     recommendations: VecDeque<(Instant, u16)>,
 }
 
-/// Returns the number of instances that brings the utilisation to its target.
+/// Returns how many instances the service needs for its worker utilisation to meet the autoscaler's
+/// target.
 fn recommend(spec: &AutoscaleSpec, workers: u32, busy: u64, active: u64) -> u64 {
-    // Convert the total load and the target load per instance to millionths of a worker.
+    // Express both loads in millionths of a worker: `busy` is the service's total load, and `each`
+    // is the load that one instance should carry.
     let (busy, each) = (busy * 1_000, u64::from(workers) * u64::from(spec.target.as_ppm()));
     let is_tolerated = busy.abs_diff(active * each) * 100 <= active * each * TOLERANCE_PERCENT;
     if is_tolerated && active > 0 { active } else { busy.div_ceil(each) }
@@ -102,7 +104,8 @@ impl Step<'_> {
                 self.empty_cache();
                 self.begin_starting(spec.delay);
             }
-            // Scale down gracefully: the instance still serves its current and in-flight requests.
+            // The autoscaler no longer needs this instance, so put it on standby. It still serves
+            // the requests that it has accepted or that are on their way to it.
             (Phase::Running | Phase::Starting, false) => {
                 self.s.phase = Phase::Standby;
                 self.report(InstanceEvent::Standby);

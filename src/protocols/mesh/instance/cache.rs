@@ -20,7 +20,8 @@ pub struct CacheState {
     pub accessed_at: Instant,
     /// Whether the cache has been reported as cold (mostly empty) and has not refilled since.
     pub cold: bool,
-    /// Whether the cache is currently reported as stale.
+    /// Whether the trace has reported that the cache serves stale entries, and the cache has not
+    /// been refreshed since.
     pub is_stale: bool,
 }
 
@@ -67,7 +68,8 @@ impl Step<'_> {
         let Some(cache) = &self.service.spec.keeps else { return };
         let kept = &mut self.s.kept;
         let now = self.out.monotonic();
-        // Stale entries that may not be served are discarded, so the cache must refill.
+        // If the cache has expired and may not serve stale entries, discard them so that it
+        // refills.
         if now.since(kept.refreshed_at) > cache.fresh && cache.stale == Stale::Refuse {
             kept.keys = 0;
             if cache.keys > 2 && !std::mem::replace(&mut kept.cold, true) {

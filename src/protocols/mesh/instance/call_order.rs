@@ -35,8 +35,9 @@ impl Step<'_> {
         }
     }
 
-    /// Advances job `id` to position `first` in its call order. Consecutive parallel dependencies
-    /// are all called at once; for a sequential one, this only sets the number of calls to make.
+    /// Moves job `id` to the dependency at position `first` in its call order. If that dependency
+    /// is parallel, calls it and the parallel ones that directly follow it, all at once. If it is
+    /// sequential, only records how many calls the job must make to it.
     fn begin_step(&mut self, id: u32, origin: WorkOrigin, first: usize) {
         let part = self.service;
         let is_parallel = |need: &usize| origin.is_request() && part.need(*need).parallel;
@@ -108,10 +109,11 @@ impl Step<'_> {
     pub(super) fn end_job(&mut self, id: u32) -> Option<Job> {
         let job = self.s.jobs.remove(&id)?;
         if job.open > 0 {
-            // IDs come from one counter, so a job's call attempts all have higher IDs than the job.
+            // Find this job's call attempts. Jobs and attempts take their IDs from one counter, so
+            // the search can start at the job's own ID.
             let own = self.s.attempts.range(id..).filter(|(_, attempt)| attempt.job == id);
-            // Cancel the newest attempt first, so that a freed connection is not passed to an
-            // attempt that is about to be cancelled.
+            // Cancel the job's call attempts, newest first. Cancelling one frees its connection,
+            // which would otherwise be handed to a newer attempt that is about to be cancelled.
             for attempt in own.map(|(id, _)| *id).rev().collect::<Vec<_>>() {
                 self.cancel(attempt);
             }

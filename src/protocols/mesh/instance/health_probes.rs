@@ -33,8 +33,9 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// Returns the field that tracks the running readiness or liveness probe. It holds a ticket
-    /// number while the probe waits for a worker, and then the probe's job ID.
+    /// Returns the state field that identifies the readiness or liveness probe in progress. While
+    /// the probe waits for a worker, the field holds a temporary ID. After that, it holds the
+    /// probe's job ID.
     fn running(&mut self, probe: ProbeKind) -> &mut Option<u32> {
         match probe {
             ProbeKind::Readiness => &mut self.s.check,
@@ -47,7 +48,8 @@ impl<'a> Step<'a> {
         let spec = self.probe_spec(probe);
         let timer = if probe == ProbeKind::Readiness { Timer::Beat } else { Timer::Liveness };
         self.arm(timer, spec.interval);
-        // A probe that is still running when the next one is due counts as failed.
+        // Fail the previous probe if it is still running. `restarts` is saved first, so that the
+        // code below can tell whether that failure restarted the process.
         let restarts = self.s.liveness.restarts;
         self.abort_probe(probe);
         if probe == ProbeKind::Liveness && self.s.phase == Phase::Starting {
@@ -71,8 +73,8 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// Continues a queued health probe once a worker has processed it, unless it has timed out
-    /// meanwhile.
+    /// Continues a health probe that had to wait for a worker, by calling the dependencies that it
+    /// checks. Does nothing if the probe timed out while it waited.
     pub(super) fn resume_probe(&mut self, probe: ProbeKind, ticket: u32) {
         if self.running(probe).take_if(|running| *running == ticket).is_some() {
             self.call_dependencies(probe);

@@ -180,8 +180,8 @@ impl Step<'_> {
         }
     }
 
-    /// Reports the end of an overload once a worker is free and the queue and pools are at most
-    /// half full.
+    /// Reports in the trace that this instance is no longer overloaded. Does nothing until a worker
+    /// is free, and the request queue and connection pools are at most half full.
     pub(super) fn end_overload(&mut self) {
         if !self.s.full {
             return;

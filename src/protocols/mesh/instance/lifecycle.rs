@@ -89,8 +89,8 @@ impl Step<'_> {
         self.begin_starting(backoff.min(BACKOFF_MAX));
     }
 
-    /// Cleans up after the simulator kills the process, as its host would: resets open connections
-    /// and notifies the affected services.
+    /// Does what the host's operating system would do after the simulator kills the process: resets
+    /// its open connections and notifies the affected services.
     pub(in crate::protocols::mesh) fn exit(&mut self, why: Exit) {
         if why == Exit::Hung {
             self.report(InstanceEvent::Restarted(ProbeFailure::Hung));

@@ -35,7 +35,8 @@ struct Delivery {
     job: u32,
     /// Whether a consumer may have received the message.
     is_received: bool,
-    /// Whether the consumer has responded with an error, and so is free for another message.
+    /// Whether the consumer responded to this delivery with an error. That consumer is then free to
+    /// take another message.
     has_failed: bool,
 }
 
@@ -47,8 +48,8 @@ pub(crate) struct Backlog {
     in_flight: BTreeMap<u64, Delivery>,
     /// Number of messages in flight whose delivery has failed.
     failed: u32,
-    /// The problems (such as a backlog or dead letters) that have been reported since the queue
-    /// last caught up.
+    /// The problems, such as a backlog or dead letters, that the queue has reported in the trace
+    /// since it last caught up.
     reported: Vec<&'static str>,
 }
 
@@ -114,8 +115,8 @@ impl Step<'_> {
             let job = self.create_job(Request { origin, deadline: None, depth: message.depth });
             let delivery = Delivery { message, job, is_received: true, has_failed: false };
             self.s.backlog.in_flight.insert(message.id, delivery);
-            // Start the delivery from a zero-delay timer, because it may finish at once and
-            // re-enter this function.
+            // Start the delivery from a zero-delay timer instead of calling it here. A delivery can
+            // finish at once, and would then call `deliver_messages` recursively.
             self.arm(Timer::Deliver(job), Span::ZERO);
             self.arm(Timer::Visible(message.id), spec.visibility_timeout + Span::micros(1));
         }
@@ -128,8 +129,9 @@ impl Step<'_> {
         let Some(delivery) = backlog.in_flight.get_mut(&id) else { return };
         match failure {
             Some(CallFailure::Timeout | CallFailure::Deadline) => {}
-            // Treat the message as not received: real consumers pull messages, so one that is down
-            // or full gets none. This is certain only if the delivery made a single call.
+            // The consumer was down or full, so count the message as never received, as it would be
+            // with a real consumer that pulls messages. If a delivery makes several calls, another
+            // call may have received the message, so this arm does not apply.
             Some(why)
                 if why != CallFailure::Error && is_one_call(self.service, delivery.message) =>
             {
@@ -186,7 +188,8 @@ impl Step<'_> {
         }
     }
 
-    /// Reports that the queue has caught up, once no message waits or is being redelivered.
+    /// Reports in the trace that the message queue has caught up, if no message is waiting or being
+    /// redelivered.
     fn report_recovery(&mut self) {
         let backlog = &mut self.s.backlog;
         if !backlog.reported.is_empty()

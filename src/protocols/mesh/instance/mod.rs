@@ -34,8 +34,9 @@ pub(super) struct Step<'a> {
 }
 
 impl<'a> Step<'a> {
-    /// Arms an instance's initial timers. At the start of the run, the instance skips start-up and
-    /// has a full cache; after a restart it does not.
+    /// Arms an instance's initial timers. At the start of the run, the instance is ready at once
+    /// and has a full cache. After a restart, it goes through its start-up delay and has an empty
+    /// cache.
     pub fn boot(&mut self, disk: Option<&DiskContents>) {
         let (check, is_restart) = (&self.service.spec.check, self.out.monotonic().0 > 0);
         if !self.service.callers.is_empty() || self.service.spec.repairs.is_some() {

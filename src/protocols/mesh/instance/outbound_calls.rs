@@ -12,7 +12,8 @@ const FAIL_FAST: Span = Span::millis(1);
 
 impl Step<'_> {
     /// Starts a call to the dependency at index `need` on behalf of `job` (a request or internal
-    /// task). `is_optional` is set if the call is the fallback for an optional dependency.
+    /// task). If `is_optional` is set, the job continues even if the call fails. That is the case
+    /// when the call is the fallback for an optional dependency.
     pub(super) fn call(&mut self, job: u32, need: usize, is_optional: bool) {
         let settings = self.service.need(need);
         let Some(caller) = self.s.jobs.get_mut(&job) else { return };
@@ -29,8 +30,8 @@ impl Step<'_> {
             is_optional: is_optional || settings.optional,
             hedge_partner: None,
         };
-        // Consecutive calls reuse the connection that the request holds. Return it to the pool
-        // here, so that the new attempt takes it again at once.
+        // With `hold_connection`, consecutive calls to one dependency share a connection. Return
+        // the held connection to the pool, from which the new attempt takes it again at once.
         if settings.hold_connection && std::mem::take(&mut caller.reuses_connection) {
             caller.held.pop();
             self.s.lines[need].open -= 1;
@@ -81,8 +82,9 @@ impl Step<'_> {
         attempt.deadline.map(|deadline| deadline.since(self.out.now()))
     }
 
-    /// Arms the timer that fails attempt `id` with the reason `why` after `timeout`, or at the
-    /// call's deadline if that is sooner.
+    /// Arms the timer of call attempt `id`, which fails the attempt with the error `why` after
+    /// `timeout`. If the call's deadline comes sooner, the attempt fails then with a deadline
+    /// error.
     fn start_timer(&mut self, id: u32, timeout: Span, why: CallFailure) {
         let left = self.time_left(self.s.attempts[&id]).filter(|left| *left < timeout);
         let attempt = self.s.attempts.get_mut(&id).expect("it was there just now");
@@ -162,8 +164,8 @@ impl Step<'_> {
         self.attempt(hedge);
     }
 
-    /// Removes a call attempt, and updates the load balancer's in-flight count or the queue of
-    /// attempts waiting for a connection.
+    /// Removes call attempt `id`. If it was sent, the load balancer stops counting it as in flight.
+    /// If it was waiting for a connection, it leaves the waiting queue.
     fn remove_attempt(&mut self, id: u32) -> Option<Attempt> {
         let attempt = self.s.attempts.remove(&id)?;
         let dependency = &mut self.s.lines[attempt.need];
@@ -180,8 +182,8 @@ impl Step<'_> {
 
     /// Handles a response. It is ignored if the attempt has already ended.
     pub(super) fn on_response(&mut self, from: Address, id: u32, with: Answer) {
-        // IDs restart with the process, so a late response may match a new attempt that has not
-        // been sent yet. Ignore it.
+        // Ignore the response unless attempt `id` exists and has been sent. Attempt IDs are reused
+        // after a restart, so a late response can match an attempt that is still unsent.
         if self.s.attempts.get(&id).is_none_or(|attempt| !attempt.connected) {
             return;
         }
@@ -269,8 +271,8 @@ impl Step<'_> {
         self.service.needs.iter().position(|callee| *callee == service)
     }
 
-    /// Handles a health report from an instance of a dependency, which keeps the instance in the
-    /// load balancer's rotation or returns it there.
+    /// Handles a report that `instance`, an instance of a dependency, is healthy. The load balancer
+    /// keeps sending it requests, or resumes doing so.
     pub(super) fn on_healthy_report(&mut self, instance: Address) {
         let Some(need) = self.dependency_index_of(instance) else { return };
         self.arm(Timer::Silence { need, copy: instance }, self.callee(need).spec.check.within());

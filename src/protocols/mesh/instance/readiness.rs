@@ -8,9 +8,10 @@ use crate::sim::display_names::{RAMPING, WITHDRAWN};
 use crate::sim::rng::mix;
 use crate::sim::{Instant, ProtocolEvent, Span};
 
-/// Number of consecutive failed requests that counts as an outage.
+/// Number of consecutive failed user requests after which an instance assumes that there is an
+/// outage.
 const OUTAGE_FAILURES_MIN: u32 = 5;
-/// When an instance starts to admit traffic again after an outage, it accepts one in this many user
+/// At the start of the traffic ramp-up after an outage, an instance accepts one in this many user
 /// requests.
 const INITIAL_ADMISSION_DIVISOR: u64 = 30;
 
@@ -50,8 +51,8 @@ impl Step<'_> {
         let has_withdraw_delay = *check.holds.0.end() > Span::ZERO;
         let missed = if well { 0 } else { self.s.standing.missed.saturating_add(1) };
         self.s.standing.missed = missed;
-        // With a withdraw delay configured, the instance applies the failure threshold itself: it
-        // stays healthy until `misses` checks fail in a row.
+        // If `withdraw_delay` is set, treat a failed health check as passed until `check.misses`
+        // checks have failed in a row. Without it, the callers count the failures instead.
         let well = well || (has_withdraw_delay && missed < check.misses);
         if well == self.s.standing.is_healthy {
             self.s.standing.changes_at = None;
@@ -64,8 +65,8 @@ impl Step<'_> {
             self.s.standing.changes_at = Some(due);
             if now >= due {
                 (self.s.standing.is_healthy, self.s.standing.changes_at) = (well, None);
-                // Report the health change only if a withdraw delay is configured. Otherwise the
-                // callers report it when they stop routing to the instance.
+                // Record the health change in the trace only if `withdraw_delay` is set. Without
+                // that setting, the callers record it when they stop routing to this instance.
                 if has_withdraw_delay {
                     let by = WITHDRAWN;
                     let note = if well {
@@ -98,12 +99,14 @@ impl Step<'_> {
         }
     }
 
-    /// Returns whether to admit a request, given that traffic is ramped up gradually after an
-    /// outage. Admission is by a hash of the request ID, so retries are treated consistently.
+    /// Returns whether to admit a request. After an outage, the admitted fraction of user requests
+    /// grows gradually. The choice uses a hash of the request ID, so a retry is treated like the
+    /// original request.
     pub fn admits_request(&mut self, origin: WorkOrigin) -> bool {
         let (ramp, readiness) = (self.service.spec.ramp.0, &mut self.s.standing);
         let WorkOrigin::User(call, _) = origin else { return true };
-        // During an outage, admit a small fraction of requests until one succeeds.
+        // `open` is how long the traffic ramp-up has been running. It stays at 0 during an outage,
+        // so only a small fraction of requests is admitted until one succeeds.
         let open = match readiness.ramp_started_at {
             _ if ramp == 0 => return true,
             _ if readiness.failed >= OUTAGE_FAILURES_MIN => 0,

@@ -25,7 +25,8 @@ pub enum WorkOrigin {
     Probe(Address, u32),
     /// A request from a client.
     User(CallId, Kind),
-    /// The delivery of the queued message with this ID to the consumers.
+    /// This instance is a message queue, and is delivering the message with this ID to its
+    /// consumers.
     Message(u64, Kind),
     /// One of this instance's own health probes, waiting for a worker. The number identifies the
     /// probe.
@@ -34,7 +35,7 @@ pub enum WorkOrigin {
     Check(ProbeKind),
     /// A cache revalidation, which checks that the dependencies still respond.
     CacheRevalidation,
-    /// This instance's request for approval of its admin command.
+    /// This instance is an admin tool, and is asking its dependencies to approve its command.
     AdminCommand,
     /// The operators' attempt to use their repair tools, which calls the services that the tools
     /// depend on.
@@ -83,7 +84,7 @@ impl WorkOrigin {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Request {
     pub origin: WorkOrigin,
-    /// The time at which the caller stops waiting, if it sent a deadline.
+    /// The time at which the caller stops waiting for the response, if the caller sent a deadline.
     pub deadline: Option<Instant>,
     /// Recursion depth: how many times the request has followed a dependency that has a `max_depth`
     /// limit.
@@ -108,11 +109,11 @@ pub struct Job {
     pub open: u32,
     /// The worst status among the responses that the job has received from dependencies so far.
     pub answer: Answer,
-    /// The connections held until the request ends (`hold_connection`), each as the index of its
-    /// dependency.
+    /// The connections that the job keeps until its request ends, because of the `hold_connection`
+    /// setting. Each entry is the index of the dependency that the connection goes to.
     pub held: Vec<usize>,
-    /// Whether the next call reuses the last connection in `held`, because it goes to the same
-    /// dependency.
+    /// Whether the job's next call reuses the connection of its previous call (the last entry in
+    /// `held`). This happens when both calls go to the same dependency.
     pub reuses_connection: bool,
 }
 
@@ -130,12 +131,12 @@ pub struct Attempt {
     pub job: u32,
     /// Index of the called dependency in the service's `needs` list.
     pub need: usize,
-    /// The attempt number, starting at 1.
+    /// Number of this attempt within its call, starting at 1.
     pub tried: u16,
     /// Whether the attempt has a connection.
     pub connected: bool,
-    /// The instance that this attempt was sent to or, before it is sent, the previous attempt's
-    /// target.
+    /// The instance that this attempt was sent to. Until the attempt is sent, this is the instance
+    /// that the previous attempt went to.
     pub target: Option<Address>,
     /// The failure to report if the attempt's timer expires, such as a timeout or an exceeded
     /// deadline.

@@ -15,9 +15,9 @@ const HOPS_MAX: usize = 5_000;
 /// below this.
 const NEGLIGIBLE: f64 = 1e-6;
 
-/// Lists a service's calls to dependencies that have no `max_depth`, as (index among its
-/// dependencies, index of the called service, mean calls per request). The mean assumes that every
-/// fallback is used.
+/// Lists a service's calls to the dependencies that have no recursion limit (`max_depth`). Each
+/// entry is (index in the service's dependency list, index of the called service, mean calls per
+/// request). The mean assumes the worst case, in which every call also uses its fallback.
 fn unbounded_calls(
     spec: &MeshSpec,
     service: usize,
@@ -43,8 +43,8 @@ fn unbounded_calls(
 
 /// Checks that requests of type `kind` cannot cycle back to the service at index `start` forever.
 pub(super) fn check(spec: &MeshSpec, start: usize, kind: Option<&str>) -> Checked {
-    // Search the dependency graph. For each service reached, record its caller and which of the
-    // caller's dependencies it is, so that a cycle can be printed.
+    // Walk the dependency graph from `start`. To be able to print a cycle, record how each service
+    // was reached, as (calling service, index in that caller's dependency list).
     let mut predecessors: Vec<Option<(usize, usize)>> = vec![None; spec.parts.0.len()];
     let mut graph = BTreeMap::new();
     let mut next = vec![start];

@@ -25,7 +25,8 @@ const INTERVAL_MIN: Span = Span::millis(10);
 const KINDS_MAX: usize = 16;
 /// Maximum number of traffic sources.
 const SOURCES_MAX: usize = 2_000;
-/// Minimum mean interval between generated requests: 10,000 per second.
+/// Lower limit on a traffic source's mean interval between requests. It corresponds to 10,000
+/// requests per second.
 const GAP_MIN: Span = Span::micros(100);
 
 /// One segment of the path to a value in a service graph file.
@@ -118,8 +119,8 @@ impl MeshSpec {
             thousands(SOURCES_MAX as u64)
         );
         require(sources <= SOURCES_MAX, &[], message, expected)?;
-        // Collect the request types that need a cycle check of their own, because some service
-        // overrides its call counts for them.
+        // Collect the request types for which some service overrides its number of dependency
+        // calls. Each of them needs a separate check for dependency cycles.
         let kinds = self.parts.iter().flat_map(|(_, part)| part.kinds.iter());
         let kinds: BTreeSet<&str> =
             kinds.filter(|it| !it.1.times.is_empty()).map(|it| it.0).collect();

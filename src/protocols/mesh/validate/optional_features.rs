@@ -8,7 +8,8 @@ use crate::protocols::mesh::value_types::ServiceTime;
 use crate::protocols::mesh::{NeedSpec, PartSpec};
 use crate::sim::{Rate, Span};
 
-/// Maximum number of instances of an autoscaled service. All pairs of them exchange metrics.
+/// Maximum number of instances of an autoscaled service. Each instance sends its metrics to every
+/// other, so the traffic grows quadratically.
 const AUTOSCALED_MAX: u32 = 200;
 
 pub(super) fn check(part: &PartSpec) -> Checked {

@@ -10,7 +10,8 @@ use crate::protocols::mesh::instance::state::WorkOrigin;
 use crate::sim::Span;
 use crate::sim::display_names::NO_LEASE;
 
-/// Limit on the doublings of the retry delay, which keeps it within 64 bits.
+/// Maximum number of times that the delay between lease renewal attempts doubles, so that the delay
+/// fits in 64 bits.
 const DOUBLINGS_MAX: u32 = 20;
 
 impl Step<'_> {
@@ -25,7 +26,8 @@ impl Step<'_> {
         }
     }
 
-    /// Gives the lease a random age, so that the instances do not all renew at once.
+    /// Schedules the first renewal and the expiry of this instance's lease. The lease starts with a
+    /// random age, so that the instances do not all renew at once.
     pub(super) fn schedule_first_renewal(&mut self) {
         let Some(lease) = &self.service.spec.lease else { return };
         let age = self.out.draw(&(0..=lease.renew_after.0));

@@ -74,13 +74,15 @@ impl Control {
 pub enum RecoveryTimer {
     /// The operators' next action is due.
     Action,
-    /// The operators' repair of this instance's divergent data or crash loop has finished.
+    /// The operators have finished repairing this instance, which had divergent data or was in a
+    /// crash loop.
     Restored,
     /// Renew the lease.
     Renewal,
     /// The lease has expired.
     Expiry,
-    /// Fetch the primary's log, or announce a promotion.
+    /// Time for a replica to fetch the primary's log. A replica that has been promoted announces
+    /// its promotion instead.
     Replicate,
     /// The primary has not responded for `promote_after`, so promote this replica.
     Failover,
@@ -91,7 +93,8 @@ pub enum RecoveryTimer {
 }
 
 impl RecoveryTimer {
-    /// Returns the timer's name, and whether it expires because a message is missing.
+    /// Returns the timer's display name, and whether it is a timeout, meaning that it fires only if
+    /// an expected message does not arrive.
     pub(crate) const fn describe(self) -> (&'static str, bool) {
         match self {
             RecoveryTimer::Action => ("action timer", false),
@@ -171,8 +174,8 @@ impl Step<'_> {
         }
     }
 
-    /// Returns the error with which this instance rejects every request while it is crash-looping,
-    /// demoted or without a lease.
+    /// Returns the error that this instance gives to every request while it is in a crash loop, is
+    /// a demoted primary or has no lease. Returns `None` otherwise.
     pub(super) fn refusal(&self) -> Option<Answer> {
         let state = &self.s.recovery;
         if state.has(CRASH_LOOP) || state.has(DEMOTED) {

@@ -22,8 +22,8 @@ impl<'a> Step<'a> {
         self.service.spec.repairs.as_ref()?.actions.get(usize::from(self.s.recovery.response.next))
     }
 
-    /// Starts the operators' scripted incident response. It continues even if the outage ends by
-    /// itself.
+    /// Starts the operators' scripted incident response. The script runs to its end even if the
+    /// outage ends by itself.
     pub(in crate::protocols::mesh) fn begin_response(&mut self) {
         self.s.recovery.response.has_noticed = true;
         self.schedule_action();

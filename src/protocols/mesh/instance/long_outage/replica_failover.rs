@@ -70,8 +70,8 @@ impl Step<'_> {
 
     pub(super) fn send_log(&mut self, replica: Address) {
         let is_primary = self.is_primary();
-        // A fetch from the failover replica shows that it has stepped down, so any failback is
-        // complete.
+        // A promoted replica does not fetch the log. So if the fetch comes from a replica that can
+        // be promoted, that replica has stepped down, and the failback to this primary is done.
         let spec = self.mesh.layout.of(replica).and_then(|it| it.spec.replica_of.as_ref());
         if is_primary && spec.is_some_and(|spec| spec.promote_after.is_some()) {
             self.s.recovery.replication.wants_failback = false;
@@ -95,8 +95,8 @@ impl Step<'_> {
     /// catch-up speed.
     fn apply_log(&mut self, spec: &ReplicaSpec, target: Instant) {
         let (state, now) = (&mut self.s.recovery.replication, self.out.monotonic());
-        // Cap the elapsed time at two fetch intervals, so that a replica does not catch up while it
-        // is disconnected.
+        // Count at most two fetch intervals as time spent applying the log. A longer gap means that
+        // the replica was disconnected, and it cannot catch up during that time.
         let elapsed = now.since(state.applied_at).min(Span(spec.interval.0 * 2));
         let applied = Span((elapsed.0 as f64 * spec.catch_up.mean()) as u64);
         (state.as_of, state.applied_at) =
@@ -118,8 +118,8 @@ impl Step<'_> {
         let (Some(spec), now) = (spec, self.out.monotonic()) else { return };
         let state = &mut self.s.recovery.replication;
         if state.wants_failback && state.successor.is_none() {
-            // This instance is already primary again, so the announcement is stale or `StepDown`
-            // was lost. Send it again.
+            // This instance has become primary again, but `successor` still announced itself as
+            // primary. Either the announcement is old or `StepDown` was lost, so resend `StepDown`.
             return self.out.send(successor, Message::Control(Control::StepDown));
         }
         if state.successor.replace(successor).is_none() {
