@@ -85,7 +85,8 @@ pub fn label(spec: &FaultSpec) -> String {
     spec.to_string()
 }
 
-/// Borrows the target of a fault and its second target, such as the receiver on a link.
+/// Expands to references to a fault's main target and its second target, such as the sender and the
+/// receiver on a link. Either may be `None`.
 macro_rules! targets {
     ($spec:expr, $borrow:ident, $recurse:ident) => {
         match $spec {
@@ -243,8 +244,8 @@ impl FaultSpec {
         }
     }
 
-    /// Writes the one-line description of a gray fault. `s` is the verb ending and `its` the
-    /// possessive pronoun, which depend on the number of target nodes.
+    /// Writes the one-line description of a gray fault. `s` is the verb ending and `its` is the
+    /// pronoun: `["s", "its"]` for one target node, or `["", "their"]` for several.
     fn fmt_gray_fault(&self, f: &mut fmt::Formatter<'_>, [s, its]: [&str; 2]) -> fmt::Result {
         match self {
             FaultSpec::Gray { node, rate, delay: None } => {

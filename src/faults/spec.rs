@@ -87,7 +87,7 @@ impl FromStr for Shift {
         };
         let mut characters = text.trim().chars();
         let sign = characters.next();
-        // A span is at most `Span::LONGEST`, so it fits in an `i64`.
+        // `Span::parse` rejects anything above `Span::LONGEST`, so the offset fits in an `i64`.
         let span = Span::parse(characters.as_str()).map_err(|_| wrong())?;
         match sign {
             Some('+') => Ok(Shift::forwards(span)),
@@ -153,8 +153,8 @@ pub enum FaultSpec {
     ForgetfulDisk {
         /// The affected node.
         node: Target,
-        /// Which writes a crash loses: `UnsyncedLost` for confirmed writes still in the disk's
-        /// cache (up to five seconds), or `Wiped` for all.
+        /// Which writes a crash loses. `UnsyncedLost` loses the confirmed writes that are still in
+        /// the disk's cache, which holds them for up to five seconds. `Wiped` loses all writes.
         disk: CrashDurability,
     },
     /// The node drops a fraction of its outgoing messages.
@@ -399,8 +399,8 @@ pub enum FaultSpec {
         #[serde(default)]
         on: Option<bool>,
     },
-    /// A latent software bug in a service that checks operators' commands for safety: it approves a
-    /// command that it should reject.
+    /// A latent software bug in the service that audits operators' commands. The bug makes the
+    /// service approve an unsafe command that it should reject.
     SoftwareBug {
         /// The service that has the bug.
         nodes: Target,

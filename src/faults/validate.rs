@@ -37,7 +37,8 @@ pub const SLOWNESS_MAX: Span = Span::secs(60);
 pub const SURGE_MAX: u32 = 1_000;
 /// Maximum factor by which timers can be lengthened.
 pub const TIMERS_MAX: u32 = 100;
-/// Maximum number of times that a deferred fault may wait for its trigger event.
+/// Maximum value of `times` in `FaultSpec::After`: how often the trigger event must occur before
+/// the deferred fault starts.
 pub const TIMES_MAX: u32 = 1_000_000;
 /// Maximum number of requests in a burst.
 pub const BURST_MAX: u32 = 10_000;

@@ -88,8 +88,8 @@ impl RetrySpec {
     }
 }
 
-/// Maximum number of times that exponential backoff doubles the retry delay. By then every deadline
-/// has long passed.
+/// Maximum number of times that exponential backoff doubles the retry delay. After this many
+/// doublings, the delay is far longer than any request deadline.
 const DOUBLINGS_MAX: u32 = 16;
 /// Cost of one retry, in budget tokens.
 const COST: u32 = 1_000_000;
@@ -132,7 +132,7 @@ pub enum NoMore {
 }
 
 impl Retry {
-    /// Creates a retry policy. Each request adds `percent` percent of one retry to the budget.
+    /// Creates a retry policy whose retry budget allows `percent` retries per 100 requests.
     pub fn new(spec: RetrySpec, percent: u8, (on, budgeted): (bool, bool)) -> Retry {
         let exponential = matches!(spec, RetrySpec::Exponential { .. });
         let jitters = matches!(spec, RetrySpec::Exponential { jitter: Jitter::Full, .. });
@@ -242,8 +242,8 @@ mod tests {
             retry.called();
             retry.again(1).is_ok()
         });
-        // A thousand requests at 10% would earn 100 retries, but only 99 are whole: the bucket
-        // starts full, so the first request adds no tokens.
+        // 1,000 requests at 10% would earn 100 retries. The token bucket starts full, so the first
+        // request adds no tokens, which leaves 99 retries plus the initial reserve.
         assert_eq!(tries.count(), 99 + RESERVE_TRIES as usize);
         assert_eq!(retry.again(1), Err(NoMore::Budget));
     }

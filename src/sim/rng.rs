@@ -13,14 +13,15 @@ use super::time::{Rate, Span};
 #[doc(hidden)]
 pub use crate::compat::types::sim_rng::*;
 
-/// The key from which an event's random values are derived: a hash of the identity of the event
-/// that caused it and of its index among that event's effects.
+/// The key from which an event's random values are derived. It is a hash of two values: the
+/// identity of the parent event that caused this event, and this event's index among the parent's
+/// effects.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Identity(pub u64);
 
 impl Identity {
-    /// Derives the identity of the effect (such as a sent message) at index `place` among those
-    /// that this event produces.
+    /// Derives the identity of one of this event's effects, such as a sent message. `place` is the
+    /// effect's index in the list of effects.
     #[must_use]
     #[inline]
     pub const fn child(self, place: u64) -> Identity {
@@ -31,8 +32,10 @@ impl Identity {
     }
 
     /// Derives an independent identity for a second copy of a message, such as a network duplicate.
-    /// Using `child` instead would share random values with one of the message's effects, and two
-    /// nodes with the same random values start elections simultaneously forever.
+    ///
+    /// `child` is unsuitable, because the copy would share its random values with one of the
+    /// original's effects. Two nodes could then draw the same election timeouts and split the vote
+    /// forever.
     #[must_use]
     pub const fn twin(self) -> Identity {
         Identity(mix(self.0.rotate_left(32) ^ GOLDEN))
@@ -84,9 +87,9 @@ pub enum Purpose {
     Duplicate,
     /// Whether a message is reordered.
     Reorder,
-    /// Timer duration.
+    /// The random duration of a timer.
     Timer,
-    /// Disk sync latency.
+    /// The latency of a disk sync.
     Sync,
     /// Random values requested by a protocol or client.
     Own,
@@ -147,7 +150,8 @@ impl KeyedRng {
         (product >> 64) as u64
     }
 
-    /// Slow path for samples that need a second generator output to be unbiased.
+    /// Samples uniformly from `0..count` with a full generator. Used in the rare case in which a
+    /// single generator output would give a biased result.
     #[cold]
     fn below_slow(key: u64, count: u64) -> u64 {
         Xoshiro256PlusPlus::seed_from_u64(key).random_range(0..count)

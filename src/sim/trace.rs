@@ -94,8 +94,7 @@ pub enum EventKind {
     Delivered {
         /// The sender.
         from: Address,
-        /// A service or client recorded an RPC-level event, such as a failed attempt or an enqueued
-        /// message.
+        /// Summary of the delivered message.
         detail: MessageSummary,
     },
     /// A message was dropped. The trace record is attributed to the intended receiver.
@@ -134,7 +133,8 @@ pub enum EventKind {
     },
     /// A node reported a protocol event.
     Noted(ProtocolEvent),
-    /// A service or its client reported on a call or a queued message.
+    /// A service or client recorded an RPC-level event, such as a failed attempt or an enqueued
+    /// message.
     Call(CallEvent),
     /// A client or monitor recorded an event, such as the start or end of a request.
     Client(ClientReport),
@@ -193,7 +193,7 @@ pub enum TraceLevel {
 pub struct TraceSink {
     /// The trace level: which records are retained.
     pub keep: TraceLevel,
-    /// Records retained since the owner last drained them.
+    /// The retained trace records. They accumulate here until the owner of the sink removes them.
     pub records: Vec<Record>,
 }
 

@@ -28,7 +28,8 @@ pub struct Setup<P: Protocol, C: Client> {
     /// Each node's disk contents at first start. The length is the number of nodes.
     pub disks: Vec<Option<P::Stable>>,
     pub clients: Vec<C>,
-    /// Monitors. They are external to the cluster like clients, but have their own addresses.
+    /// The health monitors. Like clients, they run outside the cluster, but they have their own
+    /// kind of address.
     pub monitors: Vec<C>,
     /// The region, zone, rack and software version of each node.
     pub topology: Topology,

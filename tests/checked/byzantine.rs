@@ -32,7 +32,8 @@ fn generals(nodes: u16, signatures: bool, traitors: &'static [u16]) -> ModelSpec
     let spec = GeneralsSpec { depth: Some(1), signatures, ..GeneralsSpec::default() };
     ModelSpec {
         calls: vec![(vec![1], write(10))],
-        // Allow one timeout to end each of the two rounds on each of up to four nodes.
+        // The algorithm has two rounds, and each of up to four nodes ends each round with a
+        // timeout.
         limits: Limits { timeouts: 8, ..NO_FAULTS },
         timing: Pace::Patient,
         byzantine_nodes: traitors,
@@ -40,7 +41,8 @@ fn generals(nodes: u16, signatures: bool, traitors: &'static [u16]) -> ModelSpec
     }
 }
 
-/// Covers every message that the traitor can send or withhold for each receiver, in every order.
+/// Explores every message order, and every way in which the one traitor can alter or withhold its
+/// message to each receiver.
 #[test]
 fn one_traitor_is_tolerated_by_four_generals_or_three_with_signatures() {
     assert_safe("OM(1), a lieutenant lies", generals(4, false, &[4]), 500);
@@ -92,8 +94,8 @@ fn pbft(equivocators: &'static [Equivocator]) -> ModelSpec<Pbft> {
     }
 }
 
-/// Returns one write addressed to the replicas in `first` and, only if some node equivocates, a
-/// conflicting write addressed to those in `second`.
+/// Returns the client requests of a model. One write goes to the replicas in `first`. If a node
+/// equivocates, a conflicting write also goes to the replicas in `second`.
 fn two_calls(equivocators: &[Equivocator], first: &[u16], second: &[u16]) -> Vec<(Vec<u16>, Op)> {
     let mut calls = vec![(first.to_vec(), write(10))];
     if !equivocators.is_empty() {
@@ -139,8 +141,8 @@ fn pbft_tolerates_a_restart() {
     assert_safe("pbft, a restart", ModelSpec { absent: &[4], limits, ..pbft(&[]) }, 13_000);
 }
 
-/// One replica is down throughout, one message is lost, and three view timers fire when no message
-/// is in flight. Explores every order of the view change messages.
+/// Explores every order of the view change messages with one replica permanently down. The model
+/// allows one lost message and three view timeouts, which occur only when no message is in flight.
 #[test]
 fn pbft_view_change_preserves_decisions() {
     let limits = Limits { timeouts: 3, crashes: 0, losses: 1 };
@@ -174,9 +176,9 @@ const HOTSTUFF_LATER: fn(&hotstuff::State) -> bool = |state| {
     views.max() > Some(1)
 };
 
-/// Builds a `HotStuff` model with four replicas, in which a client sends to all of them. An
-/// equivocating leader is modelled as two instances, and each side of the split gets a request from
-/// a different client.
+/// Builds a `HotStuff` model with four replicas, which all receive one client's request. If the
+/// leader equivocates, it runs as two instances, and each instance and its peers receive a
+/// different request.
 fn hotstuff(equivocators: &'static [Equivocator]) -> ModelSpec<HotStuff> {
     ModelSpec {
         calls: if equivocators.is_empty() {
@@ -190,8 +192,9 @@ fn hotstuff(equivocators: &'static [Equivocator]) -> ModelSpec<HotStuff> {
     }
 }
 
-/// One replica is down throughout. Two view timers fire, or one fires and a replica restarts.
-/// Explores every order, including late messages from an earlier view.
+/// Explores every message order, including late messages from an earlier view, with one replica
+/// permanently down. The first model allows two view timeouts, and the second allows one view
+/// timeout and one restart.
 #[test]
 fn hotstuff_view_change_preserves_decisions() {
     let limits = Limits { timeouts: 2, ..NO_FAULTS };
@@ -202,9 +205,9 @@ fn hotstuff_view_change_preserves_decisions() {
     assert_safe("hotstuff, a restart", ModelSpec { limits, ..model }, 25_000);
 }
 
-/// With messages delivered in synchronous rounds, the first leader either equivocates across all
-/// views reachable with three timeouts and two lost messages, or forges arbitrary messages in the
-/// first view.
+/// Checks two models with synchronous message rounds. In one, the first leader equivocates, and up
+/// to three timeouts and two lost messages may cause view changes. In the other, the first leader
+/// forges arbitrary messages in the first view.
 #[test]
 #[ignore = "a long sweep"]
 fn hotstuff_tolerates_a_byzantine_leader() {
@@ -228,8 +231,8 @@ fn hotstuff_is_unsafe_if_a_third_is_byzantine() {
     assert_violates("hotstuff, two of four lie", model, Search::RandomWalk, "agreement");
 }
 
-/// Erasing the replicas' locks must violate agreement, with the same numbers of timeouts and lost
-/// messages for which unmodified `HotStuff` is safe.
+/// If replicas forget their locks, `HotStuff` must violate agreement. Unmodified `HotStuff` is safe
+/// with the same numbers of timeouts and lost messages.
 #[test]
 fn hotstuff_without_locks_decides_twice() {
     let limits = Limits { timeouts: 3, crashes: 0, losses: 2 };
@@ -245,9 +248,9 @@ fn hotstuff_without_locks_decides_twice() {
 const TENDERMINT_LATER: fn(&tendermint::State) -> bool =
     |state| state.chain.iter().any(|decided| decided.commit.round > 0);
 
-/// Builds a Tendermint model with four validators, in which a client sends to all of them. An
-/// equivocating proposer is modelled as two instances, and each side of the split gets a request
-/// from a different client.
+/// Builds a Tendermint model with four validators, which all receive one client's request. If the
+/// proposer equivocates, it runs as two instances, and each instance and its peers receive a
+/// different request.
 fn tendermint(equivocators: &'static [Equivocator]) -> ModelSpec<Tendermint> {
     ModelSpec {
         calls: if equivocators.is_empty() {
@@ -260,15 +263,16 @@ fn tendermint(equivocators: &'static [Equivocator]) -> ModelSpec<Tendermint> {
         ..ModelSpec::new(
             Tendermint::new(4, TendermintSpec::default()),
             4,
-            // For accountability, the model checks only that no honest node is accused. The rest of
-            // that property depends on time, which the model lacks.
+            // For `accountability`, the model checks only that no honest node is accused. Whether
+            // Byzantine nodes are accused in time cannot be checked, because the model has no
+            // clock.
             &["agreement", "validity", "accountability"],
         )
     }
 }
 
-/// One validator is down throughout. Six timers fire, or three fire and a validator restarts.
-/// Explores every message order.
+/// Explores every message order with one validator permanently down. The first model allows six
+/// timeouts, and the second allows three timeouts and one restart.
 #[test]
 fn tendermint_is_safe_across_rounds() {
     let model = ModelSpec { absent: &[4], must_reach: TENDERMINT_LATER, ..tendermint(&[]) };
@@ -323,8 +327,8 @@ fn tendermint_is_unsafe_if_a_third_is_byzantine() {
     assert_violates("tendermint, two of four lie", model, Search::RandomWalk, "agreement");
 }
 
-/// Erasing the validators' locks must violate safety, with the same numbers of timeouts and lost
-/// messages for which unmodified Tendermint is safe.
+/// If validators forget their locks, Tendermint must violate safety. Unmodified Tendermint is safe
+/// with the same numbers of timeouts and lost messages.
 #[test]
 #[ignore = "a long sweep"]
 fn tendermint_without_locks_decides_twice() {

@@ -103,8 +103,9 @@ fn three_phase_model() -> ModelSpec<ThreePhaseCommit> {
     }
 }
 
-/// Allows any three timeouts and any two crashes, including the coordinator's. Explores every
-/// message order with two participants, and synchronous rounds with three.
+/// Allows any three timeouts and any two crashes, including the coordinator's. With two
+/// participants, it explores every message order. With three, it delivers messages in synchronous
+/// rounds.
 #[test]
 #[ignore = "a long sweep"]
 fn three_phase_commit_is_atomic() {
@@ -127,7 +128,8 @@ fn three_phase_commit_is_atomic_with_conflicting_transactions() {
     );
 }
 
-/// Three-phase commit assumes synchrony, so a late message has the same effect as a partition.
+/// Three-phase commit assumes bounded message delays. Both late and lost messages must therefore be
+/// able to violate agreement.
 #[test]
 fn three_phase_commit_is_unsafe_with_late_or_lost_messages() {
     let limits = Limits { timeouts: 2, crashes: 0, losses: 0 };
@@ -138,9 +140,9 @@ fn three_phase_commit_is_unsafe_with_late_or_lost_messages() {
     assert_violates("3pc, lost messages", lost, Search::BreadthFirst, "AC1 agreement");
 }
 
-/// If participants forget their pre-commit state, a new coordinator finds none that knows that all
-/// voted YES, and aborts although the old one committed before it crashed. The exploration bounds
-/// are those for which the unmodified protocol is safe.
+/// Makes participants forget that they are pre-committed. If the coordinator commits and then
+/// crashes, its successor finds no evidence that all voted YES, and aborts. The unmodified protocol
+/// is safe within the same exploration bounds.
 #[test]
 fn three_phase_commit_is_unsafe_if_precommit_is_forgotten() {
     let erase_state = |state: &mut three_phase_commit::State| {

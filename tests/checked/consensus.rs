@@ -16,8 +16,8 @@ fn paxos(nodes: u16, spec: PaxosSpec) -> ModelSpec<Paxos> {
     }
 }
 
-/// Explores every message order with three nodes, and also any one lost message with two nodes. No
-/// timer fires, so each proposer proposes once.
+/// Explores every message order in two models: three nodes without message loss, and two nodes with
+/// one lost message. No timer fires, so each proposer proposes once.
 #[test]
 fn two_proposers_choose_one_value() {
     assert_safe("paxos, three", paxos(3, PaxosSpec::default()), 130_000);
@@ -68,8 +68,8 @@ fn multi_paxos_is_safe_with_two_nodes() {
     );
 }
 
-/// Explores three nodes in synchronous rounds with one lost message, and either three timeouts or
-/// two timeouts and a crash.
+/// Checks two three-node models with synchronous message rounds and one lost message. The first
+/// allows three timeouts, and the second allows two timeouts and a crash.
 #[test]
 fn multi_paxos_is_safe_with_three_nodes() {
     let rounds = ModelSpec { timing: Pace::Lockstep, ..multi(3, MultiPaxosSpec::default()) };
@@ -79,8 +79,8 @@ fn multi_paxos_is_safe_with_three_nodes() {
     assert_safe("multi-paxos, three and a crash", ModelSpec { limits, ..rounds }, 280_000);
 }
 
-/// Wiping the disk on a crash must violate agreement, with the same exploration bounds for which
-/// three nodes with intact disks are safe.
+/// If a crash wipes the disk, Multi-Paxos must violate agreement. With intact disks, it is safe
+/// within the same exploration bounds.
 #[test]
 fn multi_paxos_is_unsafe_with_amnesia() {
     let limits = Limits { timeouts: 2, crashes: 1, losses: 1 };

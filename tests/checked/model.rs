@@ -35,8 +35,8 @@ pub struct Limits {
 pub enum Pace {
     /// Asynchronous: messages arrive and timers fire at any time.
     Asynchronous,
-    /// Messages arrive in any order, but timers fire only when none is in flight. This models
-    /// bounded delays with longer timeouts.
+    /// Messages arrive in any order, but timers fire only when no message is in flight. This models
+    /// a network whose delays are bounded and shorter than every timeout.
     Patient,
     /// Synchronous rounds: a message sent in one round arrives in the next or never, and timers
     /// fire and clients send only when no message is in flight. A node receives a round's messages
@@ -81,8 +81,9 @@ pub struct ModelSpec<P: Protocol> {
     /// Byzantine nodes. Each of their messages may arrive unchanged, as any forgery from
     /// `Protocol::forge`, or not at all, independently for each receiver.
     pub byzantine_nodes: &'static [u16],
-    /// A condition that some node must satisfy in some run, which shows that the model is large
-    /// enough to cover the behaviour under test.
+    /// A condition that at least one node must satisfy in at least one run, such as deciding after
+    /// a view change. Reaching it shows that the model is large enough to cover the behaviour under
+    /// test.
     pub must_reach: fn(&P::State) -> bool,
     /// Alters each received message, to create a broken variant of the protocol.
     pub alter_message: fn(&mut P::Msg),
@@ -129,9 +130,9 @@ impl<P: Enumerable + Hash> ModelSpec<P> {
         self.byzantine_nodes.contains(&name) || self.equivocator(name).is_some()
     }
 
-    /// Returns the instance of node `to` that receives a message (an equivocating node has two).
-    /// Returns `None` if the receiver is permanently down, or communicates only with the sender's
-    /// other instance.
+    /// Returns the instance of node `to` that receives a message. An equivocating node runs as two
+    /// instances, and each peer talks to only one of them. Returns `None` if `from` is such an
+    /// instance and `to` is not one of its peers, or if `to` is permanently down.
     fn route(&self, from: u16, to: u16) -> Option<u16> {
         let name = self.node_of(from);
         let (ours, theirs) = (self.equivocator(name), self.equivocator(to));
@@ -163,7 +164,8 @@ impl<P: Enumerable + Hash> ModelSpec<P> {
     /// Adds the possible actions for a message: deliver it, deliver a forgery, or drop it.
     fn add_message_actions(&self, world: &World<P>, flight: &Flight<P>, moves: &mut Vec<Move<P>>) {
         let lies = self.byzantine_nodes.contains(&flight.0);
-        // A crashed sender may have crashed before it sent this message to every receiver.
+        // A crash can interrupt a broadcast, so a crashed sender's messages may always be lost,
+        // regardless of the limit on losses.
         let stopped = world.member(flight.0).state.is_none();
         if lies {
             let forgeries = self.forged(world, flight).into_iter();
@@ -239,8 +241,8 @@ type DeliveryKey = (u16, u64, u16, u64);
 pub struct Exploration<P: Protocol> {
     checked: ModelSpec<P>,
     transitions: Mutex<BTreeMap<DeliveryKey, Option<Arc<Turn<P>>>>>,
-    /// Cached state transitions of the property checkers, keyed by the digests of their state and
-    /// of the observed events.
+    /// A cache of the oracles' state transitions. Maps the digest of an oracle state and the digest
+    /// of the observed events to the next oracle state.
     oracle_transitions: Mutex<BTreeMap<(u64, u64), Judge>>,
 }
 
@@ -364,7 +366,8 @@ impl<P: Enumerable + Eq + Hash> Model for Exploration<P> {
             world.flights.iter().filter(|(_, to, _)| first.is_none_or(|first| *to == first));
         let mut before = None;
         for flight in heard {
-            // Identical messages are interchangeable, so consider only one of them.
+            // Skip a message that equals the previous one, since both would lead to the same
+            // states.
             if before.replace(flight) != Some(flight) {
                 checked.add_message_actions(world, flight, moves);
             }
@@ -431,8 +434,9 @@ impl<P: Enumerable + Eq + Hash> Model for Exploration<P> {
 
 /// Name of the safety property, which must hold in every state.
 pub const SAFE: &str = "every safety property holds";
-/// Name of the property that some state has a successful request, which rules out vacuous models.
+/// Name of the check that a client's request succeeds in at least one reachable state. The check
+/// rules out models that are safe only because nothing happens.
 pub const ANSWERED: &str = "a client is answered";
-/// Name of the property that some node satisfies the model's `must_reach` condition, which rules
-/// out vacuous models.
+/// Name of the check that a node satisfies the model's `must_reach` condition in at least one
+/// reachable state. The check rules out models that are too small to test anything.
 pub const REACHED: &str = "a node comes to what it should";

@@ -45,7 +45,7 @@ pub struct Turn<P: Protocol> {
 }
 
 impl<P: Protocol + Hash> Turn<P> {
-    /// Starts node number `name` from the disk of `member`.
+    /// Boots a node from the disk in `member`. `name` is the node's number.
     pub fn boot(checked: &ModelSpec<P>, name: u16, member: &Member<P>) -> Turn<P> {
         let mut out = outbox(name);
         let mut member = member.clone();
@@ -54,8 +54,8 @@ impl<P: Protocol + Hash> Turn<P> {
         Turn::apply_effects(checked, name, member, out)
     }
 
-    /// Passes an event to node number `name`, whose state is `member`. Returns `None` if the node
-    /// is down.
+    /// Passes an event to the node whose number is `name` and whose state is `member`. Returns
+    /// `None` if the node is down.
     pub fn step(
         checked: &ModelSpec<P>,
         name: u16,
@@ -123,8 +123,8 @@ fn step<P: Protocol>(
     out
 }
 
-/// Creates an outbox for one event. Disk writes complete before the next event, so write IDs can
-/// restart each time.
+/// Creates an outbox for handling one event. Write IDs start from zero in every outbox, which is
+/// safe because a model completes all disk writes before the next event.
 fn outbox<P: Protocol>(name: u16) -> Outbox<P> {
     Outbox::new(Address::Node(name), Instant::ZERO, KeyedRng::new(0), Identity(0), WriteId(0))
 }

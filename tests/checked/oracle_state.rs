@@ -64,8 +64,8 @@ impl Judge {
         judge
     }
 
-    /// Feeds events to the oracles in order. A model has neither time nor event IDs, and the
-    /// checked properties do not depend on them.
+    /// Feeds events to the oracles in order. Every event gets time zero and ID zero, because a
+    /// model has neither, and the checked properties do not depend on them.
     pub fn observe(&mut self, events: &[Said]) {
         let oracles = Arc::make_mut(&mut self.oracles);
         for (who, what) in events {
@@ -93,8 +93,8 @@ impl Judge {
     }
 }
 
-/// Returns whether an event is relevant to one of the properties. Other events would only split
-/// states that no oracle distinguishes. Role changes are relevant to every oracle.
+/// Returns whether an event can affect one of `properties`. Role changes always can. The model
+/// discards all other events, which would only multiply its states without changing any verdict.
 pub fn is_relevant(properties: &[&str], note: &ProtocolEvent) -> bool {
     let by = match note {
         ProtocolEvent::Role { .. } => return true,

@@ -107,9 +107,9 @@ fn recovery(target: &Target, disk: CrashDurability) -> FaultSpec {
     FaultSpec::CrashRecovery { node: target.clone(), disk, down: DOWN }
 }
 
-/// Plans a crash followed by a restart after `down`. The disk's durability mode, which decides the
-/// writes that are lost, is set before the crash and reset only after the restart, so the node
-/// recovers from just the data that survived.
+/// Plans a crash followed by a restart after `down`. The durability mode `disk` decides which
+/// writes the crash loses. It stays in effect until after the restart, so the node recovers from
+/// only the data that survived.
 pub(crate) fn plan(node: &Target, disk: CrashDurability, down: Span) -> Plan {
     let mut plan =
         if disk == CrashDurability::Durable { Plan::default() } else { set_durability(node, disk) };
@@ -129,9 +129,9 @@ fn set_durability(node: &Target, durability: CrashDurability) -> Plan {
     Plan { steps, ..Plan::default() }
 }
 
-/// Plans a fault in which the next crash loses writes that the disk had confirmed. For
-/// `UnsyncedLost`, the disk also confirms fsyncs while the data is still in its volatile cache;
-/// otherwise every confirmed write would survive.
+/// Plans a fault in which the next crash loses writes that the disk had confirmed. If `durability`
+/// is `UnsyncedLost`, the plan also makes the disk confirm an fsync while the data is still in its
+/// volatile cache. Without that step, no confirmed write could be lost.
 pub(crate) fn forgetful(node: &Target, durability: CrashDurability) -> Plan {
     let mut plan = set_durability(node, durability);
     if durability == CrashDurability::UnsyncedLost {

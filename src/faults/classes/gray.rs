@@ -25,13 +25,13 @@ pub const GROWS: Span = Span::secs(6);
 /// Default request delay just before a leaking node crashes.
 pub const DELAY: Span = Span::millis(400);
 
-/// Number of equal time intervals over which a memory leak worsens before the node crashes.
+/// A memory leak worsens in this many equally long stages before the node crashes.
 const LEAK_STAGES: u64 = 8;
-/// The zero-based interval of a worsening memory leak from which client requests are dropped as
-/// well as delayed.
+/// The first stage of a memory leak (counting from 0) in which the node drops client requests. In
+/// earlier stages it only delays them.
 const FIRST_LOSSY_STAGE: u64 = 4;
-/// How much a leaking node's request drop rate rises in each interval, once it has started to drop
-/// requests.
+/// How much the fraction of dropped requests grows with each stage of a memory leak, once the node
+/// has started to drop requests.
 const LOSS_STEP: Rate = Rate::ppm(150_000);
 
 const SOURCE: &str =

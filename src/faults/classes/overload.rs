@@ -64,6 +64,6 @@ pub(crate) fn surge(factor: u32) -> Plan {
 pub(crate) fn burst(calls: u32) -> Plan {
     let steps =
         vec![(StartCondition::NOW, FaultPrimitive::Burst { client: NodeSelector::Clients, calls })];
-    // A burst is instantaneous, so the fault ends immediately.
+    // A burst is instantaneous, so the fault heals after the shortest possible time, 1 µs.
     Plan { steps, holds_for: Some(Span(1)), ..Plan::default() }
 }

@@ -148,7 +148,7 @@ pub const SLOW_DISK: Variant = Variant {
     make: |target, _| FaultSpec::SlowDisk { node: target.clone(), by: DISK_BY },
 };
 
-/// A disk whose writes hang.
+/// A disk whose writes never complete.
 pub const FROZEN_DISK: Variant = Variant {
     letter: 'f',
     name: "frozen disk",

@@ -27,7 +27,7 @@ pub enum Op {
         /// The key to read.
         key: u64,
     },
-    /// Writes a value that no other write of the run uses.
+    /// Writes a value to a key. Every write in a run uses a different value.
     Write {
         /// The key to write.
         key: u64,
@@ -48,8 +48,8 @@ impl Op {
         }
     }
 
-    /// Encodes a deadline in the upper seven bytes of the key, for a request to a service. Such a
-    /// request uses only the low byte of its key, which holds the request type.
+    /// Stores a deadline in the upper seven bytes of the operation's key. This is possible only for
+    /// requests to a service, which use just the low byte of the key (for the request type).
     pub(crate) const fn with_deadline(self, deadline: Instant) -> Op {
         Op::Read { key: self.key() | deadline.0 << 8 }
     }
@@ -97,8 +97,8 @@ impl CallId {
     /// surge load.
     pub const OPEN_MAX: usize = 256;
 
-    /// Size of each range of request serial numbers, called a series. A client numbers its normal
-    /// requests and its surge requests from separate series.
+    /// Request serial numbers are divided into ranges of this size, called series. A client's
+    /// normal requests use one series, and the extra requests of a load surge use another.
     pub const SERIES: u32 = 100_000_000;
 
     /// Returns the client and the series that the request belongs to. Series 0 is the client's

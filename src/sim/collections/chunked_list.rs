@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use imbl::Vector;
 
-/// Number of items in a shared chunk. After moving items into chunks, the tail retains at least
-/// this many, so recently pushed items never need a tree lookup.
+/// Number of items in each shared chunk. When items move from the list's unshared tail into chunks,
+/// at least this many stay behind, so the newest items can be accessed without a tree lookup.
 const CHUNK: usize = 32;
 
 /// A list that is cheap to clone. Equality depends only on the items, not on how they are chunked.

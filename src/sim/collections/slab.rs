@@ -31,8 +31,8 @@ impl<T> Slab<T> {
     #[inline(always)]
     pub fn insert(&mut self, value: T) -> u32 {
         let slot = self.free.pop().unwrap_or_else(|| self.grow());
-        // The replaced value is always `None` for a free slot, so forgetting it leaks nothing and
-        // skips the drop check.
+        // A free slot holds `None`, so `mem::forget` leaks nothing here. It only saves the check
+        // for whether the old value needs to be dropped.
         std::mem::forget(self.entries[slot as usize].replace(value));
         slot
     }

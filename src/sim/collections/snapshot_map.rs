@@ -14,7 +14,8 @@ const RECENT_MAX: usize = 1_792;
 /// entries.
 #[derive(Clone, Debug)]
 pub struct SnapshotMap<K: Ord, V> {
-    /// Entries recently accessed through `get_or`. They take precedence over those in `shared`.
+    /// Entries that were recently inserted or accessed through `get_or`. Lookups check this table
+    /// before the `shared` map.
     recent: Table<K, V>,
     shared: OrdMap<K, V>,
 }

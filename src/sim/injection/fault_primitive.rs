@@ -32,7 +32,8 @@ impl fmt::Display for FaultId {
 }
 
 impl From<FaultId> for Identity {
-    /// Derives from a fault's ID the deterministic `Identity` of the events that the fault causes.
+    /// Converts a fault's ID to the key from which the random values of the fault's events are
+    /// derived.
     fn from(fault: FaultId) -> Identity {
         Identity(u64::from(fault.0))
     }
@@ -48,16 +49,17 @@ pub enum NodeSelector {
     Leader,
     /// All nodes except the leader. If there is no leader, the fault waits for one.
     NotLeader,
-    /// All nodes except the leader and the lowest-numbered other node, which stays connected to
-    /// both sides in a bridge partition. If there is no leader, the fault waits for one.
+    /// All nodes except the leader and the bridge node of a partial partition. The bridge is the
+    /// lowest-numbered node other than the leader, and stays connected to both sides. If there is
+    /// no leader, the fault waits for one.
     BeyondBridge,
-    /// The higher-numbered half of the nodes that the fault does not target. By default, an
-    /// equivocating node shows these nodes its second, conflicting history.
+    /// Among the nodes that the fault does not target, the half with the higher numbers. By
+    /// default, these are the peers to which an equivocating node shows its conflicting history.
     OtherHalf,
     /// The nodes described by a `Choice`, such as two followers, determined when the fault is
     /// applied.
     Chosen(Choice),
-    /// The complement of `Chosen`: all nodes that the `Choice` does not describe.
+    /// All nodes except those that match the given `Choice`, such as all but two followers.
     Unchosen(Choice),
     /// Every node.
     Nodes,
@@ -102,7 +104,7 @@ pub enum Direction {
 /// Byzantine behavior of a node. It cannot forge other nodes' signatures.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Lie {
-    /// Replaces outgoing messages with the result of the protocol's `forge`.
+    /// Replaces the node's outgoing messages with forgeries, which `Protocol::forge` creates.
     Tell {
         /// How the messages are altered.
         says: LieKind,
@@ -110,9 +112,11 @@ pub enum Lie {
         to: Option<NodeSelector>,
     },
     /// Sends conflicting histories to different peers, by running two honest instances of the
-    /// protocol under one address. The second instance talks to the `second` nodes and to
-    /// even-numbered clients, and the first to everyone else. Nodes targeted by the same primitive
-    /// collude: their first instances talk to each other, and so do their second ones.
+    /// protocol under one address. The second instance talks to the nodes in the field `second` and
+    /// to even-numbered clients. The first instance talks to everyone else.
+    ///
+    /// Nodes targeted by the same primitive collude: their first instances talk to each other, and
+    /// so do their second ones.
     Equivocate {
         /// The peers that communicate with the equivocating node's second protocol instance, and so
         /// see its conflicting history.
@@ -241,8 +245,8 @@ pub enum FaultPrimitive {
         time: Span,
     },
     /// Drops or delays a fraction of a node's client requests (a gray failure). Peer messages and
-    /// health checks are unaffected. Within one fault, a later drop replaces an earlier drop, and a
-    /// later delay an earlier delay.
+    /// health checks are unaffected. If one fault applies this primitive repeatedly, only its
+    /// latest drop setting and its latest delay setting are in effect.
     Gray {
         /// The nodes that drop or delay client requests.
         node: NodeSelector,
@@ -364,8 +368,8 @@ impl FaultPrimitive {
     }
 
     /// Returns the nodes that this primitive targets, or `None` if its selectors have not been
-    /// resolved to addresses. For `Link`, returns the senders or the receivers, whichever are
-    /// fewer.
+    /// resolved to addresses. For a `Link` primitive, returns the smaller of its two groups
+    /// (senders and receivers).
     pub fn held(&self) -> Option<&[Address]> {
         let known = |target: &NodeSelector| matches!(target, NodeSelector::Only(_));
         let (one, two) = self.groups();
@@ -391,7 +395,7 @@ impl StartCondition {
 /// The primitives of a fault and their schedule.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Plan {
-    /// An event that must occur after injection before the plan starts.
+    /// If set, the plan does not start at injection, but waits for this trigger event.
     pub after: Option<Trigger>,
     /// The primitives, each with its start condition.
     pub steps: Vec<(StartCondition, FaultPrimitive)>,
@@ -404,8 +408,9 @@ pub struct Plan {
     pub guard: Option<Span>,
     /// Time from injection until the fault heals automatically.
     pub heal_after: Option<Span>,
-    /// Time from the first applied primitive until the fault heals automatically. A crash that had
-    /// to wait for a leader therefore still lasts its full duration.
+    /// Time until the fault heals automatically, counted from when its first primitive is applied
+    /// rather than from injection. For example, a crash that had to wait for a leader still lasts
+    /// this long.
     pub holds_for: Option<Span>,
 }
 

@@ -110,8 +110,8 @@ impl ProtocolEvent {
 }
 
 impl Kernel {
-    /// Counts a protocol event from node `me` (such as a vote or a commit) towards the faults that
-    /// are waiting for such an event.
+    /// Some faults start only after a protocol event, such as a vote or a commit, has occurred a
+    /// given number of times. Updates their counts for an event from node `me`.
     pub(crate) fn check_node_triggers(&mut self, me: Address, note: &ProtocolEvent) {
         if self.awaiting_trigger.is_empty() {
             return;
@@ -136,8 +136,8 @@ impl Kernel {
         self.count_trigger(event);
     }
 
-    /// Counts a client's retry or acknowledged write towards the faults that are waiting for such
-    /// an event.
+    /// Some faults start only after a given number of client retries or acknowledged writes.
+    /// Updates their counts for a client's report.
     pub(crate) fn check_client_triggers(&mut self, note: &ClientReport) {
         match note {
             ClientReport::Retried { .. } => self.count_trigger(TriggerEvent::Retries),

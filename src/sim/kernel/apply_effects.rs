@@ -84,8 +84,8 @@ impl Kernel {
         self.check_node_triggers(me, note);
         self.nodes[me.index()].voted = note.vote().or(self.nodes[me.index()].voted);
         let degraded_by = self.degradation_causes(me, note, sink);
-        // If a fault has overridden this node's protocol settings, list it as a cause of any role
-        // change, since the override may have led to it.
+        // If a fault has overridden this node's protocol settings, list that fault as a possible
+        // cause whenever the node changes its role.
         let overrides = &self.nodes[me.index()].faults.switch_overrides;
         let overridden_by = overrides.last().map(|active| active.applied);
         let overridden_by = overridden_by.filter(|_| matches!(note, ProtocolEvent::Role { .. }));

@@ -170,8 +170,8 @@ impl Kernel {
         causes
     }
 
-    /// Returns the causes of a client's timer firing, including messages missed by the client and
-    /// by the node that it contacted.
+    /// Returns the trace events that caused a client's timer to fire. For a timeout, these include
+    /// messages lost at the client or at the node that it contacted.
     pub(super) fn client_timer_causes(
         &self,
         me: Address,

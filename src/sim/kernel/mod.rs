@@ -66,13 +66,14 @@ pub(super) struct AwaitingLeader {
 #[derive(Clone, Debug)]
 pub(super) struct Injected {
     pub record: EventId,
-    /// How long the fault lasts, counted from when its first primitive is applied. Reset to `None`
-    /// at that point, when the healing is scheduled.
+    /// How long the fault lasts, counted from when its first primitive is applied. Becomes `None`
+    /// once the healing has been scheduled.
     pub duration: Option<Span>,
-    /// Further primitives, each with its delay after the fault's first applied primitive. Emptied
-    /// when they are scheduled.
+    /// Fault primitives still to be scheduled, such as the later stages of a memory leak. Each
+    /// delay is counted from when the fault's first primitive is applied.
     pub follow_ups: Vec<(Span, FaultPrimitive)>,
-    /// If the fault is a staged rollout, how long each change is observed for unhealthy nodes.
+    /// If the fault is a staged rollout, how long to watch the changed nodes for signs of failure
+    /// after each change.
     pub guard: Option<Span>,
     /// The nodes that the fault has changed so far. Tracked only for a staged rollout.
     pub changed: Vec<ChangedNode>,
@@ -276,8 +277,8 @@ impl Sim for Kernel {
         self.now = at;
         self.process_pending(pending, sink);
         if self.events == events {
-            // Nothing happened, for example because the queue entry was for a canceled timer, so
-            // undo the advance of virtual time.
+            // The queue entry had no effect (for example, its timer was canceled), so move virtual
+            // time back to where it was.
             self.now = before;
         }
         true

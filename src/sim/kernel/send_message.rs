@@ -20,8 +20,8 @@ const REORDER_LATENCIES: u64 = 3;
 /// cannot exhaust memory. Large clusters get a higher limit.
 const IN_FLIGHT: usize = 1 << 18;
 
-/// Returns the queue length at which the network drops new messages. It allows a request and a
-/// response between all pairs of nodes at once.
+/// Returns the event queue length at which the network starts to drop new messages. The limit is
+/// high enough for every node to have a request and a response in flight to every other node.
 const fn in_flight_max(nodes: usize) -> usize {
     let pairs = 2 * nodes * nodes;
     if pairs > IN_FLIGHT { pairs } else { IN_FLIGHT }
@@ -117,8 +117,9 @@ impl Kernel {
         self.route_and_transmit(envelope, because, released_by, sink);
     }
 
-    /// Routes and transmits a message. `released_by` is recorded as one of its causes: the disk
-    /// sync that it was waiting for, or the fault that let it leave before that sync.
+    /// Routes and transmits a message. `released_by` is the event that allowed the message to
+    /// leave, and is recorded as one of its causes. It is either the disk sync that the message
+    /// waited for, or a fault that let the message skip that wait.
     #[inline]
     fn route_and_transmit(
         &mut self,
@@ -213,8 +214,9 @@ impl Kernel {
         };
         match travel {
             DeliveryOutcome::Lost(why, primitive) => {
-                // The clone is an optimization: borrowing `envelope` itself would force it onto the
-                // stack even in the common case, in which the message is delivered.
+                // Borrow a clone of `envelope` for speed. Borrowing the original would keep it on
+                // the stack instead of in registers, even in the common case in which the message
+                // is delivered.
                 self.drop_message(&envelope.clone(), why, primitive, sink);
             }
             DeliveryOutcome::Arrives { at, again, delayed } => {
@@ -226,8 +228,8 @@ impl Kernel {
                     self.queue.push(again, Pending::Deliver(copy));
                 }
                 self.queue.push(at, Pending::Deliver(envelope));
-                // A delay can make a monitor's probe time out just as a loss can, so record the
-                // delay as a possible cause of the monitor's timeouts.
+                // If a fault delayed a message to or from a monitor, record the delay as a possible
+                // cause of that monitor's probe timeouts, as is done for a loss.
                 for (who, peer) in [(from, to), (to, from)] {
                     if let (Address::Monitor(_), Some(applied)) = (who, delayed) {
                         self.record_missed_message(who, applied, peer);

@@ -29,7 +29,7 @@ const MISSING_CAUSES_MAX: usize = 8;
 /// Maximum number of degradations tracked per service. The oldest are kept.
 const DEGRADATIONS_MAX: usize = 8;
 
-/// A way in which a service is degraded.
+/// A way in which a running service is degraded, such as a full queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Degradation {
     /// A queue or connection pool is exhausted.
@@ -108,9 +108,9 @@ impl Kernel {
         }
     }
 
-    /// If `note` reports that a service became degraded, returns the possible causes: its own crash
-    /// or slowdown, and its stopped, slow or degraded dependencies. Empty for other events, or if
-    /// the trace omits messages.
+    /// Returns the possible causes of a service becoming degraded: its own crash or slowdown, and
+    /// its stopped, slow or degraded dependencies. The result is empty if `note` does not report
+    /// the start of a degradation, or if the trace omits messages.
     pub(super) fn degradation_causes(
         &self,
         me: Address,
@@ -138,8 +138,9 @@ impl Kernel {
         self.emit(sink, Some(me), because, EventKind::Call(event));
     }
 
-    /// Mixes the outcome of a failed or degraded request into the run's hash. Event times alone
-    /// would not reveal it, because an error takes as long to send as a successful response.
+    /// Mixes the outcome of a failed or degraded request into the run's hash. Otherwise two runs
+    /// that differ only in an outcome could have the same hash, because an error and a success take
+    /// equally long to send.
     pub(super) fn hash_outcome(&mut self, report: &ClientReport, identity: Identity) {
         let outcome = match *report {
             ClientReport::GaveUp { .. } => 1,
@@ -165,9 +166,9 @@ impl Kernel {
         self.refresh_stopped();
     }
 
-    /// If the sender or receiver of a message has its network links down, returns the trace event
-    /// that took them down, and the message must be dropped. Operators' commands still arrive,
-    /// because they are typed at the console.
+    /// If the sender or receiver of a message has taken its network links down, returns the trace
+    /// event at which it did so. The caller must then drop the message. Operators' commands are
+    /// exempt, because they are typed at the console.
     pub(super) fn link_down(&self, envelope: &Envelope) -> Option<EventId> {
         let mut ends = [envelope.from, envelope.to].into_iter().filter(|end| end.is_node());
         let since = ends.find_map(|end| self.nodes[end.index()].degradations.disconnected())?;
@@ -194,7 +195,8 @@ impl Kernel {
         let target = self.program.awaited(me.index(), timer).unwrap_or(me);
         let is_on_path = |who: Address| who == target || self.program.depends_on(target, who);
         let nodes = self.nodes.iter().take(self.size).zip(1..);
-        // For each node on the dependency path, take the latest message dropped during the wait.
+        // For this service, the awaited service and its dependencies, find the latest message that
+        // each lost since the timer was armed.
         let lacks = nodes.filter(|(_, k)| Address::Node(*k) == me || is_on_path(Address::Node(*k)));
         let newest = lacks.filter_map(|(node, _)| {
             let mut newest =

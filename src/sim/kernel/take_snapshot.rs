@@ -166,8 +166,9 @@ impl Kernel {
         Some(Inspection { node: self.node_snapshot(who), report, timers })
     }
 
-    /// Describes a queued event for display if it is a message in flight. Both instances of an
-    /// equivocating node appear under the node's own address.
+    /// Returns the display form of a queued message, or `None` if the queued event is not a
+    /// message. An equivocating node runs as two instances, which are both shown under the node's
+    /// address.
     fn flight(&self, (due, pending): (Instant, &Pending)) -> Option<Flight> {
         let Pending::Deliver(envelope) = pending else { return None };
         let (from, to) = (self.public_address(envelope.from), self.public_address(envelope.to));

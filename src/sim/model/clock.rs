@@ -52,11 +52,11 @@ impl Clock {
         Instant(now.0.saturating_add_signed(offset))
     }
 
-    /// Converts a local duration to true time. Jumps have no effect, because timers use the
-    /// monotonic clock.
+    /// Converts a duration on the node's clock to true time, accounting for drift. Clock jumps have
+    /// no effect, because timers use the monotonic clock.
     ///
-    /// Rounds up, so that a timer never expires early by local time. Otherwise a node that rearms
-    /// for the remainder could loop forever on zero-length waits.
+    /// Rounds up, so that a timer never expires early on the node's clock. Otherwise a node that
+    /// rearms the timer for the remaining time could loop forever on zero-length waits.
     pub fn stretch(&self, local: Span) -> Span {
         if self.drift_ppm == 0 {
             return local;

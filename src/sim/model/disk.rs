@@ -183,9 +183,9 @@ impl<P: Protocol> Disk<P> {
 
 /// The object-safe interface through which the kernel uses a disk.
 pub(crate) trait AnyDisk {
-    /// Acknowledges all writes up to `up_to`. They become durable immediately, or at the time
-    /// `cached` if it is set. Returns the latest acknowledged sequence number, or `None` if there
-    /// was no new write.
+    /// Acknowledges all writes up to `up_to`. If `cached` is `None`, they become durable
+    /// immediately. Otherwise they stay in the volatile cache until that time. Returns the latest
+    /// acknowledged sequence number, or `None` if there was no new write.
     fn confirm(&mut self, now: Instant, up_to: WriteId, cached: Option<Instant>)
     -> Option<WriteId>;
     /// Simulates a crash, in which `durability` decides which writes survive. Returns the number of

@@ -76,7 +76,8 @@ pub struct LinkImpairment {
     pub delay: Option<Latency>,
 }
 
-/// The JSON trace contains this text, so it keeps the type's released name, `Fate`.
+/// Prints the struct under the name `Fate`, because JSON traces contain this debug output and must
+/// stay compatible.
 impl std::fmt::Debug for LinkImpairment {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Fate")

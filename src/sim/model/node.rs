@@ -85,8 +85,8 @@ pub(crate) struct ArmedTimer {
     pub since: Instant,
     /// The trace event that armed the timer.
     pub by: CausalParent,
-    /// The sender of the message that armed the timer, if any. For a client's timer, the node that
-    /// the client contacted.
+    /// For a node's timer, the sender of the message that the node was handling when it armed the
+    /// timer, if any. For a client's timer, the node that the client contacted.
     pub trigger: Option<Address>,
     /// The trace event, such as a pause or a slowdown, that made the timer fire late, if any.
     pub delayed: Option<EventId>,
@@ -97,8 +97,8 @@ pub(crate) struct ArmedTimer {
 }
 
 impl ArmedTimer {
-    /// Marks a timer that has expired but is still waiting to be handled by a paused or busy node.
-    /// Stored in `queued` in place of a time.
+    /// A sentinel for the `queued` field. It means that the timer has expired, but its node is
+    /// paused or busy and has not handled it yet.
     pub const PARKED: Instant = Instant(u64::MAX);
 
     /// Reschedules the timer. Returns whether its existing queue entry is early enough to be
@@ -115,12 +115,13 @@ impl ArmedTimer {
 pub(crate) struct HeldMessage {
     /// The disk write that must be durable before the message is sent.
     pub after: WriteId,
-    /// The event that caused the send, and the fault event that altered or delayed it, if any.
+    /// Two causes of the message: the event that made the node send it, and the fault event that
+    /// altered or delayed it, if any.
     pub because: (EventId, Option<EventId>),
     pub envelope: Envelope,
 }
 
-/// A lost message or a stopped peer that may explain a timeout at this node.
+/// A lost or delayed message that may explain a timeout at this node.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct MissedMessage {
     /// Time of the loss.
@@ -142,7 +143,8 @@ pub(crate) struct Node {
     pub incarnation: u32,
     /// Which disk writes would survive a crash now, given the active faults.
     pub durability: CrashDurability,
-    /// Sequence number of the latest write. `synced` is the latest acknowledged one.
+    /// Sequence number of the node's latest disk write, whether or not the disk has acknowledged
+    /// it.
     pub written: WriteId,
     pub synced: WriteId,
     pub held: VecDeque<HeldMessage>,

@@ -77,8 +77,8 @@ impl Service {
         self.call > Span::ZERO || self.message > Span::ZERO
     }
 
-    /// Changes the on/off setting named `switch`, and returns whether it exists. Except for
-    /// `capacity_limit`, the settings exist only if a service time is nonzero.
+    /// Changes the on/off setting named `switch`, and returns whether that setting exists.
+    /// `capacity_limit` always exists. The other settings exist only if a service time is nonzero.
     pub fn set(&mut self, switch: &str, on: bool) -> bool {
         if switch == CAPACITY_LIMIT {
             (self.call, self.room) =
@@ -111,7 +111,7 @@ const SHARED_QUEUE: usize = 0;
 /// Index of the separate queue that client requests use if the bulkhead is enabled.
 const REQUEST_QUEUE: usize = 1;
 
-/// One worker of a node and its queue.
+/// One of a node's workers, with the queue of events that wait for it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Worker {
     /// The event being processed.
@@ -408,8 +408,8 @@ impl Kernel {
         }
     }
 
-    /// Returns the ID of the trace event that sent the message a node is busy with, which is what a
-    /// queued request has to wait for.
+    /// Returns the send event of the message that a node is currently processing, if any. That
+    /// message is what the node's queued requests are waiting behind.
     pub(crate) fn waits_behind(&self, me: Address) -> Option<EventId> {
         self.nodes[me.index()].workers.iter().rev().find_map(Worker::current_message)
     }

@@ -240,7 +240,7 @@ pub enum ProtocolEvent {
     },
     /// The node's connection pool for a dependency is exhausted.
     Taken {
-        /// Number of connections in use, which is the pool size.
+        /// Number of connections in use. The pool is exhausted, so this equals its size.
         connections: u64,
         /// Number of calls waiting for a connection.
         waiting: u64,

@@ -161,9 +161,9 @@ pub trait Protocol: Clone + Debug + Send + Sync + 'static {
         None
     }
 
-    /// Flips one bit of a value in the given state, disk contents or message. The random number
-    /// `bit` chooses which. Returns `false` if there was nothing to flip. The result must stay
-    /// well-formed, so that parsing would not detect it.
+    /// Flips one bit of a value in the given state, disk contents or message. `bit` is a random
+    /// number that selects the bit. The result must stay well-formed, so that a parser would not
+    /// detect the corruption. Returns `false` if there was nothing to flip.
     fn flip(_what: Flip<'_, Self>, _bit: u64) -> bool {
         false
     }
@@ -361,8 +361,8 @@ pub struct Terminology {
     /// The phrase displayed when a node learns that a log entry is decided. `#` is replaced by the
     /// entry's index.
     pub settles: &'static str,
-    /// Selects, by name, the rows of `Report::rows` that are also shown in the node's box in the
-    /// cluster diagram.
+    /// The entries of `Report::rows` with this name are also shown in the node's box in the cluster
+    /// diagram. Empty to show none.
     pub card: &'static str,
     /// Protocol-specific display names for roles, which override the defaults from `Role::word`.
     pub roles: &'static [(Role, &'static str)],

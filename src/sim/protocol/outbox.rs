@@ -118,8 +118,9 @@ impl<P: Protocol> Outbox<P> {
         self.clock_was_read.load(Ordering::Relaxed)
     }
 
-    /// Returns whether the node has a software bug. Call it only if the bug changes the result: the
-    /// call activates the fault, which becomes a cause of the current event's effects.
+    /// Returns whether the node has a software bug, and if so marks the bug as activated. An
+    /// activated bug is listed as a cause of the current event's effects, so call this only if the
+    /// bug would change the result.
     pub(crate) fn hits_bug(&mut self) -> bool {
         self.bug = self.bug.map(|_| true);
         self.bug.is_some()
@@ -186,8 +187,9 @@ impl<P: Protocol> Outbox<P> {
         self.traced.push(event);
     }
 
-    /// Moves the collected effects to `effects`. Trace-only events go last, because each effect's
-    /// position seeds its randomness and must not depend on them.
+    /// Moves the collected effects to `effects`. Events that exist only for the trace are appended
+    /// last. An effect's index seeds its random values, so tracing must not shift the other
+    /// effects.
     #[inline]
     pub(crate) fn move_effects_to(&mut self, effects: &mut Vec<HostEffect>) {
         if P::SERVICES {

@@ -43,8 +43,8 @@ pub enum LieKind {
     Contrary,
     /// Every peer receives a false value.
     Value,
-    /// Misreports its own history: casts a vote that it may not cast, acknowledges data that it did
-    /// not store, or denies a log or a Paxos promise.
+    /// The node misreports its own history. For example, it casts a vote that it may not cast,
+    /// acknowledges data that it did not store, or denies having a log entry or a Paxos promise.
     Denial,
 }
 

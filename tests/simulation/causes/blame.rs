@@ -124,7 +124,8 @@ fn schedule(seed: u64, nodes: u16) -> Vec<PlannedFault> {
     (0..count).map(one).collect()
 }
 
-/// Counts, over many runs, how many faults the root-cause analysis proposes, names and confirms.
+/// Accuracy statistics of the root-cause analysis over many runs: how many faults it proposes as
+/// candidates, how many it names in its final result, and how many it confirms by rerunning.
 #[derive(Debug, Default)]
 struct BlameStats {
     episodes: u32,
@@ -224,8 +225,8 @@ fn lost_write_after_amnesia_blames_all_three_faults() {
     ];
     let mut scenario = scenario(3, RaftSpec::default(), faults);
     scenario.until = Span::secs(3);
-    // The two wiped nodes must elect a leader before the partition heals, which depends on the
-    // seed.
+    // Search for a seed that loses writes. That happens only if the two nodes with wiped disks
+    // elect a leader before the partition heals.
     let mut sessions = (1..20).map(|seed| play(scenario.clone(), seed));
     let loses = |session: &Session| findings(session).iter().any(|f| f.property == "durable");
     let session = sessions.find(loses).expect("acknowledged writes are lost");
@@ -261,8 +262,8 @@ fn a_false_alarm_over_a_slow_link_is_traced_to_it() {
     assert_eq!(blamed(&chain), [(1, Confirmed::ButFor)]);
 }
 
-/// A node that drops half of its incoming messages suspects a member, and the others spread the
-/// suspicion.
+/// n1 drops half of its incoming messages and so falsely suspects a member. Gossip spreads the
+/// suspicion to other nodes, and the cause analysis must trace it back to the fault on n1.
 #[test]
 fn gossiped_suspicion_is_traced_to_its_origin() {
     let text = "Scenario(title: \"hearsay\", protocol: Swim(), nodes: 20, workload: Silent, \

@@ -18,8 +18,8 @@ pub fn run(what: &str, seed: u64) -> Session {
     session
 }
 
-/// Returns the causal chain for the first group of related findings whose main finding violates
-/// `property`.
+/// Runs the cause analysis on the first episode (a group of related findings) that violates
+/// `property`, and returns its causal chain.
 pub fn explained(session: &Session, property: &str) -> Chain {
     let found = episodes(session).into_iter().find(|it| it.finding.property == property);
     let episode = found.unwrap_or_else(|| panic!("the run breaks `{property}`"));
@@ -30,7 +30,8 @@ fn blamed(chain: &Chain) -> Vec<u32> {
     chain.faults.iter().map(|named| named.fault.0).collect()
 }
 
-/// A built-in scenario, a seed, a violated property, and a phrase that its explanation must have.
+/// The test cases. Each is a built-in scenario, a seed, the property that the run violates, and a
+/// phrase that the explanation of that violation must contain.
 #[rustfmt::skip]
 const KEY_STEPS: &[(&str, u64, &str, &str)] = &[
     ("raft-v4-majority-down", 7, "available", "only 2 of 5 nodes can communicate; a quorum is 3"),

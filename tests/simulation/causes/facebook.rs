@@ -50,8 +50,8 @@ fn cascade_matches_the_documented_timeline() {
     let minute = |service| {
         first(&events, service).unwrap_or_else(|| panic!("nothing of {service}: {events:?}"))
     };
-    // Times are in minutes after 15:30. The documented times are 15:38 for the backbone, 15:40 to
-    // 15:52 for DNS, and 16:10 at the latest for the engineers' tools.
+    // `minute` counts from 15:30. In the real outage, the backbone failed at 15:38, DNS between
+    // 15:40 and 15:52, and the engineers' tools by 16:10.
     assert_eq!(minute("backbone"), 8);
     let sites = events.iter().filter(|(_, who, _)| who == "dns").map(|(at, ..)| at / 1_000_000);
     let sites: Vec<u64> = sites.collect();
@@ -139,7 +139,7 @@ fn mitigations_rank_in_the_expected_order() {
     let order =
         ["audit works", "out-of-band works", "dns fails static", "as it happened", "no ramp"];
     assert!(order.map(lost).is_sorted(), "{rows:?}");
-    // Working DNS does not restore the service while the backbone is down.
+    // If DNS keeps working, most requests are still lost, because the backbone network is down.
     assert!(number("dns fails static", "names_gone_min") < 1.0 && lost("dns fails static") > 50.0);
     assert!((27.0..=36.0).contains(&number("as it happened", "resolver_load")), "{rows:?}");
     let dips = |change| number(change, "second_dip_percent");

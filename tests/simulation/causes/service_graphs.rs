@@ -80,7 +80,8 @@ fn a_failure_without_a_fault_names_the_call_that_is_too_slow() {
     let many = r#""users": (rate: "10/s", depends_on: {"web": (timeout: "300ms")}),
         "web": (depends_on: {"db": (per_request: 12)}), "db": (service_time: "20ms")"#;
     assert_mentions(&explained(many, "", "served"), &["12 calls to db, one after another"]);
-    // Service times are exponential with a mean of 500 ms, so e^-2 = 13.5% exceed the 1 s timeout.
+    // Service times are exponential with a mean of 500 ms, so a fraction e^-2 = 13.5% of the calls
+    // exceeds the 1 s timeout.
     let one = r#""users": (rate: "30/s", depends_on: {"web": (timeout: "1s")}),
         "web": (service_time: "500ms")"#;
     assert_mentions(&explained(one, "", "served"), &["exceeds that in 14% of calls"]);

@@ -6,8 +6,8 @@ use faultlab::lab::{Session, read_scenario};
 use faultlab::oracles::Finding;
 use faultlab::sim::Instant;
 
-/// Returns a copy of the finding whose text is a placeholder that names no node or request, but is
-/// still unique.
+/// Returns a copy of the finding with its text replaced by a placeholder. The placeholder is
+/// unique, but names no node or request.
 fn reworded(finding: &Finding) -> Finding {
     Finding { text: format!("<{} {}>", finding.property, finding.event.0), ..finding.clone() }
 }

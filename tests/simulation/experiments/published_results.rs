@@ -119,8 +119,9 @@ fn split_vote_rate_matches_the_formula() {
     }
 }
 
-/// There is no formula for latencies that vary from 0.1 to 0.2 of the timeout range. Ongaro's
-/// dissertation gives split vote rates of about 16% and 40% for one and two failed servers of five.
+/// Compares with the split vote rates in Ongaro's dissertation: about 16% if one of five servers
+/// has failed, and 40% if two have. Latency varies from 0.1 to 0.2 of the timeout range, a case for
+/// which there is no formula.
 #[test]
 fn split_vote_rate_matches_published_results() {
     for (failed, expected) in [("failed=1", 0.16), ("failed=2", 0.40)] {
@@ -149,9 +150,9 @@ fn pbft_message_complexity() {
     }
 }
 
-/// Lamport 2001: phases 1 and 2 take 2(n − 1) messages each, and n − 1 more announce the chosen
-/// value. Both phases take four message delays, or two if phase 1 is already done. The request and
-/// the response add one delay each.
+/// Checks the message counts in Lamport 2001. Phases 1 and 2 each take 2(n − 1) messages and two
+/// message delays, and n − 1 more messages announce the chosen value. Multi-Paxos skips phase 1.
+/// The client's request and the response add one delay each.
 #[test]
 fn paxos_message_complexity() {
     for n in [2, 3, 4, 5, 7] {
@@ -242,22 +243,22 @@ fn atomic_commit_message_complexity() {
             let rows = run("messages", 1, 1, &settings).rows;
             let counts: Vec<f64> = rows.iter().map(|row| number(row, "messages")).collect();
             assert_eq!(counts, [f64::from(without * n), f64::from(with * n)], "{name} of {n}");
-            // Two of the delays are the client's request and its response.
+            // The expected number of message delays includes the client's request and response.
             let all = rows.iter().all(|row| number(row, "delays") - f64::from(delays) == 0.0);
             assert!(all, "{name}: {rows:?}");
         }
     }
 }
 
-/// A participant holds its lock for at least a round trip. If the coordinator crashes meanwhile,
-/// the lock is held until the coordinator restarts. With cooperative termination a transaction
-/// blocks only if all participants are in doubt, and with three-phase commit none blocks.
+/// Measures how long the participants in an atomic commit hold their locks. In two-phase commit, a
+/// coordinator crash can block them until the coordinator restarts. With cooperative termination,
+/// they block only if all of them are in doubt. In three-phase commit, they never block.
 #[test]
 fn locks_are_held_until_coordinator_recovery_or_termination() {
     let rows = run("commit-blocking", 60, 3, &["loss=0.1"]).rows;
     let [alone, cooperative, three] = &rows[..] else { panic!("{rows:?}") };
     for row in &rows {
-        // The lock is held for at least one round trip at the minimum latency of 5 ms.
+        // A participant holds its lock for at least one round trip, which takes 2 × 5 ms or more.
         assert!(number(row, "hold_min_ms") >= 10.0, "{row:?}");
         assert!(number(row, "struck") > 50.0, "{row:?}");
     }
@@ -265,8 +266,8 @@ fn locks_are_held_until_coordinator_recovery_or_termination() {
     assert!(number(cooperative, "helpless") > 0.0, "{cooperative:?}");
     assert_eq!(number(cooperative, "blocked"), number(cooperative, "helpless"), "{cooperative:?}");
     assert_eq!(number(three, "blocked"), 0.0, "{three:?}");
-    // Once the coordinator restarts, a blocked participant's next decision request releases its
-    // lock.
+    // Blocked participants release their locks soon after the coordinator restarts, as soon as they
+    // next ask it for the decision.
     assert!(number(alone, "freed_median_ms") <= 250.0, "{alone:?}");
 }
 
@@ -295,7 +296,7 @@ fn common_cause_failures_limit_the_benefit_of_replication() {
     for row in &outcome.rows {
         let column = |name: &str| row.number(name).expect("a number");
         let (measured, formula) = (column("unavailability_ppm"), column("formula_ppm"));
-        // Allow three standard errors for this number of trials.
+        // The measurement may differ from the formula by three standard errors of 20,000 trials.
         let stderr = (formula * 1e6 / 20_000.0).sqrt();
         assert!((measured - formula).abs() <= 3.0 * stderr + 1.0, "{row:?}");
     }
@@ -315,8 +316,8 @@ fn generals_message_complexity() {
     }
 }
 
-/// A write takes one round trip to all other replicas, and a version query adds another. With the
-/// client's request and response, that is four or six message delays.
+/// A quorum write takes one round trip to the other replicas, or two if it first queries their
+/// versions. With the client's request and response, that makes four or six message delays.
 #[test]
 fn a_write_to_a_quorum_store_takes_a_round_trip_or_two() {
     let rows = run("messages", 1, 1, &["protocol=quorum-store", "nodes=5"]).rows;
@@ -353,7 +354,7 @@ fn divergence_is_rate_times_duration_or_nothing() {
     }
     let many = run("divergence", 10, 5, &["cut_s=1", "writes_per_s=500"]).rows;
     for row in rows[2..].iter().chain(&many[1..]) {
-        // Only the majority side accepts writes.
+        // In these runs only the majority side of the partition accepts writes, so none diverge.
         assert!(number(row, "majority_only") > 0.0, "{row:?}");
         assert_eq!(number(row, "diverged"), 0.0, "{row:?}");
     }
@@ -388,17 +389,18 @@ fn hotstuff_message_complexity() {
     }
 }
 
-/// With a correct leader, the number of authenticators received is quadratic in n for Tendermint
-/// and linear for `HotStuff` (Yin et al. 2019, table 1, which counts a certificate as one). A node
-/// also counts as receiving its own broadcasts and votes.
+/// Checks how the number of authenticators (signatures or certificates) received grows with the
+/// cluster size n under a correct leader. It is quadratic for Tendermint and linear for `HotStuff`
+/// (Yin et al. 2019, table 1). A certificate counts as one, and a node's messages to itself are
+/// included.
 #[test]
 fn authenticator_complexity_matches_published_results() {
     for (protocol, expected) in [("protocol=tendermint", 2.0), ("protocol=hotstuff", 1.0)] {
         let points = [4, 7, 13, 25, 49].map(|n: u32| {
             let rows = run("messages", 1, 1, &[protocol, &format!("nodes={n}")]).rows;
             let sent = number(&rows[0], "messages");
-            // Each broadcast or round of votes has n − 1 messages. Scale that to n to include the
-            // node's message to itself.
+            // The simulator counts n − 1 messages per broadcast or round of votes. Scale that to n,
+            // to include the message that a node sends to itself.
             let received = sent * f64::from(n) / f64::from(n - 1);
             (libm::log(f64::from(n)), libm::log(received))
         });

@@ -136,8 +136,8 @@ fn asymmetric_partition_drops_one_direction() {
     }
 }
 
-/// A disk that does not honour fsync has no effect until the node crashes. It then loses writes
-/// even if the crash alone would not.
+/// A disk that does not honour fsync has no effect until the node crashes. The crash then loses
+/// writes, even if it is a kind of crash that normally keeps all of them.
 #[test]
 fn forgetful_disk_is_latent_until_a_crash() {
     let crash = crash(CrashDurability::Durable);
@@ -190,8 +190,8 @@ fn unsynced_writes_are_lost_only_on_power_failure() {
     }
 }
 
-/// Nodes that are partitioned together with their leader keep redirecting to it. Clients must still
-/// find the majority side.
+/// Followers on the minority side of a partition keep redirecting clients to their stale leader.
+/// Clients must still find the majority side.
 #[test]
 fn clients_find_the_majority_side_of_a_partition() {
     for (nodes, seed) in [5, 9].into_iter().flat_map(|nodes| (1..=10).map(move |k| (nodes, k))) {
@@ -226,7 +226,8 @@ fn client_requests_are_independent_of_faults() {
     assert_eq!(quiet, hurt);
 }
 
-/// A memory leak has no effect at first, and stays on its original node even if the leader changes.
+/// A memory leak in the leader has no effect at first. It keeps worsening on the same node, even
+/// after another node becomes leader.
 #[test]
 fn a_leak_is_latent_then_gray_then_complete_at_the_node_where_it_began() {
     let spec = |latent, gray| FaultSpec::Leak {

@@ -38,7 +38,8 @@ const SAFE: [ProtocolConfig; 9] = [
     setting("HotStuff()", (4, 10)),
     setting("TwoPhaseCommit()", (2, 7)),
     setting("PrimaryBackup(fencing: true)", (3, 6)),
-    // Disable retries, because a retry at another coordinator would be a second write.
+    // This configuration omits the `Retry` mechanism, because a quorum store would treat a retry
+    // sent to another coordinator as a second write.
     ProtocolConfig {
         protocol: "QuorumStore(ask_first: true, wait_for_repair: true)",
         nodes: (1, 7),
@@ -46,7 +47,8 @@ const SAFE: [ProtocolConfig; 9] = [
     },
 ];
 
-/// Configurations whose safety depends on assumptions that the fault mixes violate.
+/// Protocol configurations that are safe only under assumptions that the random fault schedules
+/// violate, such as bounded message delays.
 const CONDITIONAL: [ProtocolConfig; 8] = [
     setting("ThreePhaseCommit()", (2, 6)),
     setting("PrimaryBackup(fencing: false)", (2, 6)),
@@ -58,8 +60,8 @@ const CONDITIONAL: [ProtocolConfig; 8] = [
     setting("PhiAccrual()", (2, 8)),
 ];
 
-/// Fault classes, one of which is added to each schedule of crashes, omissions, timing faults and
-/// partitions.
+/// Each random schedule consists of crashes, omissions, timing faults and partitions, plus one
+/// fault from one of these classes.
 const EXTRA_CLASSES: [&str; 3] = ["gray", "overload", "correlated"];
 /// Fault classes that can violate safety. They are used only in tests that do not check safety.
 const UNSAFE_CLASSES: [&str; 3] = ["byzantine", "silent corruption", "configuration"];
@@ -81,8 +83,8 @@ fn mixed(setting: &ProtocolConfig, seed: u64, extra_classes: &[&str]) -> Scenari
     };
     scenario.until = UNTIL;
     let more = extra_classes[(mix(seed ^ 2) % extra_classes.len() as u64) as usize];
-    // Partitions and link faults need at least two nodes, so a single node only crashes and
-    // restarts.
+    // Limit a single-node cluster to crash-recovery faults, because partitions and link faults need
+    // at least two nodes.
     let only = (nodes == 1).then_some("crash-recovery");
     for (only, strikes, salt) in [(only, 3, 0), (only.or(Some(more)), 1, 7)] {
         let fault_mix = FaultMix {

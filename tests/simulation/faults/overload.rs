@@ -63,12 +63,13 @@ fn retry_storm_outlasts_its_trigger_unless_retries_are_limited() {
         state(&cured, 1, "metastable")
     };
     assert_eq!(cured(|_| {}), State::Stalled);
-    // A retry budget limits the storm, and spare capacity clears the rest.
+    // A retry budget limits the retry storm, so the cluster's spare capacity can drain the backlog.
     assert_eq!(state(&scenario("raft-s7-retry-budget"), 1, "metastable"), State::Held);
     assert_eq!(cured(|of| of.mechanisms.push(Mechanism::Deadlines)), State::Held);
-    // Without the surge, the cluster handles the same load with retries enabled.
+    // As a control, remove the load surge. Retries alone do not overload the cluster.
     assert_eq!(cured(|of| of.faults.clear()), State::Held);
-    // Load shedding alone does not help if the queueing delay exceeds the client timeout.
+    // Load shedding alone does not end the retry storm, because the requests that are admitted
+    // still wait in the queue for longer than the client's timeout.
     assert_eq!(cured(|of| of.mechanisms.push(Mechanism::LoadShedding)), State::Stalled);
 }
 
@@ -97,7 +98,8 @@ fn surge_does_not_change_regular_requests() {
     assert_eq!(surged, calls(&calm));
 }
 
-/// Without a separate queue for peer messages, a busy leader loses its leadership.
+/// The bulkhead gives peer messages their own queue, so an overloaded leader stays leader. The
+/// cause analysis must credit the bulkhead with containing the overload.
 #[test]
 fn bulkhead_protects_the_leader_and_is_credited() {
     let (chain, explanation) = explained(scenario("overload-bulkhead"), 1, "overloaded");
@@ -129,7 +131,7 @@ fn circuit_breaker_avoids_a_crashed_node() {
     let tried = |breaker: bool| {
         let mut crashed = scenario("minority-crash");
         if let WorkloadSpec::Register(spec) = &mut crashed.workload {
-            // Round robin makes clients return to every node.
+            // Make clients pick nodes round robin, so that they keep trying the crashed node.
             spec.retry = RetrySpec::Fixed { wait: Span::millis(1), attempts: 10 };
             spec.pick = faultlab::workloads::EndpointPolicy::InTurn;
         }

@@ -153,7 +153,8 @@ fn leader_and_target_includes_the_current_leader() {
 
 #[test]
 fn asynchronous_replication_loses_writes_on_failover() {
-    // The partitioned primary accepts writes until its lease expires, and replicates none of them.
+    // Partition the primary. It keeps accepting writes until its lease expires, but cannot
+    // replicate any of them.
     let cut = "faults: [(id: \"f\", at: \"4s\", until: \"6s\", \
                fault: Partition(kind: Complete, isolate: Leader))]";
     let lost = |protocol: &str| {
@@ -191,8 +192,8 @@ fn resumed_node_may_fire_timers_before_reading_its_inbox() {
 
 #[test]
 fn partial_pre_vote_rollout_helps_only_on_the_partitioned_node() {
-    // A partitioned follower increments its term and forces the leader to step down when it
-    // rejoins.
+    // Partitions n5 from 3 s to 5 s, and counts the leaders elected afterwards. Without pre-vote,
+    // n5 rejoins with a higher term and forces the leader to step down.
     let back = |own: &str| {
         let more = format!(
             "faults: [{own}(id: \"cut\", at: \"3s\", until: \"5s\", \

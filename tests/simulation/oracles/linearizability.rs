@@ -40,7 +40,8 @@ struct HistoryParams {
     clients: u16,
     keys: u64,
     calls: usize,
-    /// Percent chance that a client abandons its outstanding request each time it is scheduled.
+    /// The probability, in percent, that a client abandons its outstanding request when the history
+    /// generator picks that client for the next step.
     give_up_percent: u64,
 }
 
@@ -164,8 +165,8 @@ fn porcupine_agrees_with(history: &[Operation]) -> bool {
         .map(|operation| porcupine_rs::Operation {
             client_id: None,
             call_time: i64::from(operation.called.0),
-            // A write without a response stays open forever, so it can be ordered last, where it
-            // has no effect.
+            // Give a write without a response an infinite return time. Porcupine can then order it
+            // last, which is equivalent to the write never taking effect.
             return_time: end_of(operation).map_or(i64::MAX, |event| i64::from(event.0)),
             op: (operation.op, operation.returned.map(|(_, outcome)| outcome)),
             metadata: None,
@@ -248,8 +249,9 @@ fn the_checker_agrees_with_porcupine() {
     assert!(held > 1_000 && violated > 1_000 && given_up > 4_000, "{held} {violated} {given_up}");
 }
 
-/// On small histories the checker agrees with brute force. It reports a violation at the first
-/// response that has no valid order, and its evidence is enough to prove it.
+/// On small histories, the linearizability checker must agree with a brute-force search. It must
+/// report a violation at the first response that makes the history non-linearizable, and the
+/// operations that it cites as evidence must suffice to prove the violation.
 #[test]
 fn the_checker_agrees_with_trying_every_order() {
     let (mut held, mut violated) = (0, 0);
@@ -421,8 +423,9 @@ fn noise(record: &Record) -> Record {
     Record { who: Some(Address::Node(2)), what, ..record.clone() }
 }
 
-/// A set of property checkers that is cloned at any point reports the same findings as one that
-/// never was, regardless of what the original observes later and of whether messages are traced.
+/// A clone of an `OracleSet` must report the same findings as a set that was never cloned. Neither
+/// events that the original observes after the cloning, nor additional message records in the
+/// trace, may change them.
 #[test]
 fn forked_oracle_set_gives_the_same_signals() {
     let mut heard: BTreeSet<&'static str> = BTreeSet::new();
@@ -460,8 +463,8 @@ fn forked_oracle_set_gives_the_same_signals() {
     assert!(heard.len() >= 15, "a property that nobody breaks is not tested here: {heard:?}");
 }
 
-/// A finding is not raised again before it is cleared, and is cleared only after it was raised. The
-/// active findings are exactly those raised and not cleared.
+/// For each finding, the "raised" and "cleared" signals must alternate, starting with "raised". The
+/// active findings must be exactly those that were raised and not yet cleared.
 #[test]
 fn signals_come_in_pairs() {
     for seed in 100..160 {

@@ -119,9 +119,9 @@ fn hotstuff_survives_faults_within_its_tolerance() {
     check_random_schedules("HotStuff", &properties, 0..120);
 }
 
-/// Each Tendermint and `HotStuff` scenario in the fault tolerance matrix has its expected outcome
-/// with every seed. Tolerated faults are also tolerated at other times and in random schedules of
-/// their class.
+/// Runs each Tendermint and `HotStuff` scenario of the fault tolerance matrix with many seeds, and
+/// checks its expected outcome. A fault that is tolerated must also be tolerated at other injection
+/// times, and so must random faults of the same class.
 #[test]
 #[ignore = "a long sweep"]
 fn matrix_cells_are_as_expected_for_many_seeds() {

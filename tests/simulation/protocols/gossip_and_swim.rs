@@ -39,8 +39,8 @@ fn rumour_residue_matches_published_results() {
         assert_eq!((found.len(), published.len()), (5, 5));
         for (row, line) in found.iter().zip(&published) {
             let k = number(row, "k");
-            // In table 2 of Demers et al., a rumour with k = 1 dies out after about forty messages,
-            // so the result is noisy.
+            // With k = 1, the blind variant (table 2 of Demers et al.) dies out after about forty
+            // messages, so its results are too noisy for the traffic and timing checks.
             let is_noisy = k < 1.5 && variant[0] == "counts=blind";
             let share = if k < 3.5 { 0.1 } else { 0.35 };
             let what = |column: &str| format!("{column}, {}, k = {k}", variant[0]);
@@ -50,15 +50,17 @@ fn rumour_residue_matches_published_results() {
                 let off = (traffic - number(line, "traffic")).abs();
                 assert!(off <= traffic * 0.03 + 0.05, "{}: {traffic}", what("traffic"));
                 assert_within(0.06, number(row, "t_last"), number(line, "t_last"), &what("t_last"));
-                // In all push variants, the residue s and the traffic per node m satisfy s = e^-m.
+                // Demers et al. predict s = e^-m for push gossip, where s is the fraction of nodes
+                // never reached and m is the number of messages per node.
                 assert_within(0.25, number(row, "exp_minus_traffic"), residue, &what("law"));
             }
         }
     }
 }
 
-/// If nodes act on a rumour as soon as they receive it, the residue matches the differential
-/// equation in Demers et al. (1987), but not the paper's table.
+/// If nodes start to spread a rumour as soon as they receive it, the residue (the fraction of nodes
+/// never reached) matches the differential equation in Demers et al. (1987), but not the paper's
+/// table.
 #[test]
 fn immediate_updates_match_the_differential_equation() {
     let (found, published) = rows("rumour", 60, &["knows=now", "k=1;2;3"]);
@@ -69,8 +71,8 @@ fn immediate_updates_match_the_differential_equation() {
     }
 }
 
-/// Anti-entropy reaches every node. Push takes a few more than log2 n + ln n cycles, pull takes
-/// fewer, and push-pull about half as many.
+/// Anti-entropy reaches all n nodes. The push variant needs slightly more than log2 n + ln n gossip
+/// cycles. Pull needs fewer, and push-pull about half as many as push.
 #[test]
 fn anti_entropy_converges_in_logarithmic_time() {
     for (way, expected) in
@@ -103,7 +105,8 @@ fn crash_detection_time_matches_the_formula() {
     }
 }
 
-/// A false suspicion before a crash does not count as earlier detection.
+/// If a member is falsely suspected shortly before it crashes, the experiment must not count that
+/// suspicion as the detection of the crash.
 #[test]
 fn earlier_false_suspicion_does_not_count_as_detection() {
     let (found, published) = rows("swim", 400, &["members=10", "loss=0.3", "helpers=0"]);
@@ -128,7 +131,8 @@ fn the_load_of_a_member_is_constant() {
     }
 }
 
-/// Each indirect probe makes an unanswered probe of a live member about 5.4 times rarer.
+/// With 5% message loss, each additional helper for SWIM's indirect probes makes it about 5.4 times
+/// less likely that a probe of a live member goes unanswered.
 #[test]
 #[ignore = "a long sweep"]
 fn indirect_probes_reduce_false_suspicions() {
@@ -191,8 +195,9 @@ fn suspicion_reduces_false_deaths_of_slow_nodes() {
     assert_eq!(declared_dead("Swim()", "9s"), 20, "longer than a suspicion lasts");
 }
 
-/// A partition may drop all gossip about a suspected node. The suspecting node probes it again in
-/// time, so a partition that heals before the suspicion timeout gets no node declared dead.
+/// No node may be declared dead if a partition heals before the suspicion timeout. The partition
+/// may drop all gossip about a suspected node, but the node that suspects it probes it again before
+/// the timeout.
 #[test]
 fn partition_shorter_than_the_suspicion_timeout_causes_no_false_death() {
     let cut = "(id: \"cut\", at: \"3s\", until: \"4s\", fault: Partition(kind: Complete, isolate: \

@@ -104,8 +104,8 @@ fn latency_and_utilisation_match_queueing_theory() {
     assert_near(busy.sum::<u64>() as f64 / looks as f64, load);
 }
 
-/// Checks the mean latency of a mix of two request types. Per second, 75 ordinary requests take 4
-/// ms each, and 25 reports take 100 ms and call the archive twice.
+/// Checks the mean latency of a mix of two request types. Of every 100 requests, 75 are ordinary
+/// and take 4 ms. The other 25 are reports, which take 100 ms and call the `archive` service twice.
 #[test]
 fn request_kind_sets_the_service_time_in_every_service() {
     let services = "\"users\": (calls: \"100/s\", asks: {\"report\": 0.25}, needs: {\"web\": ()}),
@@ -152,7 +152,8 @@ fn pool_is_exhausted_where_littles_law_predicts() {
 fn retries_multiply_across_layers() {
     let down = text("mesh-retries").replace("Pause(", "CrashStop(").replace(", lasts: \"10s\"", "");
     let rare = down.replace("20/s", "1/s").replace("at: \"20s\"", "at: \"1ms\"");
-    // End the run before the health check takes the service out of rotation.
+    // Shorten the run to 35 s, so that it ends before the health check takes the crashed service
+    // out of rotation.
     let scenario = read(&rare.replace("60s", "35s"));
     let (mut tries, mut given_up) = (0, 0);
     let calls = play(&scenario, 1, TraceLevel::Everything, |record| match &record.what {
@@ -166,8 +167,9 @@ fn retries_multiply_across_layers() {
     assert!((given_up * 27..given_up * 27 + under_way).contains(&tries), "{tries} of {given_up}");
 }
 
-/// The database handles 200 requests per second. With retries, 7 user requests per second become
-/// 189 attempts, and 20 become 540.
+/// The database can handle 200 requests per second, and retries turn each user request into 27
+/// attempts. The system therefore recovers at 7 user requests per second (189 attempts), but not at
+/// 20 (540 attempts).
 #[test]
 fn retries_sustain_an_outage_only_above_database_capacity() {
     for seed in SEEDS {

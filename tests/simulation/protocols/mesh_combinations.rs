@@ -134,8 +134,8 @@ fn every_request_ends_and_frees_its_workers_and_connections() {
             ControlFlow::Continue(())
         });
         assert_eq!(open, 0, "{text}");
-        // Skip graphs that are still busy: retries around a dependency cycle can give a message
-        // queue more work than it can finish before the run ends.
+        // Skip the leak check for a service graph that is still busy. Retries around a dependency
+        // cycle can give a message queue more work than it can finish before the run ends.
         if last_request > Instant(scenario.until.0 - 5_000_000) && text.contains("message_queue") {
             still_busy += 1;
             continue;

@@ -179,7 +179,7 @@ fn a_gray_fault_applies_to_calls_between_services() {
 #[test]
 fn a_retry_budget_below_one_percent_is_not_rounded_down() {
     let run = run(&chain(1_000, "attempts: 2, retry_budget: 0.005", "error_rate: 1.0"), &[], 20);
-    // The budget starts with ten retries.
+    // The number of retries is 0.5% of the requests, plus the ten that the budget starts with.
     assert_near(run.received[&2] - run.received[&1] - 10.0, run.received[&1] * 0.005);
 }
 
@@ -191,7 +191,8 @@ fn service_times_have_the_given_percentiles() {
     assert_near(run.percentile_millis(99), 150.0);
 }
 
-/// By Little's law, 10 connections finish 10 / 0.27 s = 37 queries a second.
+/// By Little's law, 10 connections that are each held for 0.27 s complete 37 queries per second.
+/// The remaining queries must time out waiting for a connection, never after they have one.
 #[test]
 fn a_pool_timeout_leaves_a_query_that_has_a_connection_alone() {
     let db = r#"service_time: (p50: "270ms", p99: "270ms")"#;
@@ -219,16 +220,16 @@ fn a_deadline_bounds_all_attempts_and_the_calls_below_it() {
     assert_near(unbounded.percentile_millis(100), 5_000.0);
     let bounded = run(&graph(r#"deadline: "2500ms""#), &hang, 200);
     assert_near(bounded.percentile_millis(100), 2_500.0);
-    // With the deadline, each request makes three attempts instead of five, and only two of them
-    // run into their own timeout.
+    // Without the deadline, each request has five attempts that time out. With it, only two do,
+    // because the deadline cuts the third attempt short.
     assert_near(
         bounded.failures(CallFailure::Timeout),
         unbounded.failures(CallFailure::Timeout) * 2.0 / 5.0,
     );
 }
 
-/// A 20 s pause leaves 1,600 requests in the queue, which then drains at only 20 per second (a
-/// capacity of 100 minus 80 arrivals) unless expired requests are dropped.
+/// A 20 s pause leaves 1,600 requests in the queue. The service handles 100 per second while 80
+/// more arrive, so this backlog shrinks by only 20 per second unless expired requests are dropped.
 #[test]
 fn expired_requests_are_dropped_so_a_backlog_ends_with_its_cause() {
     let graph = |call: &str| {
@@ -259,8 +260,8 @@ fn parallel_calls_take_as_long_as_the_slowest() {
     assert_near(run(stages, &[], 5).mean_millis(), 10.0 + 70.0 + 20.0);
 }
 
-/// A fraction e^(−delay / mean) of calls outlasts the hedging delay. The second attempt halves
-/// their expected remaining wait.
+/// With exponential service times, a fraction e^(−delay / mean) of calls lasts longer than the
+/// hedging delay. Those calls get a second attempt, which halves their expected remaining wait.
 #[test]
 fn hedging_cuts_the_tail_and_adds_load() {
     let db = r#"replicas: 2, workers: 10000, service_time: "100ms""#;
@@ -360,7 +361,7 @@ fn a_backlog_grows_by_the_excess_rate_while_producers_see_no_error() {
 #[test]
 fn failed_messages_are_redelivered_until_they_are_dead_lettered() {
     let settings = r#"visibility_timeout: "100ms", max_deliveries: 3"#;
-    // A message that waits for its redelivery does not occupy the only worker.
+    // One worker is enough, because a failed message occupies no worker while it awaits redelivery.
     let run = run(&queue(500, settings, "workers: 1, error_rate: 0.5"), &[], 60);
     assert_near(run.calls_per_request(2), 1.0 + 0.5 + 0.25);
     assert_near(run.count(|it| *it == CallEvent::DeadLettered) / run.requests.len() as f64, 0.125);
@@ -378,8 +379,9 @@ fn no_accepted_message_is_lost_while_the_queue_or_its_consumer_is_down() {
     assert!((acknowledged - accepted).abs() <= 1.0, "{acknowledged} of {accepted}");
 }
 
-/// 100 requests per second of 0.1 s each keep 10 workers busy, and a threefold surge keeps 30 busy.
-/// The autoscaler targets 4 busy workers per instance, so it scales from 3 instances to 8.
+/// At 100 requests per second and 0.1 s per request, 10 workers are busy. A threefold surge raises
+/// that to 30. The autoscaler aims for 4 busy workers per instance, so it must scale from 3
+/// instances to 8.
 #[test]
 fn the_autoscaler_follows_the_utilisation_after_its_delays() {
     let db = r#"replicas: 3, workers: 20, service_time: "100ms", startup: "4s",
@@ -495,8 +497,8 @@ fn a_failover_strands_the_writes_since_the_last_fetch() {
         fault: ChannelOmission(from: Node("standby"), to: Node("db"), rate: 1.0)"#;
     let run = run(services, &[cut], 15);
     assert_near(run.times_of(|it| *it == InstanceEvent::Promoted)[0], 7.0);
-    // The old primary accepts writes until it learns of the standby's promotion, about 5 s after
-    // the standby last replicated from it.
+    // Count the writes that the old primary accepted but never replicated. It accepts them for
+    // about 5 s, from the link failure until it learns that the standby was promoted.
     let stranded = run.instances.iter().find_map(|(_, event)| match event {
         InstanceEvent::Demoted { stranded } => Some(f64::from(*stranded)),
         _ => None,

@@ -57,8 +57,8 @@ fn inside(folder: &Path) -> Vec<PathBuf> {
     paths
 }
 
-/// Defines one test per protocol's script directory, and one that checks that no directory lacks a
-/// test.
+/// Defines a test for each protocol, which runs the scripts in that protocol's directory. Also
+/// defines a test that fails if a script directory is missing from the list.
 macro_rules! folders {
     ($($name:ident: $protocol:ty,)*) => {
         $(

@@ -97,8 +97,9 @@ fn session_and_trial_give_the_same_run_and_findings() {
     }
 }
 
-/// Without tracing, the simulator takes fast paths for most messages, which must not change the
-/// run. In tests, cloning a world also checks that it leaks no messages or timers.
+/// A run must be identical with and without tracing, although an untraced run takes fast paths for
+/// most messages. Cloning the world must not change the run either. In tests, each clone also
+/// checks that no message or timer has leaked.
 #[test]
 fn tracing_and_cloning_do_not_change_a_run() {
     for cell in cells().expect("they can be read") {
@@ -202,8 +203,8 @@ fn command_in_the_past_creates_a_branch_and_keeps_the_original() {
     session.switch_branch(0);
     assert_eq!((session.frontier(), session.digest()), old);
     assert_eq!(session.branch(), "main");
-    // A timeline that branched off in the past must be identical to a fresh run with the same
-    // inputs.
+    // Switch back to the branch that was created by changing the past. It must be identical to a
+    // fresh run with the same inputs.
     session.switch_branch(0);
     let mut trial = Trial::with(&steady(), 9, session.journal().to_vec(), TraceLevel::Nothing);
     trial.run(Instant(2_000_000), |_, _| ControlFlow::Continue(()));
@@ -247,8 +248,8 @@ fn evicted_records_are_regenerated() {
 
 #[test]
 fn digest_of_a_reference_run_is_stable() {
-    // A different digest invalidates existing replay tokens and lessons, so the token version must
-    // change with it.
+    // If this digest changes, existing replay tokens and lessons no longer reproduce their runs.
+    // Increase the replay token version whenever you update the expected value.
     let (_, digest) = records_of(&steady(), 1);
     assert_eq!(format!("{digest:016x}"), "13c87f455851ba3d");
 }

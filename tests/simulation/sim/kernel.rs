@@ -148,8 +148,8 @@ fn run(world: &mut TestWorld, sink: &mut TraceSink, until_ms: u64) {
     }
 }
 
-/// Runs the world until just before `at_ms`, then injects `primitives` as fault 1, half a
-/// millisecond before `at_ms`.
+/// Runs the world until half a millisecond before `at_ms`, and injects `primitives` as fault 1 at
+/// that time.
 fn inject(
     world: &mut TestWorld,
     sink: &mut TraceSink,
@@ -165,7 +165,7 @@ fn inject(
     world.apply(Instant(at_ms * 1_000 - 500), &Input::Inject(FaultId(1), plan), sink);
 }
 
-/// Runs the world until just before `at_ms`, then heals fault 1, half a millisecond before `at_ms`.
+/// Runs the world until half a millisecond before `at_ms`, and heals fault 1 at that time.
 fn heal(world: &mut TestWorld, sink: &mut TraceSink, at_ms: u64) {
     run(world, sink, at_ms - 1);
     world.apply(Instant(at_ms * 1_000 - 500), &Input::Heal(FaultId(1)), sink);
@@ -214,8 +214,8 @@ fn gray_node_drops_or_delays_requests_but_not_peer_messages() {
             "n{who} heard n{from}"
         );
     }
-    // The response takes the usual 8 ms plus a 20 ms delay: if one fault sets two gray delays, the
-    // later one replaces the earlier.
+    // If one fault sets two request delays, the second (20 ms) replaces the first (90 ms). The
+    // response therefore arrives at 28 ms instead of the usual 8 ms.
     let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
     inject(&mut world, &mut sink, 1, vec![gray(Rate::ALWAYS, 90), gray(Rate::ALWAYS, 20)]);
     run(&mut world, &mut sink, 50);
@@ -237,8 +237,8 @@ fn early_response_skips_the_disk_and_cites_its_fault() {
     let (mut world, mut sink) = new_world(TraceLevel::Everything, |_| {});
     inject(&mut world, &mut sink, 1, vec![FaultPrimitive::Early { node: only(1) }]);
     run(&mut world, &mut sink, 50);
-    // The client sends at 1 ms, and the request and response take 1 ms each. The disk finishes only
-    // at 7 ms.
+    // The response arrives at 3 ms: the client sends at 1 ms, and each direction takes 1 ms. It
+    // does not wait for the disk write, which completes at 7 ms.
     assert_eq!(returned_at(&sink.records), Some(Instant(3_000)));
     let applied = sink.records.iter().find(|r| matches!(r.what, EventKind::Pulled { .. }));
     let applied = applied.expect("a primitive was applied").id;
@@ -275,7 +275,8 @@ fn follow_up_primitive_targets_the_same_node() {
 
 #[test]
 fn durability_mode_decides_what_a_crash_loses() {
-    // The write reaches n1 at 2 ms and its disk at 7 ms; the crash comes at 4.5 or 9.5 ms.
+    // The write reaches n1 at 2 ms and is synced at 7 ms. The node crashes either before the sync
+    // (4.5 ms) or after it (9.5 ms).
     for (durability, crash_ms, kept) in [
         (CrashDurability::Durable, 5, true),
         (CrashDurability::UnsyncedLost, 5, false),
@@ -294,15 +295,15 @@ fn durability_mode_decides_what_a_crash_loses() {
         assert_eq!(found == &[42], kept, "{durability:?} crashed at {crash_ms} ms found {found:?}");
         let forgot = sink.records.iter().any(|r| matches!(r.what, EventKind::Forgot { .. }));
         assert_eq!(forgot, !kept, "{durability:?}: forgetting leaves a record");
-        // A response that is waiting for the disk is lost in the crash.
+        // The client gets a response only if the crash comes after the sync at 7 ms.
         assert_eq!(returned_at(&sink.records).is_some(), crash_ms > 7, "{durability:?}");
     }
 }
 
 #[test]
 fn write_cache_loses_acknowledged_writes_on_power_failure() {
-    // The write is acknowledged at 7 ms as usual, and flushed 1 or 5 ms later. Power fails at 9.5
-    // ms.
+    // The disk acknowledges the write at 7 ms, and flushes it from its cache `after` ms later.
+    // Power fails at 9.5 ms, so the write survives only if it is flushed at 8 ms.
     for (after, kept) in [(1, true), (5, false)] {
         let unsynced = |setup: &mut Setup<_, _>| setup.disk.mood = CrashDurability::UnsyncedLost;
         let (mut world, mut sink) = new_world(TraceLevel::Everything, unsynced);
@@ -450,8 +451,8 @@ fn slow_node_processes_events_sequentially() {
     let slow = FaultPrimitive::Service { node: only(2), time: Span::millis(4) };
     inject(&mut world, &mut sink, 5, vec![slow]);
     run(&mut world, &mut sink, 23);
-    // n2 takes 4 ms per event. Its timer (due at 10 ms) and two heartbeats (arriving at 11 ms) are
-    // therefore handled at 14, 18 and 22 ms.
+    // n2 takes 4 ms per event. It handles its timer (due at 10 ms) at 14 ms, and the two heartbeats
+    // that arrive at 11 ms at 18 and 22 ms.
     let at: Vec<u64> = world.state(node(2)).received.iter().map(|heard| heard.1.0).collect();
     assert_eq!(at, [18_000, 22_000]);
     let first = world.state(node(1)).received.iter().find(|heard| heard.0 == node(2));
@@ -465,8 +466,8 @@ fn clock_drift_affects_timers_but_a_clock_step_does_not() {
     let step = FaultPrimitive::Clock { node: only(2), step_us: 3_600_000_000, drift_ppm: 0 };
     inject(&mut world, &mut sink, 12, vec![fast, step]);
     run(&mut world, &mut sink, 110);
-    // n1's clock runs twice as fast, so after the timer that was already armed at 10 ms, each
-    // heartbeat interval takes 5 ms.
+    // n1 sends heartbeats at 10 and 20 ms, because those timers were armed before the fault. Its
+    // clock then runs twice as fast, so it sends 18 more at 5 ms intervals.
     assert_eq!(world.state(node(1)).heartbeats_sent, 2 + 18);
     assert_eq!(world.state(node(2)).heartbeats_sent, 11);
     let last = world.state(node(2)).received.last().expect("it heard").1;

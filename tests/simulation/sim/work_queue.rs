@@ -151,8 +151,8 @@ fn notes(records: &[Record]) -> Vec<(u64, &ProtocolEvent)> {
 fn requests_are_served_sequentially() {
     let (mut world, mut sink) = new_world(3, |_| {});
     run(&mut world, &mut sink, 100);
-    // The requests are sent at 1 ms and arrive at 2 ms. Each takes 10 ms, plus 1 ms for the
-    // response.
+    // The three requests arrive at 2 ms and are served one after another, for 10 ms each. Each
+    // response then takes 1 ms to reach the client.
     assert_eq!(answers(&sink.records), [(13, true), (23, true), (33, true)]);
     assert!(notes(&sink.records).is_empty(), "nobody was turned away");
 }
@@ -161,12 +161,12 @@ fn requests_are_served_sequentially() {
 fn full_queue_drops_requests_and_reports_overload_and_recovery() {
     let (mut world, mut sink) = new_world(8, |_| {});
     run(&mut world, &mut sink, 100);
-    // One request is served and four are queued. The other three are dropped, as are heartbeats
-    // while the queue is full.
+    // Of the eight requests, one is served at once and four are queued. The other three are
+    // dropped, as are the heartbeats that arrive while the queue is full.
     assert_eq!(answers(&sink.records).len(), 5);
     assert!(dropped(&sink.records, DropReason::Overflow) >= 3);
-    // Timers and heartbeats are queued too, so the queue is half empty only after the last
-    // response.
+    // The overload begins at 2 ms, and ends when the queue is half empty. Timers and heartbeats are
+    // queued too, so that happens only at 52 ms, when the last request is finished.
     let [(2, ProtocolEvent::Overloaded { waiting: 4 }), (52, ProtocolEvent::Relieved)] =
         notes(&sink.records)[..]
     else {
@@ -200,8 +200,8 @@ fn request_flood_delays_heartbeats_without_a_bulkhead() {
             .any(|note| matches!(note.1, ProtocolEvent::Contained { by: "bulkhead", .. }));
         (world.state(node(2)).1, spared)
     };
-    // Without a bulkhead, the overloaded node's heartbeat timer waits behind half a second of
-    // requests.
+    // Without a bulkhead, n2 receives no heartbeat at all, because n1's heartbeat timer is queued
+    // behind half a second of requests.
     assert_eq!(heard(false), (Instant::ZERO, false));
     assert_eq!(heard(true), (Instant(391_000), true));
 }
@@ -212,8 +212,8 @@ fn expired_request_is_dropped_unserved() {
         (service.deadlines, service.patience) = (true, Span::millis(25));
     });
     run(&mut world, &mut sink, 100);
-    // The deadline is 25 ms after the send at 1 ms. The third request starts in time, at 22 ms, but
-    // the fourth would start at 32 ms.
+    // The requests are sent at 1 ms and expire at 26 ms. The third starts in time, at 22 ms. The
+    // fourth would start at 32 ms, so it is dropped, as is the fifth.
     assert_eq!(answers(&sink.records).len(), 3);
     assert_eq!(dropped(&sink.records, DropReason::Expired), 2);
 }

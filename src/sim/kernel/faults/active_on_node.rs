@@ -109,8 +109,8 @@ pub(crate) struct SwitchOverride {
 }
 
 impl SwitchOverride {
-    /// Overrides the setting that this fault names among `switches`, or the first one if it names
-    /// none.
+    /// Finds the setting that this fault names in `switches`, and overrides its value. If the fault
+    /// names no setting, the first one is overridden.
     pub fn apply(&self, switches: Vec<(&'static str, &mut bool)>) {
         let is_meant = |name| self.switch.as_ref().is_none_or(|switch| switch == name);
         if let Some((_, place)) = switches.into_iter().find(|(name, _)| is_meant(*name)) {
@@ -134,7 +134,7 @@ pub(crate) struct ActiveByzantineFault {
     pub applied: EventId,
     /// The Byzantine behavior, with all node selectors resolved.
     pub lie: Lie,
-    /// Signs on behalf of this node and the nodes that it colludes with.
+    /// Creates signatures for this Byzantine node and for the nodes that it colludes with.
     pub signer: ByzantineSigner,
 }
 
@@ -178,9 +178,9 @@ pub(crate) struct ActiveFaults {
 }
 
 impl ActiveFaults {
-    /// Adds a fault primitive to this node's active faults if it needs no other handling, such as
-    /// message omission or clock drift. Ignores the remaining primitives, which the kernel applies
-    /// itself.
+    /// Records a simple fault primitive, such as message omission or clock drift, as active on this
+    /// node. Primitives that need more than bookkeeping are ignored here, because the kernel
+    /// applies them itself.
     pub fn add(&mut self, (fault, applied): (FaultId, EventId), primitive: &FaultPrimitive) {
         match *primitive {
             FaultPrimitive::Turn { ref switch, on, .. } => {
@@ -233,8 +233,9 @@ impl ActiveFaults {
         self.durability_faults.iter().max_by_key(|active| active.durability)
     }
 
-    /// Removes a healed fault from this node. Its crashes, pauses, durability changes, Byzantine
-    /// behavior and bit flips are left for the kernel to remove, because they need further cleanup.
+    /// Removes a healed fault's simple effects, such as omissions and slowdowns, from this node.
+    /// The kernel removes crashes, pauses, durability changes, Byzantine behavior and bit flips
+    /// itself, because they need further cleanup.
     pub fn release(&mut self, fault: FaultId) {
         self.omissions.retain(|active| active.fault != fault);
         self.slowdowns.retain(|active| active.fault != fault);

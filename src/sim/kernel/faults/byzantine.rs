@@ -52,8 +52,8 @@ impl SecondInstance {
     }
 }
 
-/// The node instance that a message is delivered to and, if the sender is equivocating, the trace
-/// event of that fault.
+/// The destination of a message: the node instance that receives it. If the sender is equivocating,
+/// the route also holds the trace event that applied that fault.
 pub(crate) struct Route {
     pub to: Address,
     pub equivocation: Option<EventId>,
@@ -174,9 +174,9 @@ impl Kernel {
         }
     }
 
-    /// Chooses which protocol instance of the receiver gets a message, since an equivocating node
-    /// runs two. Returns `None` if the sender is equivocating and the receiver communicates only
-    /// with the sender's other instance.
+    /// Chooses which instance of the receiver gets a message. An equivocating node runs as two
+    /// instances, and each peer talks to only one of them. Returns `None` if `from` is such an
+    /// instance and `to` is not one of its peers.
     #[inline]
     pub(crate) fn route(&self, from: Address, to: Address) -> Option<Route> {
         if self.second_instances.is_empty() {

@@ -41,8 +41,8 @@ impl Kernel {
         }
     }
 
-    /// Returns whether the host of a node that is down still refuses connections. It does not if
-    /// another fault has taken the whole machine down.
+    /// For a node that is down, returns whether its host is still up and so refuses connections.
+    /// Returns `false` if any active fault has taken the whole machine down.
     fn refuses_connections(&self, who: Address) -> bool {
         let holds = &self.nodes[who.index()].faults;
         let refuses = |down: &ActiveProcessFault| {
@@ -135,8 +135,8 @@ impl Kernel {
         }
     }
 
-    /// Restarts a service instance if it is still in the hang that began with the trace event
-    /// `since`. The restart ends the hang.
+    /// Restarts a hung service instance, which ends the hang. `since` is the trace event at which
+    /// the hang began. Does nothing if that hang has already ended.
     pub(crate) fn kill_hung(&mut self, who: Address, since: EventId, sink: &mut TraceSink) {
         let node = &self.nodes[who.index()];
         let still_hangs = node.process_state == ProcessState::Paused

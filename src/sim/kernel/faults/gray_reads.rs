@@ -19,8 +19,8 @@ pub const CHECKED_KEYS: u64 = 1_000_000;
 /// Offset that a faulty node adds to a read result to make it wrong. It exceeds any value that
 /// clients write, so the result is a value that nobody wrote.
 const WRONG_VALUE_OFFSET: u64 = 900_000_000_000;
-/// Maximum number of outstanding reads tracked per fault. Beyond it, a tracked read is forgotten
-/// and so receives the correct value.
+/// Maximum number of outstanding reads that one fault tracks. If there are more, the fault forgets
+/// one of them, and that read gets the correct value.
 const OUTSTANDING_READS_MAX: usize = 1 << 12;
 
 /// State that a node needs to serve stale or wrong reads under a gray fault: its outstanding reads,
@@ -34,8 +34,8 @@ pub(crate) struct Cache {
     stale_values: BTreeMap<u64, Option<u64>>,
 }
 
-/// Returns whether `key` is in the affected fraction `keys`. Affected keys are spread evenly,
-/// starting with the first key.
+/// Returns whether a fault that affects the fraction `keys` of all keys affects `key`. The affected
+/// keys are evenly spaced: 1, 3, 5 and so on for a fraction of one half.
 pub fn strikes(keys: Rate, key: u64) -> bool {
     let all = u64::from(Rate::ALWAYS.as_ppm());
     let share = |key: u64| (key * u64::from(keys.as_ppm())).div_ceil(all);

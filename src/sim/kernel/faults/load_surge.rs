@@ -82,8 +82,8 @@ impl Kernel {
     }
 }
 
-/// Returns the deterministic `Identity` that seeds the random choices for the extra requests that
-/// `fault` makes client `who` send.
+/// Returns the key from which the random values are derived for the extra requests that client
+/// `who` sends under `fault`.
 fn surge_identity(fault: FaultId, who: Address) -> Identity {
     Identity(mix(2 << 32 | u64::from(fault.0))).child(who.index() as u64)
 }

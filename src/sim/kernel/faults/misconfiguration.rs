@@ -48,12 +48,12 @@ pub(crate) struct TrafficCounters {
     pub lost: u64,
     /// Client requests received.
     pub calls: u64,
-    /// Client requests served, or redirected to a known node.
+    /// Number of client requests that the node served or redirected to a known node.
     pub answered: u64,
 }
 
-/// A node that a staged rollout has changed, with its incarnation and counters at that time as the
-/// baseline for health checks.
+/// A node that a staged rollout has changed. Records the node's incarnation and traffic counters at
+/// the time of the change, which later health checks compare against.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ChangedNode {
     address: Address,

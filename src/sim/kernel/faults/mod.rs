@@ -223,8 +223,8 @@ impl Kernel {
                 node.faults.process_faults.retain(|active| active.fault != fault);
                 self.update_process_state(who, healed, sink);
             }
-            // Reset the disk's durability mode only after the restart above, so that the node boots
-            // from the disk as the fault left it.
+            // Remove the fault's effect on disk durability only now, after any restart. The node
+            // must boot from the disk as the fault left it.
             let node = &mut self.nodes[k];
             node.faults.durability_faults.retain(|active| active.fault != fault);
             node.durability = node.faults.worst_disk().map_or(base, |active| active.durability);

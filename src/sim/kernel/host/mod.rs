@@ -121,11 +121,11 @@ pub(crate) trait Program: Any + Debug + Send + Sync {
     fn disk(&self, instance: usize) -> &dyn AnyDisk;
     /// Returns a node's disk for modification.
     fn disk_mut(&mut self, instance: usize) -> &mut dyn AnyDisk;
-    /// Submits to the node's disk the oldest of the writes that the protocol requested while
-    /// handling the last event. Returns the write's ID.
+    /// Takes the next disk write that the protocol requested while handling the last event, and
+    /// submits it to the node's disk. Returns the write's ID.
     fn write(&mut self, instance: usize) -> WriteId;
-    /// Discards the oldest of the writes that the protocol requested while handling the last event,
-    /// instead of submitting it to the disk.
+    /// Takes the next disk write that the protocol requested while handling the last event, and
+    /// discards it.
     fn discard_write(&mut self);
     /// Returns whether a node sends messages before its preceding writes are durable.
     fn replies_before_fsync(&self, instance: usize) -> bool;
@@ -150,9 +150,9 @@ pub(crate) trait Program: Any + Debug + Send + Sync {
     /// Flips a bit in a message. Returns `false` if there was nothing to flip.
     fn flip(&mut self, handle: MessageHandle, bit: u64) -> bool;
 
-    /// Arms or reschedules a timer. Returns `true` if the caller must add an entry for it to the
-    /// event queue. Otherwise the existing queue entry is reused, and the `timer` handle is
-    /// released.
+    /// Arms or reschedules a timer. Returns `true` if the caller must add the timer to the event
+    /// queue. Returns `false` if the timer's existing queue entry can be reused, in which case the
+    /// `timer` handle is released.
     fn arm(&mut self, instance: usize, timer: TimerKey, armed: &ArmedTimer) -> bool;
     /// Returns a timer's state if it is armed.
     fn armed(&mut self, instance: usize, timer: TimerKey) -> Option<&mut ArmedTimer>;

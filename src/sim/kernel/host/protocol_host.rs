@@ -49,8 +49,8 @@ impl<P: Protocol> ProtocolHost<P> {
         let outbox = || Outbox::new(Address::Node(1), Instant::ZERO, rng, Identity(0), WriteId(0));
         let mut instances = Vec::with_capacity(disks.len());
         for stable in disks {
-            // Call `boot` only to obtain a placeholder state, since there is no other way to
-            // construct one. The state is replaced when the node really starts.
+            // Call `Protocol::boot` only to obtain a placeholder state, since there is no other way
+            // to construct one. The placeholder is replaced when the node really starts.
             let me = Address::Node(instances.len() as u16 + 1);
             let state = protocol.boot(me, stable.as_ref(), &mut outbox());
             let disk = Disk::new(stable, CrashDurability::default());

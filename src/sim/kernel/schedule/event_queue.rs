@@ -137,7 +137,8 @@ impl<const TICK_US: u64> Wheel<TICK_US> {
         Wheel { tick: 0, entries, occupied: [0; _], nonzero_words: 0, first: NEVER }
     }
 
-    /// Tries to insert an entry. Returns `false` if its tick is occupied or out of range.
+    /// Tries to insert an entry into the timing wheel. Returns `false` if another entry is due in
+    /// the same tick, or if the entry's time is outside the wheel's range.
     #[inline]
     fn try_insert(&mut self, entry: Entry) -> bool {
         let place = Self::place_of(entry);
@@ -158,8 +159,9 @@ impl<const TICK_US: u64> Wheel<TICK_US> {
         let (word, bit) = (place / 64, place % 64);
         self.occupied[word] &= !(1 << bit);
         self.nonzero_words &= !(u16::from(self.occupied[word] == 0) << word);
-        // Find the new earliest entry in the occupancy bitmap: the next set bit in the same word
-        // or, failing that, the first set bit in the next nonzero word.
+        // Find the next earliest entry by scanning the `occupied` bitmap. Take the next set bit in
+        // the current 64-bit word if there is one, and otherwise the first set bit in the next
+        // nonzero word.
         let later = self.occupied[word] >> bit << bit;
         let ahead = self.nonzero_words.rotate_right(word as u32 + 1).trailing_zeros() as usize;
         let other = (word + 1 + ahead) % self.occupied.len();
@@ -223,8 +225,9 @@ mod tests {
 
     #[test]
     fn matches_a_sorted_list() {
-        // `spread` is how far ahead events are scheduled, in microseconds. The values range from a
-        // single instant, through exactly one turn of a timing wheel and just beyond, to far ahead.
+        // `spread` is how far ahead events are scheduled, in microseconds. The values include
+        // 16,384 (exactly the range of the near timing wheel) and values just beyond the range of
+        // each wheel.
         for (seed, spread) in
             (0..).zip([1, 40, 2_000, 16_384, 16_500, 40_000, 2_100_000, 9_000_000])
         {
@@ -234,7 +237,7 @@ mod tests {
                 let salt = mix(seed << 32 | made);
                 if salt % 100 < if made % 2_000 < 1_000 { 55 } else { 40 } {
                     // Sometimes schedule an event earlier than the last one popped. The simulator
-                    // can do so, because popping a canceled timer does not advance its clock.
+                    // does this too, because popping a canceled timer does not advance its clock.
                     let back = if salt.is_multiple_of(7) { spread / 2 } else { 0 };
                     let at = Instant(now.saturating_sub(back) + mix(salt) % spread);
                     queue.push(at, made);

@@ -35,8 +35,8 @@ pub(crate) struct Envelope {
     pub identity: Identity,
     /// The event that delayed the message, if any.
     pub delayed: Option<EventId>,
-    /// If a gray failure delayed this request at its receiver, the receiver's incarnation at that
-    /// time. A different incarnation on delivery means that the receiver crashed in between.
+    /// Set if a gray failure delayed this request at its receiver. Holds the receiver's incarnation
+    /// number at that time, which reveals whether the receiver crashed during the delay.
     pub delayed_in_incarnation: Option<u32>,
     /// The fault event that corrupted the message in transit, which a checksum can detect.
     pub corrupted_by: Option<EventId>,
@@ -81,8 +81,8 @@ pub(crate) enum Pending {
     WorkDone { node: Address, worker: usize, incarnation: u32 },
     /// A process that crashed itself restarts.
     Restart { node: Address, fault: FaultId, incarnation: u32 },
-    /// A liveness probe restarts a service instance, if it is still in the hang that began with the
-    /// trace event `since`.
+    /// A liveness probe restarts a hung service instance. `since` is the trace event at which the
+    /// hang began, and nothing happens if that hang has already ended.
     KillHung { node: Address, since: EventId },
     /// A staged rollout runs its final health check on the nodes that it changed.
     CheckRollout { fault: FaultId, injected: EventId },

@@ -218,7 +218,7 @@ impl<P: Inspectable> RandomRun<P> {
         if !again {
             self.serial += 1;
         }
-        // Some requests are retries of an earlier one.
+        // A retry reuses the serial number of a random earlier request.
         let serial = if again { 1 + self.below(self.serial as usize) as u32 } else { self.serial };
         let call = CallId { client: Address::Client(1), serial, attempt: 1 + u16::from(again) };
         let op = match serial % 3 {

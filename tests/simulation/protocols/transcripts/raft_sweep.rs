@@ -89,7 +89,7 @@ impl RandomRun {
         if count == 0 {
             return;
         }
-        // Prefer the oldest messages, so that elections can finish.
+        // Usually pick one of the three oldest messages in flight, so that elections can finish.
         let reach = if self.below(4) == 0 { count } else { count.min(3) };
         let place = self.below(reach) as usize;
         let flight = self.cluster.flights.remove(place);
@@ -108,11 +108,11 @@ impl RandomRun {
     }
 
     fn send_request(&mut self, node: u16) {
-        // Usually send to a current or stale leader.
+        // If some node considers itself the leader, send three out of four requests to that node.
         let leader = (1..=self.nodes).find(|node| self.leads(*node));
         let node = leader.filter(|_| self.below(4) > 0).unwrap_or(node);
         self.serial += 1;
-        // Some requests are retries of an earlier one.
+        // Make about one request in four a retry of an earlier request.
         let again = self.serial > 5 && self.below(4) == 0;
         let serial = if again { self.serial - 3 } else { self.serial };
         let call = CallId { client: Address::Client(1), serial, attempt: 1 + u16::from(again) };
@@ -121,7 +121,8 @@ impl RandomRun {
         if let Some(value) = value {
             self.cluster.request(&[node], call, Op::Write { key: KEY, value });
         } else {
-            // Each attempt of a read is checked separately.
+            // Give each read attempt a unique ID, so that its response is checked against the
+            // writes that were acknowledged before that attempt.
             let call = CallId { attempt: self.serial as u16, ..call };
             self.floors.insert(call, self.last_acked_index);
             self.cluster.request(&[node], call, Op::Read { key: KEY });
@@ -152,8 +153,8 @@ impl RandomRun {
                     self.last_acked_index = self.last_acked_index.max(*slot);
                 }
                 Outcome::Read(found) => {
-                    // Reads must be linearizable: the value was current at some point after the
-                    // last write that was acknowledged before the read was sent.
+                    // Check that the read is linearizable. It must not return a value older than
+                    // the last write that was acknowledged before the read was sent.
                     let floor = self.floors[&call];
                     let at = match found {
                         Some(value) => *writes.iter().find(|w| *w.1 == value).expect("written").0,
@@ -240,7 +241,7 @@ fn raft_is_safe_under_random_faults_and_recovers() {
         answers += run.answers;
         decided += length;
     }
-    // The faults must be mild enough for the runs to make progress.
+    // Check that the runs made progress despite the faults. Otherwise they would test very little.
     assert!(answers > 5 * SEEDS && decided > 10 * SEEDS, "{answers} answers, {decided} entries");
 }
 

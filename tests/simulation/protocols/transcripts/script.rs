@@ -100,8 +100,8 @@ fn run_on<P: Scriptable>(
     args: &mut ArgumentConsumer<'_>,
 ) -> Fallible<()> {
     match name {
-        // timeout NODE [NAME]: fires the oldest armed timer whose name contains NAME, or by default
-        // the timer that waits for a message
+        // timeout NODE [NAME]: fires the node's oldest armed timer whose name contains NAME;
+        // without NAME, fires the timer that is waiting for a message
         "timeout" => {
             let node = next_node(args)?;
             let timer = timer_of(cluster, node, args.next_pos().map(|name| name.value.as_str()))?;

@@ -196,8 +196,8 @@ impl<P: Scriptable> SteppedCluster<P> {
         }
     }
 
-    /// Syncs a node's writes and releases the messages and responses that waited for them. The flag
-    /// decides whether the sync is written to the transcript.
+    /// Syncs a node's writes and releases the messages and responses that waited for them. If
+    /// `said` is `true`, also writes a line about the sync to the transcript.
     pub fn sync(&mut self, node: u16, said: bool) {
         let disk = &mut self.member(node).disk;
         let write_id = disk.written();
@@ -448,7 +448,7 @@ fn format_events<P: Scriptable>(node: u16, run: &[ProtocolEvent]) -> String {
         (ProtocolEvent::Restored(log), _) => format!("reads {} entries from its disk", log.len()),
         (ProtocolEvent::Contained { by, from }, _) => format!("contained by {by}: {from}"),
         (other, _) => {
-            // Other events use the same description as the TUI.
+            // Describe all remaining protocol events with the text that the terminal UI shows.
             let (who, what) = (Some(Address::Node(node)), EventKind::Noted(other.clone()));
             let because = Causes::new();
             let record = Record { at: Instant::ZERO, id: EventId(0), who, because, what };
