@@ -55,7 +55,7 @@ pub enum Block {
         letter: char,
         /// Description of the experiment, which the learner may run before answering.
         tries: String,
-        /// The result, once the experiment has run.
+        /// The experiment's result, or `None` until the learner runs it.
         found: Option<String>,
     },
     /// Prompts for the learner's confidence, from 1 to 3.
@@ -70,11 +70,11 @@ pub enum Block {
     },
     /// An event from the simulation's trace, shown with its time.
     Event {
-        /// ID of the trace record.
+        /// ID of the trace record for the event that this block shows.
         record: EventId,
-        /// Time of the event.
+        /// Simulated time of the trace event that this block shows.
         at: Instant,
-        /// Description of the event.
+        /// Description of the trace event that this block shows.
         text: String,
     },
     /// The learner's prediction next to the observed outcome.
@@ -88,7 +88,8 @@ pub enum Block {
     },
     /// Feedback on an answer.
     Reply {
-        /// Whether the feedback confirms, refutes, reveals or explains an answer.
+        /// The kind of feedback: it confirms a correct answer, refutes a wrong one, reveals the
+        /// correct one, or explains it.
         to: Reply,
         /// The misconception behind a wrong answer.
         misconception: Option<String>,
@@ -99,7 +100,7 @@ pub enum Block {
     Hint {
         /// Number of this hint, starting at 1.
         number: usize,
-        /// Total number of hints.
+        /// Total number of hints that the task offers.
         of: usize,
         text: String,
     },
@@ -110,7 +111,7 @@ pub enum Block {
     Said {
         /// One row per question.
         rows: Vec<Row>,
-        /// The quiz score, as correct answers and total questions.
+        /// The quiz score, as (correct answers, total questions).
         checked: Option<(usize, usize)>,
     },
     /// A citation of one of the lesson's sources.
@@ -240,7 +241,8 @@ impl Page {
 }
 
 impl Block {
-    /// Returns whether `next` continues this block, so that no blank line separates them.
+    /// Returns whether the block `next` belongs directly under this one, with no blank line between
+    /// them, as with two answer options.
     pub const fn goes_on(&self, next: &Block) -> bool {
         matches!(
             (self, next),

@@ -30,10 +30,10 @@ pub struct Match {
     pub term: Option<u64>,
     /// English description of the matched event.
     pub text: String,
-    /// A duration associated with the event: the latency of the request that it completed, or the
-    /// time that passed while waiting for it.
+    /// For a match on a response, the request's latency. For a match on elapsed time (`Passed`),
+    /// that duration. Otherwise `None`.
     pub took: Option<Span>,
-    /// Number of matching events.
+    /// Number of events that satisfy the predicate.
     pub count: u32,
 }
 
@@ -47,8 +47,8 @@ pub type NamedEvents = BTreeMap<String, Match>;
 pub struct SideRun {
     /// The state of the run when the lesson step that used it ended.
     pub stood: Session,
-    /// The run as far as it was simulated. Runs in a side-by-side comparison are simulated past the
-    /// end of their lesson step.
+    /// The run at the furthest point that was simulated. For a side-by-side comparison, this is
+    /// later than the point at which its lesson step ended.
     pub session: Session,
     /// The trace record and the time at which this run branched off from its parent run.
     pub since: (EventId, Instant),
@@ -200,7 +200,7 @@ impl<'a> PredicateContext<'a> {
     }
 
     /// Finds the first message delivered from a node that matches `from` to a node that matches
-    /// `by`. Messages sent before the evaluated period began are ignored.
+    /// `by`. Messages sent before this context's start time are ignored.
     fn first_delivery(&self, from: &Who, by: &Who) -> Option<Match> {
         let sent_in_period = |record: &Record| {
             let mut causes = record.because.iter().filter_map(|c| self.session.record(c.id()));
@@ -274,8 +274,8 @@ impl Predicate {
                 let matches = parts.iter().filter_map(|part| part.holds(look));
                 matches.min_by_key(|found| found.record)
             }
-            // A negated predicate matches no event, so use the earliest possible position. An
-            // enclosing `All` reports its latest match, and so picks a real event instead.
+            // `Not` has no matching event to report, so it reports the start of the time window. An
+            // enclosing `All` reports its latest operand, and so prefers a real event.
             Predicate::Not(part) => {
                 let holds = part.holds(look).is_none();
                 holds.then(|| Match { record: look.since, at: look.since_at, ..look.now() })
@@ -325,7 +325,7 @@ impl Predicate {
     /// Returns whether a single record satisfies the predicate.
     fn fits(&self, record: &Record, look: &PredicateContext<'_>) -> bool {
         match (self, &record.what) {
-            // A node's initial boot is not a restart.
+            // `Returned` matches a restart, so exclude the node's initial boot at time zero.
             (Predicate::Returned(who), EventKind::Booted) => {
                 record.at > Instant::ZERO && look.is(who, record.who)
             }

@@ -14,9 +14,11 @@ use crate::sim::{Address, ProcessState, Span};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub enum Predicate {
-    /// An oracle found that this property does not hold: `Found("durable")`.
+    /// An oracle (correctness checker) reported a violation of the named property, as in
+    /// `Found("durable")`.
     Found(String),
-    /// A finding about this property was cleared: `Cleared("lacks acknowledged data")`.
+    /// A reported violation of the named property has ended, as in `Cleared("lacks acknowledged
+    /// data")`.
     Cleared(String),
     /// A client-visible problem occurred: any finding with the severity failure or stall.
     Fails,
@@ -71,7 +73,7 @@ pub enum Predicate {
         /// Whether the monitor reported the node as healthy.
         healthy: bool,
     },
-    /// At least this many log slots are decided.
+    /// A node decided a slot of the replicated log with this number or a higher one.
     Decided(u64),
     /// At least `times` client requests received a response.
     Answered {
@@ -81,15 +83,16 @@ pub enum Predicate {
         /// The number of requests that must have received a response. Defaults to one.
         #[serde(default = "one")]
         times: u32,
-        /// If set, only requests with a higher latency count.
+        /// If set, only requests whose latency exceeds this duration count.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         slower: Option<Span>,
     },
-    /// Matches the response with the highest latency. Lesson text can show that latency with the
-    /// placeholder `{name.took}`.
+    /// Matches the response with the highest latency. If a lesson names the match `worst`, its text
+    /// can show that latency with the placeholder `{worst.took}`.
     Slowest,
-    /// One node received a message from another. Messages sent before the evaluated period began do
-    /// not count. `Heard(from: Node("n1"))` matches the first such message from `n1`.
+    /// One node received a message from another. For example, `Heard(from: Node("n1"))` matches the
+    /// first delivered message from `n1`. Messages that were already in flight when the predicate's
+    /// time window began do not count.
     Heard {
         /// The node that sent the message.
         #[serde(default)]
@@ -108,14 +111,14 @@ pub enum Predicate {
     Any(Vec<Predicate>),
     /// The nested predicate does not hold.
     Not(Box<Predicate>),
-    /// An earlier lesson step recorded an event under this name. The predicate stays true whatever
-    /// happens afterwards.
+    /// `Event("crash")` holds if an earlier lesson step recorded an event under the name `crash`.
+    /// It stays true whatever happens afterwards.
     Event(String),
-    /// The nested predicate holds for the part of the run after the event that a lesson step
-    /// recorded under this name.
+    /// `After("crash", p)` holds if the predicate `p` holds after the event that a lesson step
+    /// recorded under the name `crash`.
     After(String, Box<Predicate>),
-    /// The nested predicate holds in the named run: one run of a side-by-side comparison, or the
-    /// run as it was at the end of an earlier lesson step.
+    /// The nested predicate holds in another run. The string names either one run of a side-by-side
+    /// comparison, or an earlier lesson step, which selects the run as that step left it.
     In(String, Box<Predicate>),
     /// The side-by-side runs of a `Compare` lesson step diverge. Valid only as that step's stop
     /// condition, `until`.
@@ -132,7 +135,8 @@ pub enum Who {
     Node(Address),
     /// Any of several nodes: `Nodes(["n1", "n2"])`.
     Nodes(Vec<Address>),
-    /// The node involved in an event that an earlier lesson step named: `Same("back")`.
+    /// `Same("restart")` selects the node involved in the event that an earlier lesson step
+    /// recorded under the name `restart`.
     Same(String),
     /// The current leader.
     Leader,
@@ -165,7 +169,7 @@ pub enum LifeName {
 /// A filter on the kind of client request.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Calls {
-    /// All requests.
+    /// Matches both reads and writes.
     #[default]
     Any,
     /// Reads only.

@@ -125,8 +125,8 @@ impl LessonStep {
         self.asked().is_some() || matches!(self, LessonStep::Label(_) | LessonStep::Classify(_))
     }
 
-    /// Returns the introduction that is shown when this step's question is reviewed later, without
-    /// the steps before it.
+    /// Returns the question's introductory text for spaced review, where it is asked without the
+    /// lesson steps that lead up to it.
     pub(crate) fn context(&self) -> Option<&str> {
         match self {
             LessonStep::Predict(question) | LessonStep::Quiz(question) => {

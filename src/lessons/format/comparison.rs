@@ -15,12 +15,12 @@ use crate::sim::{Instant, Span};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Compare {
-    /// Name of this lesson step, for use in text placeholders. If it is `which`, then
-    /// `{which.same}` is the number of events that the runs share, and `{which.parts}` is the time
+    /// Name of this lesson step, for use in text placeholders. For a step named `twins`,
+    /// `{twins.same}` is the number of events that the runs share, and `{twins.parts}` is the time
     /// at which they diverge.
     pub name: String,
-    /// Starts the compared runs from where the named lesson step, or the named run of an earlier
-    /// comparison, ended.
+    /// Name of an earlier lesson step or comparison run. If set, the compared runs start from where
+    /// that one ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// The runs to show side by side. Each is compared with the first.
@@ -29,11 +29,11 @@ pub struct Compare {
     /// also hidden until the question is answered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hide: Option<Who>,
-    /// The stop condition. The runs stop when this predicate holds in one of them or, if it is
-    /// `Parts`, at the last event before they diverge.
+    /// The stop condition. The runs stop as soon as this predicate holds in any of them. The
+    /// special predicate `Parts` stops them at the last event before they diverge.
     pub until: Predicate,
-    /// Maximum simulated duration of the runs. A later `In` predicate searches a run up to this
-    /// limit, even if the run stopped earlier on screen.
+    /// Maximum simulated duration of the compared runs. The `In` predicates of later lesson steps
+    /// can find events up to this limit, even if playback stopped earlier.
     #[serde(default = "limit")]
     pub limit: Span,
     /// Text that tells the learner what to look at.
@@ -53,8 +53,8 @@ pub struct Compare {
     /// Metrics to display prominently for each of the compared runs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub measures: Vec<Measure>,
-    /// An introduction that is shown when the question is reviewed later, without the steps before
-    /// it.
+    /// Introductory text for spaced review, where the question is asked without the lesson steps
+    /// that lead up to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub context: Option<String>,
 }

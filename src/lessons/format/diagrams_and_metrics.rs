@@ -22,7 +22,8 @@ pub enum Picture {
     Queues,
     /// Request latency over time.
     Latency,
-    /// The monitors' alarms over time, above what clients experienced.
+    /// A chart of the health monitors' alarms over time, drawn above a chart of what clients
+    /// experienced.
     Alarms,
     /// A sequence diagram of the latest messages.
     Messages,
@@ -45,9 +46,9 @@ impl Picture {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Measure {
-    /// Number of leader elections won.
+    /// Number of leader elections that produced a leader.
     Elections,
-    /// Times that a monitor reported a node as unhealthy.
+    /// Number of times that a monitor reported a node as unhealthy.
     Alarms,
     /// The highest latency of a response.
     Slowest,
@@ -55,24 +56,23 @@ pub enum Measure {
     Completed,
     /// Number of responses that missed the latency SLO.
     Slow,
-    /// Requests that timed out at the client.
+    /// Number of requests that timed out at the client.
     TimedOut,
-    /// Requests that the service refused or aborted.
+    /// Number of requests that the service refused or aborted.
     Rejected,
     /// Number of nodes that have not crashed.
     Running,
     /// The length of a node's queue.
     Queue(Who),
-    /// A custom counter: its label, and the predicate whose matching events it counts.
+    /// A custom counter of the events that match a predicate. The string is the counter's label.
     Count(String, Predicate),
-    /// A custom counter: its label, and the name of the property whose ongoing violations it
-    /// counts.
+    /// A custom counter of the ongoing violations of a property. The fields are the counter's label
+    /// and the property's name.
     Ongoing(String, String),
-    /// A custom duration: its label and a predicate. The value is the time until the predicate
-    /// first held.
+    /// A custom metric: the time until the predicate first held. The string is the metric's label.
     Time(String, Predicate),
-    /// Restricts the nested metric to the period since the event that a lesson step recorded under
-    /// this name.
+    /// `After("crash", m)` measures the metric `m` only from the event that a lesson step recorded
+    /// under the name `crash`.
     After(String, Box<Measure>),
 }
 

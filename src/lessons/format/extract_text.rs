@@ -51,8 +51,8 @@ pub(crate) fn contains_address(text: &str) -> bool {
     words(text).iter().any(|word| address(word).is_some())
 }
 
-/// Parses an address such as `n1`. A bare number is rejected, although files may name a node that
-/// way.
+/// Parses an address such as `n1`. Rejects a bare number such as `1`, although scenario files
+/// accept one as a node address.
 pub(crate) fn address(word: &str) -> Option<Address> {
     word.parse().ok().filter(|who: &Address| who.to_string() == word)
 }

@@ -25,8 +25,8 @@ pub struct Probe {
     /// The predicate that finds the experiment's result event. The search starts at the last action
     /// in `change`.
     pub finds: Predicate,
-    /// Description of the experiment's result. `{seen.…}` placeholders refer to the event that
-    /// `finds` matched.
+    /// Description of the experiment's result. Placeholders such as `{seen.time}` in the text refer
+    /// to the event that the `finds` predicate matched.
     pub text: String,
 }
 

@@ -20,8 +20,8 @@ use crate::faults::FaultSpec;
 pub use crate::lab::incidents::scenario_reference::World;
 use crate::sim::{FaultId, Span};
 
-/// A lesson. Any text in it may contain placeholders, such as `{back.time}`, that are filled from
-/// the run.
+/// A lesson. Any text in it may contain placeholders that are filled from the run, such as
+/// `{crash.time}` for the time of the event named `crash`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Lesson {
@@ -100,8 +100,8 @@ pub enum LessonStep {
 pub struct Say {
     /// The name by which later lesson steps refer to this one.
     pub name: String,
-    /// Continues the simulation from where the named lesson step, or the named run of an earlier
-    /// side-by-side comparison, ended.
+    /// Name of an earlier lesson step or comparison run. If set, this step continues the simulation
+    /// from where that one ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// The text, in Markdown.
@@ -120,8 +120,8 @@ pub struct Say {
 pub struct Question {
     /// The name by which later lesson steps refer to this one.
     pub name: String,
-    /// Continues the simulation from where the named lesson step, or the named run of an earlier
-    /// side-by-side comparison, ended.
+    /// Name of an earlier lesson step or comparison run. If set, this step continues the simulation
+    /// from where that one ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// A separate simulation run that this question is about, used instead of the lesson's main
@@ -147,8 +147,8 @@ pub struct Question {
     /// Metrics of the run to display prominently during this lesson step.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub measures: Vec<Measure>,
-    /// An introduction that is shown when the question is reviewed later, without the steps before
-    /// it.
+    /// Introductory text for spaced review, where the question is asked without the lesson steps
+    /// that lead up to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub context: Option<String>,
     /// In an exam, the lesson to recommend if the answer is wrong.
@@ -164,8 +164,8 @@ pub enum Choice {
     Right {
         /// Text of the option.
         text: String,
-        /// Feedback for choosing this option. A `{seen.…}` placeholder in it refers to the event
-        /// that the `shown_by` predicate matched.
+        /// Feedback for choosing this option. Placeholders such as `{seen.time}` in the text refer
+        /// to the event that the `shown_by` predicate matched.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         reply: String,
         /// Explanation shown to every learner, whichever option they chose.
@@ -181,8 +181,8 @@ pub enum Choice {
         text: String,
         /// The misconception that leads learners to choose this option, in a few words.
         misconception: String,
-        /// Feedback that explains why this option is wrong. A `{seen.…}` placeholder in it refers
-        /// to the event that `refuted_by` matched.
+        /// Feedback that explains why this option is wrong. Placeholders such as `{seen.time}` in
+        /// the text refer to the event that the `refuted_by` predicate matched.
         reply: String,
         /// Matches the event in the run that refutes this answer. Required in a `Predict` step.
         #[serde(default)]
@@ -196,8 +196,8 @@ pub enum Choice {
 pub struct Task {
     /// Name of this lesson step. Later steps use it to refer to the event that met the task's goal.
     pub name: String,
-    /// Continues the simulation from where the named lesson step, or the named run of an earlier
-    /// side-by-side comparison, ended.
+    /// Name of an earlier lesson step or comparison run. If set, this step continues the simulation
+    /// from where that one ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// The node that is selected when the task starts.
@@ -270,8 +270,8 @@ pub enum Move {
 pub struct Watch {
     /// Name of this lesson step. Later steps use it to refer to the event at which the run paused.
     pub name: String,
-    /// Continues the simulation from where the named lesson step, or the named run of an earlier
-    /// side-by-side comparison, ended.
+    /// Name of an earlier lesson step or comparison run. If set, this step continues the simulation
+    /// from where that one ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// Text that tells the learner what to look at.
@@ -295,11 +295,11 @@ pub struct Watch {
 /// regarded as the system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Tag {
-    /// The adjudged or hypothesised cause of an error.
+    /// A fault: the adjudged or hypothesised cause of an error.
     Fault,
-    /// The part of the system's state that may lead to a failure.
+    /// An error: the part of the system's state that may lead to a failure.
     Error,
-    /// A deviation of the delivered service from correct service.
+    /// A failure: a deviation of the delivered service from correct service.
     Failure,
 }
 
@@ -307,7 +307,7 @@ impl Tag {
     /// Fault, error and failure, in causal order.
     pub const ALL: [Tag; 3] = [Tag::Fault, Tag::Error, Tag::Failure];
 
-    /// Returns the lower-case name.
+    /// Returns `fault`, `error` or `failure`.
     pub const fn word(self) -> &'static str {
         match self {
             Tag::Fault => "fault",
@@ -324,15 +324,15 @@ pub struct Label {
     /// Name of this lesson step. Later steps use it to refer to the event that the learner
     /// classified.
     pub name: String,
-    /// Continues the simulation from where the named lesson step, or the named run of an earlier
-    /// side-by-side comparison, ended.
+    /// Name of an earlier lesson step or comparison run. If set, this step continues the simulation
+    /// from where that one ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// The predicate that finds the event that the learner must classify as a fault, an error or a
     /// failure.
     pub event: Predicate,
-    /// The component that is regarded as the system when the event is classified: `the disk`, `the
-    /// replica`, `the store`.
+    /// The component from whose viewpoint the learner classifies the event as a fault, an error or
+    /// a failure, such as `the disk` or `the replica`.
     pub boundary: String,
     /// Whether the event is a fault, an error or a failure for the component named in `boundary`.
     pub answer: Tag,
@@ -341,8 +341,8 @@ pub struct Label {
     /// The diagram shown during this step. Defaults to the lesson's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub picture: Option<Picture>,
-    /// An introduction that is shown when the question is reviewed later, without the steps before
-    /// it.
+    /// Introductory text for spaced review, where the question is asked without the lesson steps
+    /// that lead up to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub context: Option<String>,
 }
@@ -353,8 +353,8 @@ pub struct Label {
 pub struct Explain {
     /// The name by which later lesson steps refer to this one.
     pub name: String,
-    /// Continues the simulation from where the named lesson step, or the named run of an earlier
-    /// side-by-side comparison, ended.
+    /// Name of an earlier lesson step or comparison run. If set, this step continues the simulation
+    /// from where that one ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// The text, in Markdown.
@@ -365,8 +365,9 @@ pub struct Explain {
     /// Data from the run to show below the text.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub shows: Vec<LiveData>,
-    /// Runs to draw as parallel timelines. Each entry names a run and the event at which its
-    /// timeline ends. If the event does not occur in a run, the timeline says so.
+    /// Timelines to draw one above another, to compare when an event occurs in several runs. Each
+    /// entry gives a timeline's label and the event at which it ends. If that event never occurs,
+    /// the timeline says so.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lanes: Vec<Named>,
     /// Name of an earlier `Predict` step whose answer is shown next to the actual outcome.
@@ -397,8 +398,8 @@ pub struct End {
     /// Name of this lesson step. Defaults to `end`.
     #[serde(default = "end")]
     pub name: String,
-    /// The skill learned, as a phrase that follows `You can now`: `say what a silent server may be
-    /// doing`.
+    /// The skill that the lesson taught, as a phrase that completes "You can now …". For example:
+    /// `say what a silent server may be doing`.
     pub can: String,
     /// Name of the next lesson. Defaults to the next one in the course.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -35,8 +35,8 @@ impl Lesson {
     pub(crate) fn resolve_origin(&self, name: &str, before: usize) -> Option<Origin> {
         self.beats[..before].iter().enumerate().find_map(|(at, step)| {
             if step.name() == name {
-                // A lesson step that uses its own runs, such as a comparison, leaves the main run
-                // unchanged, so its name refers to the state that it started from.
+                // A step's name normally refers to its end state. A step with its own runs, such as
+                // a comparison, leaves the main run unchanged, so use its start state.
                 return Some(if self.uses_side_runs(at) {
                     self.origin(at)
                 } else {

@@ -1,5 +1,5 @@
-//! Text templates with placeholders that are filled from the run: `{back.who} restarted at
-//! {back.time}`.
+//! Text templates with placeholders that are filled from the run. For example, `{crash.who} crashed
+//! at {crash.time}` uses the node and time of the event named `crash`.
 //!
 //! A lesson never hard-codes what a run did. It names the event, and the values come from the
 //! trace. A literal brace is written twice: `{{n1, n2}}`.
@@ -13,23 +13,23 @@ use crate::sim::display_names::thousands;
 /// An attribute of an event that a placeholder can refer to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Field {
-    /// Time of the event.
+    /// The time of the event that the placeholder names, as in `{crash.time}`.
     Time,
-    /// The node or client involved.
+    /// The node or client involved in the event, as in `{crash.who}`.
     Who,
     /// The leadership term or epoch of the event.
     Term,
-    /// Description of the event.
+    /// A description of the event that the placeholder names, as in `{crash.text}`.
     Text,
-    /// Id of the trace record.
+    /// The ID of the event's trace record, as in `{crash.event}`.
     Event,
     /// The duration associated with the event, such as a request's latency.
     Took,
-    /// Number of matching events.
+    /// The number of events that matched the predicate, as in `{crash.count}`.
     Count,
 }
 
-/// The event fields that a placeholder such as `{back.time}` can use, by name. Two are meant for
+/// The fields that a placeholder can use, such as `time` in `{crash.time}`. Two are meant for
 /// side-by-side comparisons: `same` is the number of events that the runs share, and `parts` is the
 /// time at which they diverge.
 pub const FIELDS: [(&str, Field); 9] = [
@@ -48,8 +48,8 @@ pub const FIELDS: [(&str, Field); 9] = [
 /// time from event `a` to event `b`.
 pub const SINCE: &str = "since.";
 
-/// The event name that placeholders in answer feedback use, as in `{seen.time}`, for the event that
-/// confirms or refutes the answer.
+/// The reserved event name `seen`. In feedback on an answer, a placeholder such as `{seen.time}`
+/// refers to the event that confirms or refutes that answer.
 pub const SEEN: &str = "seen";
 /// The name by which placeholders refer to the run's settings: `{run.nodes}`.
 pub const RUN: &str = "run";
@@ -61,7 +61,8 @@ pub const SETTINGS: [&str; 4] = ["nodes", "majority", "seed", "clients"];
 pub enum Piece<'a> {
     /// Literal text.
     Words(&'a str),
-    /// A placeholder such as `{back.time}`, split into the event name and the field name.
+    /// A placeholder such as `{crash.time}`, split into the event name (`crash`) and the field name
+    /// (`time`).
     Slot(&'a str, &'a str),
 }
 
@@ -113,8 +114,8 @@ pub fn field(name: &str) -> Option<Field> {
 pub struct Filling<'a> {
     /// The events that lesson steps have recorded, keyed by the name that placeholders use.
     pub marks: &'a NamedEvents,
-    /// The event that confirms or refutes the learner's answer, which `{seen.…}` placeholders refer
-    /// to.
+    /// The event that confirms or refutes the learner's answer. Placeholders such as `{seen.time}`
+    /// refer to this event.
     pub seen: Option<&'a Match>,
     pub scenario: &'a Scenario,
     pub seed: u64,

@@ -85,8 +85,8 @@ impl Transcript {
 /// Plays a lesson to its end.
 pub fn play(lesson: &Lesson, choices: Choices) -> Transcript {
     let (mut tutor, mut session) = Tutor::as_written(lesson.clone(), LessonProgress::default());
-    // Simulating ahead serves only to let the UI choose a playback speed. There is no UI here, so
-    // skip that work.
+    // Turn off the tutor's look-ahead simulation. Only the UI needs it, to choose a playback speed,
+    // and there is no UI here.
     tutor.simulates_ahead = false;
     let mut transcript = Transcript::default();
     while !tutor.is_over() {
@@ -145,8 +145,8 @@ pub(super) fn play_step(
             let probes = (0..step.probes().len()).map(Input::Probe);
             let answers = step.asked().map_or_else(Vec::new, |a| answer(a, choices.answers));
             for input in probes.chain(answers) {
-                // Entering the confidence level ends a `Predict` step, so its page must be captured
-                // before the input is sent.
+                // Save the page before sending an input that may leave it: a skip, or any answer to
+                // a `Predict` step, which ends once the confidence is entered.
                 if input == Input::Skip || matches!(tutor.current_step(), LessonStep::Predict(_)) {
                     transcript.pages.push(tutor.screen(session));
                 }

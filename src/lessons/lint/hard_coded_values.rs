@@ -117,8 +117,8 @@ pub(crate) fn check(lesson: &Lesson) -> Vec<Problem> {
         if !facts[*at].shows_run || is_incident || is_wrong_option(&lesson.beats[*at], rest) {
             continue;
         }
-        // A prediction describes what will happen, so check its text against every lesson step up
-        // to the one that reveals the outcome.
+        // The text of a `Predict` step describes later events. Check it against the facts of all
+        // lesson steps up to the one that reveals the outcome.
         let last = lesson.explanation(*at).unwrap_or(*at);
         let facts = facts[*at..=last].iter().fold(facts[*at].clone(), Facts::merge);
         let known = [quotable_numbers(lesson, &lesson.beats[*at]), facts.measured.clone()].concat();

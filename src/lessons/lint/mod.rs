@@ -93,8 +93,8 @@ fn words(text: &str) -> usize {
     text.split_whitespace().count()
 }
 
-/// Lists the combinations of choices with which to test a lesson: each task solution with correct
-/// answers, each task solution with each wrong answer, and one with all questions skipped.
+/// Lists the combinations of choices with which to test a lesson. Each task solution is paired with
+/// the correct answers and with each wrong answer. One more combination skips every question.
 pub fn every_way(lesson: &Lesson) -> Vec<Choices> {
     let solutions = lesson.beats.iter().map(|step| match step {
         LessonStep::Do(task) => task.solutions.len(),
@@ -190,8 +190,8 @@ fn path_of_missing_event(lesson: &Lesson, step: usize, what: &str) -> Option<Vec
     let of = |k: usize| [Field("beats"), Item(k)];
     let place = match &lesson.beats[step] {
         LessonStep::Explain(explain) => {
-            // If `what` is a placeholder such as `back.time`, report the problem where the lesson
-            // defines the event `back`.
+            // If `what` is a placeholder such as `crash.time`, report the problem at the place in
+            // the lesson file that defines the event named `crash`.
             let name = what.split_once('.').map_or(what, |(name, _)| name);
             let event = explain.events.iter().position(|event| event.name == name);
             if let Some(event) = event {

@@ -80,7 +80,8 @@ fn sentences<'a>(path: &'a [Step], text: &'a str) -> impl Iterator<Item = Proble
         if rest.is_empty() {
             return None;
         }
-        // A period inside `1.970` or `{back.time}` does not end the sentence.
+        // A period inside a number (`1.970`) or a placeholder (`{crash.time}`) does not end the
+        // sentence.
         let last = rest.char_indices().find(|(at, c)| {
             let after = rest[at + c.len_utf8()..].chars().next();
             ends(*c) && after.is_none_or(|next| next.is_whitespace() || matches!(next, '"' | '*'))

@@ -31,8 +31,8 @@ pub(crate) fn walk(lesson: &Lesson, visit: &mut dyn FnMut(&Tutor, &Session)) {
     }
 }
 
-/// Visits the pages of the current step that a plain correct answer would not show: hints,
-/// experiment results and the feedback for each option.
+/// Visits the pages of the current lesson step that a learner sees only on request or after a
+/// particular answer: hints, experiment results and the feedback for each option.
 fn visit_alternative_pages(
     mut tutor: Tutor,
     mut session: Session,

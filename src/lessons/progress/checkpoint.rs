@@ -72,8 +72,8 @@ impl Step {
 /// Advances `session` to `end`, applying the user commands up to that time.
 pub fn go_on(session: &mut Session, commands: &[Done], end: Start) {
     for (at, command) in commands.iter().filter(|(at, _)| *at <= end.at_us) {
-        // `Session::apply` schedules a command 1 µs after the current time, so stop 1 µs before the
-        // recorded time.
+        // `Session::apply` schedules a command 1 µs after the current time. Stop 1 µs before `at`,
+        // so that the command takes effect exactly at `at`.
         session.advance_to(Instant(at.saturating_sub(Span::micros(1).0)), u64::MAX);
         session.apply(command.clone());
     }

@@ -85,14 +85,14 @@ pub struct ResumePoint {
     /// Position of the simulation at the start of each lesson step, up to and including the step at
     /// which the lesson resumes.
     pub starts: Vec<Start>,
-    /// The user commands issued before the lesson step at which the lesson resumes.
+    /// The user commands from all lesson steps before the resume point.
     pub acts: Vec<Done>,
     /// The events that lesson steps have recorded so far, keyed by the name that later steps use
     /// for them.
     pub marks: BTreeMap<String, KeptMatch>,
-    /// The user commands and final simulation position of each finished lesson step. Used instead
-    /// of `acts` if a step went back to an earlier state, which one list of commands cannot
-    /// reproduce.
+    /// The user commands and final simulation position of each finished lesson step. This replaces
+    /// the flat list `acts` if any step rewound the run, because a flat list cannot express a
+    /// rewind.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<Step>,
 }
@@ -175,9 +175,9 @@ impl From<KeptMatch> for Match {
 pub enum Damage {
     /// The text is not a valid progress file.
     Broken {
-        /// Line number, starting at 1.
+        /// Line of the progress file at which parsing failed, starting at 1.
         line: usize,
-        /// Column number, starting at 1.
+        /// Column of the progress file at which parsing failed, starting at 1.
         column: usize,
         /// The parser's error message.
         message: String,
@@ -271,8 +271,8 @@ impl LessonProgress {
     pub fn merge(&mut self, other: LessonProgress) {
         for (name, answer) in other.answers {
             let first = self.answers.entry(name).or_insert_with(|| answer.clone());
-            // The learner types a justification after answering, so an earlier save of the same
-            // answer may lack it. Take it from the progress being merged in.
+            // If both sides chose the same option but only `other` has the learner's justification,
+            // copy it. It is typed after answering, so an earlier save may lack it.
             if first.reason.is_none() && first.choice == answer.choice {
                 first.reason = answer.reason;
             }
@@ -289,9 +289,9 @@ impl LessonProgress {
         }
     }
 
-    /// Merges in the progress of the current attempt, `now`. The number of finished steps never
-    /// decreases, and the resume point is replaced only if `now` has finished at least as many
-    /// steps.
+    /// Merges in `now`, the progress of the current attempt. The count of finished lesson steps
+    /// never decreases. The resume point is replaced only if `now` got at least as far as the saved
+    /// progress.
     pub fn go_on(&mut self, now: LessonProgress) {
         let (reached, lesson, place) = (now.reached, now.lesson, now.place.clone());
         self.merge(now);

@@ -82,14 +82,15 @@ pub(crate) fn apply_move(session: &mut Session, change: &Move) {
 impl Tutor {
     /// Returns the runs to display side by side, if any.
     pub fn beside(&self) -> Option<&Beside> {
-        // Use the side-by-side view for a single run only while a question hides some of its nodes.
-        // Once the question is answered, the normal view returns and reveals them.
+        // A "comparison" of only one run exists to hide some nodes during a question. Once the
+        // question is answered, return `None`, so that the normal view reveals those nodes.
         let is_revealed = |beside: &Beside| beside.others.is_empty() && !self.asks();
         self.beside.as_ref().filter(|beside| self.saved_run.is_none() && !is_revealed(beside))
     }
 
-    /// Returns whether a question about the run is unanswered, or will be asked once the runs stop.
-    /// Meanwhile the screen omits the oracles' verdicts, which could reveal the answer.
+    /// Returns whether the current lesson step has a question that the learner has yet to answer.
+    /// Until they do, the screen hides the correctness checkers' verdicts, which could reveal the
+    /// answer.
     pub fn asks(&self) -> bool {
         let is_open =
             !matches!(self.stage, StepState::Ending | StepState::Closed | StepState::Missed);
@@ -142,8 +143,8 @@ impl Tutor {
         };
         let (compare, since) = (compare.clone(), session.clock());
         let mut runs: Vec<Session> = compare.runs.iter().map(|run| begin(run, session)).collect();
-        // Applying a run's scripted actions advances its clock slightly, so align all runs to the
-        // latest clock.
+        // Applying a run's scripted actions advances its clock slightly, so the runs' clocks may
+        // differ. Take the latest one as the common starting time.
         let clock = runs.iter().map(Session::clock).max().unwrap_or(since);
         let hidden = self.hidden(session, compare.hide.as_ref());
         let end = since + compare.limit;
@@ -201,9 +202,9 @@ impl Tutor {
         nodes.filter(|node| who.is_some_and(|who| look.is(who, Some(*node)))).collect()
     }
 
-    /// Sets up the side-by-side view for a step other than `Compare`. An `Explain` step gets the
-    /// final state of the runs that were just compared. A question that hides nodes gets a single
-    /// run with those nodes hidden.
+    /// Sets up the side-by-side view for a lesson step that is not itself a comparison. There are
+    /// two cases. An `Explain` step shows the final state of the runs that were just compared. A
+    /// question that hides nodes shows a single run with those nodes hidden.
     fn show_earlier_runs(&mut self, session: &Session) {
         let compared = self.lesson.explained_comparison(self.at).map(|at| &self.lesson.beats[at]);
         let hidden = self.current_step().scene().and_then(|scene| scene.hide.as_ref());
@@ -251,8 +252,8 @@ impl Tutor {
             // give away the answer.
             Predicate::Parts => {
                 let parts = earliest_divergence(shared)?.at;
-                // A hidden node that restarts or resumes already makes the runs differ, even before
-                // it sends anything, so stop before that too.
+                // Also stop before a node that is hidden from the learner restarts or resumes. The
+                // runs differ from that moment, even before the node sends anything.
                 let wakes =
                     runs.iter().filter_map(|run| first_resume_time(run, hidden, since)).min();
                 let until = wakes.unwrap_or(parts).min(parts);
@@ -272,9 +273,10 @@ impl Tutor {
         }
     }
 
-    /// Records where the runs diverge as named events, for use in later lesson steps. The earliest
-    /// divergence is stored under the names of the `Compare` step and of its first run. Each other
-    /// run's name refers to where it diverges from the first run.
+    /// Records the points at which the compared runs diverge, as named events for later lesson
+    /// steps. Each run after the first gets an event under its own name, marking where it diverges
+    /// from the first run. The earliest of these is also stored under the first run's name and the
+    /// `Compare` step's name.
     fn record_divergences(&mut self, compare: &Compare, runs: &[Session], shared: &[Shared]) {
         let until = runs.iter().map(Session::clock).min().unwrap_or_default();
         let told = |shared: &Shared| {

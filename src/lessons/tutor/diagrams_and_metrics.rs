@@ -163,8 +163,8 @@ impl Tutor {
             return Vec::new();
         }
         let since = self.period_start();
-        // Runs with different settings number their records differently, so find the first record
-        // of the measured period by its time.
+        // Find the first trace record at or after the time `since`. A saved record ID would not do,
+        // because runs with different settings number their records differently.
         let records = session.newest_records().take_while(|record| record.at >= since);
         let signals = session.signals().filter_map(Signal::raised).filter(|it| it.at >= since);
         let first = records.map(|record| record.id).chain(signals.map(|it| it.event)).min();

@@ -64,8 +64,8 @@ impl PageWriter<'_> {
     }
 }
 
-/// Returns the phrase `the event behind "<text>"`, which lint errors use when the run lacks the
-/// event that an answer option or experiment needs.
+/// Returns the phrase `the event behind "<text>"`. Lint errors use it to name an event that an
+/// answer option or experiment needs but the run lacks.
 pub(crate) fn missing_event_label(text: &str) -> String {
     format!("the event behind \"{text}\"")
 }

@@ -76,9 +76,9 @@ pub struct Tutor {
     pub(super) answers: BTreeMap<String, Answer>,
     pub(super) saved_progress: LessonProgress,
     pub(super) hints: usize,
-    /// The experiments that the learner has run in this lesson step, by index, with their results.
-    /// A `Choose` step instead uses the keys as the indices of the what-if changes that are
-    /// selected.
+    /// The results of the experiments that the learner has run in this lesson step, keyed by
+    /// experiment index. A `Choose` step reuses this map as a set: its keys are the indices of the
+    /// selected what-if changes.
     pub(super) tried: BTreeMap<usize, Option<Match>>,
     /// Whether the learner has issued a command in this lesson step. During a task, simulated time
     /// is stopped until they do.
@@ -92,8 +92,8 @@ pub struct Tutor {
     /// The lesson's run, saved while the learner experiments freely outside the lesson. `None` at
     /// all other times.
     pub(super) saved_run: Option<Session>,
-    /// When a single question is being reviewed, the index of the lesson step that gives its
-    /// feedback and ends the review. Otherwise `None`.
+    /// Set only during spaced review of a single question: the index of the lesson step that gives
+    /// the feedback. The review ends at that step.
     pub(super) review_end: Option<usize>,
     pub(super) over: bool,
 }

@@ -15,8 +15,8 @@ impl Tutor {
     /// Resumes a lesson at the saved step. If the lesson or the engine has changed since, the
     /// learner's actions are replayed to reach that step.
     pub fn resume(lesson: Lesson, kept: LessonProgress) -> (Tutor, Session) {
-        // Only the first answer to each question is stored, so an exam can be resumed only during
-        // its first attempt.
+        // An exam can be resumed only during the learner's first attempt, because answers from
+        // later attempts are not saved.
         let is_resumable = !lesson.exam || kept.finished == 0;
         let place = kept.place.clone().filter(|place| is_resumable && !place.starts.is_empty());
         let stored = kept.lesson;
@@ -44,8 +44,8 @@ impl Tutor {
         &'a self,
         place: &'a ResumePoint,
     ) -> impl Iterator<Item = usize> + 'a {
-        // Once a lesson has been finished, its stored answers may come from an earlier attempt, so
-        // they do not show how far this attempt got.
+        // Count stored answers as progress only if the learner has never finished the lesson.
+        // Otherwise the answers may come from an earlier attempt.
         let is_answered = |step: &LessonStep| {
             self.saved_progress.finished == 0
                 && step.is_question()
@@ -109,8 +109,8 @@ impl Tutor {
         for (step, began) in place.steps().iter().zip(&place.starts) {
             match self.current_step() {
                 LessonStep::Do(_) => self.replay_task(session, *began, &step.acts),
-                // Fast-forward steps that only play the run, and carry on even if the event that
-                // they wait for does not occur.
+                // `Watch` and `Compare` steps only play the run, so fast-forward them. Continue
+                // even if the event that they wait for never occurs.
                 LessonStep::Watch(_) | LessonStep::Compare(_) => {
                     _ = self.step(session, Input::Skip);
                 }
@@ -128,13 +128,13 @@ impl Tutor {
     /// If they no longer meet the goal, applies the task's first reference solution.
     fn replay_task(&mut self, session: &mut Session, began: Start, commands: &[Done]) {
         for (at, command) in commands {
-            // A command is recorded 1 µs after it was issued, so subtract that to issue it at its
-            // original time.
+            // A command's saved time is 1 µs later than the moment the learner issued it. Subtract
+            // 1 µs to reissue it at the same moment.
             let then =
                 self.start().clock() + Span(at.saturating_sub(1).saturating_sub(began.at_us));
             self.advance_until_complete(session, then, u64::MAX);
-            // Ignore errors: once the task's goal is met, the tutor rejects the remaining commands,
-            // which is harmless.
+            // Ignore errors. The tutor rejects further commands once the task's goal is met, and by
+            // then they are not needed.
             let _ = self.carry_out(session, command.clone());
         }
         let end = session.clock() + GRACE;
@@ -171,8 +171,8 @@ impl Tutor {
         let name = self.current_step().name().to_owned();
         let known = lesson.beats.iter().any(|step| step.name() == name);
         let (mut tutor, mut run) = Tutor::as_written(lesson, self.saved_progress.clone());
-        // Skip the earlier steps of the edited lesson to get back to the step that the learner was
-        // on.
+        // Skip forward through the edited lesson until it reaches the step called `name`, where the
+        // learner was before the edit.
         while known && tutor.current_step().name() != name {
             let at = tutor.at;
             let _ = tutor.step(&mut run, Input::Skip);

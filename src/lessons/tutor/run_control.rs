@@ -98,8 +98,8 @@ impl Tutor {
                 let end = session.clock() + span;
                 self.advance_until_complete(session, end, u64::MAX);
             } else if let Some(command) = command_of(&step, &keys, selected) {
-                // Ignore errors: once the task's goal is met, the tutor rejects the remaining
-                // commands, which is harmless.
+                // Ignore errors. The tutor rejects further commands once the task's goal is met,
+                // and by then they are not needed.
                 let _ = self.carry_out(session, command);
             }
         }
@@ -240,8 +240,9 @@ impl Tutor {
             LessonStep::Watch(watch) => target.min(self.start().clock() + watch.limit),
             _ => target,
         };
-        // The lesson step's goal may already hold, so check it at the first event that is not a
-        // message, timer or disk write. After that, check only after events that can affect it.
+        // `is_first` forces one check of the lesson step's goal, which may already hold. It happens
+        // at the first event other than a message, timer or disk write. Later checks follow only
+        // events that can affect the goal.
         let mut is_first = true;
         for _ in 0..moves_max {
             let before = session.next_record();
@@ -333,7 +334,8 @@ fn is_affected_by(predicate: &Predicate, what: &EventKind) -> bool {
     }
 }
 
-/// Returns whether `predicate` can become true at any simulation step.
+/// Returns whether `predicate` must be checked after every simulation step, because even a routine
+/// message or the passage of time can make it true.
 fn needs_check_at_every_step(predicate: &Predicate) -> bool {
     matches!(
         predicate,

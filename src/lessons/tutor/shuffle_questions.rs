@@ -5,8 +5,8 @@ use super::Tutor;
 use crate::lessons::format::{Lesson, LessonStep};
 use crate::sim::rng::mix;
 
-/// The amount by which seeds increase with each attempt at an exam. Lessons use smaller seeds, so
-/// an exam does not repeat their runs.
+/// Each attempt at an exam adds this much to the seeds. Lessons use seeds below this value, so an
+/// exam does not repeat their runs.
 const ATTEMPT_SEEDS: u64 = 1_000;
 /// Maximum number of seeds to try when looking for a run that contains the events that an exam
 /// question refers to.

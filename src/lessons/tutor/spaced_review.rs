@@ -48,13 +48,13 @@ pub fn due(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<Card> 
     cards
 }
 
-/// Lists the exam questions that can be mixed into today's review: those about a finished lesson
-/// that are not scheduled for a later day.
+/// Lists the exam questions that can be mixed into today's review. A question qualifies if the
+/// learner has finished the lesson that it covers and it is not scheduled for a later day.
 fn vocabulary(lessons: &BTreeMap<String, LessonProgress>, today: u32) -> Vec<Card> {
     let is_finished = |name: &str| lessons.get(name).is_some_and(|kept| kept.finished > 0);
     let exam = lessons.get(EXAM);
-    // If an exam question was already reviewed today, offer no more. Otherwise finishing a review
-    // would at once make further exam questions due.
+    // Offer no exam questions if one was already reviewed today. Without this check, finishing a
+    // review would immediately make more exam questions due.
     let mut schedule = exam.into_iter().flat_map(|kept| kept.due.values());
     if schedule.any(|due| due.day.checked_sub(due.gap) == Some(today)) {
         return Vec::new();
@@ -183,7 +183,8 @@ impl Tutor {
             let (mut tutor, mut session) = (tutor.clone(), session.clone());
             let answered = [digit, 3].map(|digit| tutor.step(&mut session, Input::Digit(digit)));
             if tutor.runs() {
-                // Feedback appears only after the run has played to its outcome.
+                // Fast-forward the run to its outcome, because the feedback appears only after
+                // that.
                 let _ = tutor.step(&mut session, Input::Skip);
             }
             answered[0].is_ok() && tutor.is_reviewed() && tutor.write(&session).1.is_empty()

@@ -33,8 +33,9 @@ impl Tutor {
         self.side_runs.get(name).map_or(&self.beginning, |side_run| &side_run.stood)
     }
 
-    /// Returns the time at which the run in which the predicate `event` is evaluated branched off
-    /// from its parent run.
+    /// Returns the time at which a timeline for the predicate `event` starts. For `In(run, …)`,
+    /// this is the start of the lesson step that produced `run`. Otherwise it is the start of the
+    /// current step.
     pub(super) fn branch_time(&self, event: &Predicate) -> Instant {
         let Predicate::In(name, _) = event else { return self.start().clock() };
         let at = match self.lesson.resolve_origin(name, self.at) {

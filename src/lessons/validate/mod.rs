@@ -284,8 +284,9 @@ impl<'a> Validator<'a> {
             let expected = "a few words on the misconception behind this answer";
             self.report(path, "misconception", "the misconception is empty", expected);
         }
-        // Skip the feedback of a prediction here. It is checked at the `Explain` step that shows
-        // it, because it may refer to events that are named in between.
+        // Check the option's feedback now, unless the question is a prediction. A prediction's
+        // feedback is checked at the later `Explain` step that shows it, because it may use events
+        // recorded by the steps in between.
         let events = choice.evidence();
         if !predicts {
             self.reply(choice, path);
@@ -300,8 +301,8 @@ impl<'a> Validator<'a> {
     /// scope.
     fn reply(&mut self, choice: &Choice, path: &[Step]) {
         let seen = choice.evidence().is_some();
-        // The correct option needs no feedback of its own (`reply`) if it has a general explanation
-        // (`why`).
+        // Validate the option's feedback (`reply`). The correct option may leave it empty if it has
+        // a general explanation (`why`) instead.
         if choice.why().is_empty() || !choice.reply().is_empty() {
             self.text(choice.reply(), path, "reply", seen);
         }

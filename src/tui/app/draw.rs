@@ -23,8 +23,8 @@ use crate::tui::widgets::text::clip;
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::{boards, home, incident, lesson, overview, views};
 
-/// Screen size thresholds, as (width, height). The status message gets two rows instead of one if
-/// the screen is narrower than this width and at least this tall.
+/// The status message gets two rows instead of one if the screen is narrower than `.0` columns and
+/// at least `.1` rows tall.
 const MESSAGE_BREAKPOINTS: (u16, u16) = (110, 20);
 /// Minimum screen height for showing the bar of nine failure classes below the detail panes or the
 /// fault variant menu.
@@ -42,15 +42,15 @@ pub fn draw(state: &State, area: Rect, buf: &mut Buffer) -> Drawn {
         return drawn;
     }
     buf.set_style(area, state.theme.ink(StyleRole::Text));
-    // The status message and footer go below the panes, or over their last row if space is short. A
-    // narrow terminal gets two rows for the message.
+    // Choose how many rows the status message and the footer get below the panes. The message needs
+    // two rows on a narrow terminal. On a very short one, it covers the panes' last row.
     let is_narrow = area.width < MESSAGE_BREAKPOINTS.0 && area.height >= MESSAGE_BREAKPOINTS.1;
     let wanted = if is_narrow { 3 } else { 2 };
     let status_rows = (area.height - HEIGHT_MIN).min(wanted);
     let rows = status_rows.max(1);
     let bottom = Rect { y: area.bottom() - rows, height: rows, ..area };
-    // The home screen and other full-screen pages reserve no rows for the status message. They use
-    // every row but the footer, and a toast is drawn over them.
+    // Full-screen pages such as the home screen use every row except the footer's. A status message
+    // is drawn on top of the page.
     let page = Rect { height: area.height - status_rows.min(1), ..area };
     match (&state.over, state.place, &state.lab) {
         (Some(Overlay::Board(board)), ..) => {
@@ -149,8 +149,8 @@ fn draw_lab(state: &State, lab: &Lab, area: Rect, buf: &mut Buffer, drawn: &mut 
     });
 }
 
-/// Draws the bar of nine failure classes just above the last row of `area`. Returns the part of
-/// `area` above the bar.
+/// Draws the bar that lists the nine failure classes and their keys, leaving the last row of `area`
+/// free. Returns the part of `area` above the bar.
 fn draw_class_bar(state: &State, area: Rect, buf: &mut Buffer) -> Rect {
     let height = failure_class_keys::height(&state.keymap, area.width - 2);
     let (above, below) = split(area, area.height.saturating_sub(height + 1));
@@ -238,8 +238,8 @@ pub(crate) fn hints(state: &State) -> Vec<(String, &'static str)> {
     }
     let lesson = state.lab.as_ref().and_then(|lab| lab.guide.as_ref());
     if lesson.is_some_and(|lesson| lesson.leads() && lesson.waits()) {
-        // The lesson is waiting for an answer and its page already shows the keys for that, so the
-        // footer lists none.
+        // Show no key hints in the footer while a lesson waits for an answer, because the lesson
+        // page already lists the answer keys.
         return Vec::new();
     }
     let works = |entry: &&Entry| entry.action.unavailable(state).is_none();
@@ -305,7 +305,8 @@ fn draw_prompt(state: &State, prompt: &Prompt, area: Rect, buf: &mut Buffer, dra
             let width = usize::from(line.width) - 1;
             let scroll = input.visual_scroll(width);
             let typed = input.value().chars().skip(scroll);
-            // Mask a vote tally as it is typed, so that the audience cannot see how others voted.
+            // Show audience vote counts as dots while the speaker types them, so that the audience
+            // cannot see how others voted.
             let typed: String = match ask {
                 Ask::Hands => typed.map(|c| if c == ' ' { c } else { '•' }).collect(),
                 _ => typed.collect(),

@@ -40,8 +40,8 @@ const PAGE: isize = 10;
 pub fn input(state: &mut State, event: impl Into<Event>) -> bool {
     match event.into() {
         Event::Key(key) => {
-            // If the previous key asked to quit, open the confirmation prompt first so that this
-            // key answers it.
+            // If the previous key requested a quit, `ends` opens the confirmation prompt. Call it
+            // first, so that the current key answers that prompt.
             ends(state);
             self::key(state, key);
             true
@@ -142,8 +142,8 @@ pub fn update(state: &mut State, action: Action) {
         None => false,
     };
     if let Some(reason) = action.unavailable(state) {
-        // A second press of the heal key means "heal everything". If the first press left nothing
-        // to heal, report success instead of an error.
+        // Pressing the heal key twice heals all faults. If the first press already healed the last
+        // one, the second press should report success, not an error.
         let done = healed_before && action == Action::Heal;
         return state.say(if done { "All faults are healed." } else { reason });
     }
@@ -504,9 +504,8 @@ pub fn tick(state: &mut State, real_us: u64, out_of_time: &mut dyn FnMut() -> bo
     }
     if let Some(lab) = state.shown_lab() {
         if !asks && lab.seeks_help() {
-            // The user has closed the panel that explains a failure, so stop searching for a fix.
-            // If every candidate fix has been tested, pause the search and keep its results.
-            // Otherwise discard the search.
+            // The user has closed the explanation panel, so stop searching for a fix. Keep the
+            // search, paused, if it has tested every candidate fix. Otherwise discard it.
             lab.helps = lab.helps.take().filter(RemedySearch::is_known);
             lab.helps.iter_mut().for_each(|search| search.pause(true));
         }

@@ -169,8 +169,8 @@ pub(super) fn move_selection(state: &mut State, direction: Arrow) {
     let hits = std::mem::take(&mut state.drawn.hits);
     if let Some(lab) = state.shown_lab() {
         let is_horizontal = matches!(direction, Arrow::Left | Arrow::Right);
-        // Choose the pane to move in. List panes have no columns, so in them left and right move
-        // between the cluster's nodes instead.
+        // Choose the pane in which the selection moves. If a list pane has the focus, left and
+        // right have no use there, so they move between the nodes of the cluster diagram.
         let pane = match lab.focus {
             Pane::Grid | Pane::Chain => lab.focus,
             _ if is_horizontal => Pane::Grid,
@@ -183,8 +183,8 @@ pub(super) fn move_selection(state: &mut State, direction: Arrow) {
             _ => hit.pane == pane,
         };
         let here = hits.iter().filter(mine);
-        // With nothing selected, a service graph highlights the default fault target, so the arrow
-        // keys start from that service.
+        // If nothing is selected in a service graph, start moving from the service that faults
+        // target by default, because the diagram highlights it.
         let is_marked =
             lab.aim == Selection::Nothing && lab.session().scenario().services().is_some();
         let target = lab.aimed().filter(|_| is_marked).map_or(lab.aim, Selection::Member);
@@ -230,19 +230,19 @@ fn move_along_edges(state: &mut State, direction: Arrow) -> Option<()> {
     Some(())
 }
 
-/// Finds the item nearest to `from` in the direction of an arrow key. Distance across that
-/// direction counts double, to favour items straight ahead.
+/// Finds the item nearest to `from` in the direction of an arrow key. Sideways distance counts
+/// double, to favour items straight ahead.
 fn nearest<'a>(
     from: Rect,
     hits: impl Iterator<Item = &'a Hit>,
     direction: Arrow,
 ) -> Option<Selection> {
-    // Compute each item's centre in doubled coordinates, so that halving a width or height never
-    // needs rounding.
+    // Compute an item's centre. The coordinates are doubled, so that they stay integers when the
+    // width or height is odd.
     let middle = |area: Rect| {
         let x = 2 * i32::from(area.x) + i32::from(area.width);
-        // A terminal cell is about twice as tall as it is wide, so double `y` again to make
-        // vertical and horizontal distances comparable.
+        // `y` is scaled by 4 where `x` is scaled by 2, because a terminal cell is about twice as
+        // tall as it is wide. This makes vertical and horizontal distances comparable.
         let y = 4 * i32::from(area.y) + 2 * i32::from(area.height);
         (x, y)
     };

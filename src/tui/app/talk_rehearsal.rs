@@ -105,7 +105,7 @@ fn check_variant_headlines(talk: &Talk) -> Vec<String> {
     found
 }
 
-/// When the simulated speaker presses the next key.
+/// How long the simulated speaker waits before pressing the next key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KeyTiming {
     /// The speaker presses the next key immediately, while the run is still playing.
@@ -135,8 +135,8 @@ pub fn give(
         while !is_paused_at(&state, stop) {
             press(&mut state, Code::PageDown);
             if let KeyTiming::Patient(frame_us) = pace {
-                // Play until the talk's next pause. Playback stops earlier if an incident ends; the
-                // next key press then skips to the pause.
+                // Play until the talk's next scripted pause. If the run is an incident that ends
+                // sooner, playback stops there and the next key press skips ahead.
                 let plays = |state: &State| state.lab.as_ref().is_some_and(|lab| lab.running);
                 while screens::talk::is_playing_to_stop(&state) && plays(&state) {
                     app::tick(&mut state, frame_us, &mut || true);
@@ -164,8 +164,8 @@ fn press(state: &mut State, key: Code) {
 pub fn look(state: &State, stop: TalkPosition) -> RehearsedScreen {
     let mut screen = Buffer::empty(Rect::new(0, 0, SCREEN.0, SCREEN.1));
     draw::draw(state, screen.area, &mut screen);
-    // A talk about an incident may expect either the incident's own status headline or the generic
-    // one, so use whichever matches.
+    // A run of an incident has two status headlines: the incident's own and the generic one, such
+    // as `NO LEADER`. The talk may expect either, so use whichever matches.
     let expected = state.show.as_ref().map_or("", |show| &show.talk.beats[stop.beat].shows);
     let headlines = state.lab.as_deref().map(|lab| [verdict(lab), overview_headline(lab)]);
     let [own, former] = headlines.unwrap_or_default();
@@ -190,8 +190,8 @@ pub fn try_things(state: &mut State, salt: u64) {
             app::tick(state, FRAME_US, &mut || true);
         }
     }
-    // Recorded audience votes persist when the talk resumes, so undo any that the random keys
-    // entered.
+    // The random key presses may have entered audience votes, which would outlast this experiment.
+    // Close the vote prompt and restore the earlier votes.
     if screens::talk::is_counting(state) {
         state.over = None;
     }

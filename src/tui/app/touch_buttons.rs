@@ -95,8 +95,8 @@ fn screen_buttons(state: &State) -> Vec<Button> {
                 let arrows = ("left right".to_owned(), target.1);
                 keys.splice(place..=place, classes(state).chain([arrows]));
             }
-            // Drop hints without a label. The only one is a talk's step counter, which is not a
-            // key.
+            // Create no button for a key hint without a label. The only such hint is a talk's step
+            // counter (`3/12`), which names no key.
             keys.retain(|(_, label)| !label.is_empty());
             if !keys.is_empty() {
                 keys.extend(

@@ -15,8 +15,8 @@ use crate::tui::widgets::paragraphs::{Prose, split};
 use crate::tui::widgets::text::clip;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
-/// Number of trials, and their seed, used to check each claim that one failure class can simulate
-/// another. The `faultlab lattice` command runs more trials.
+/// The trial count and seed for checking each claim that one failure class can simulate another.
+/// The `faultlab lattice` command runs more trials.
 const RUNS: Trials = Trials { count: 3, seed: 1, threads: 1 };
 
 /// A diagram of which failure classes can simulate which others. Each edge is one of the claims

@@ -64,7 +64,8 @@ impl Remedies {
         self.played.iter().any(|run| !run.is_over())
     }
 
-    /// Simulates a short stretch of the run in progress, or of the next run if none is in progress.
+    /// Advances the simulation that is in progress by a short stretch, first starting the next one
+    /// if necessary.
     pub(super) fn work(&mut self) {
         let Ok(runs) = &self.runs else { return };
         let (number, mut playing) = if let Some(playing) = self.playing.take() {
@@ -95,8 +96,8 @@ impl Remedies {
         }
     }
 
-    /// Returns the run in which the selected mechanism made the most difference, with that
-    /// mechanism turned off, ready to be opened.
+    /// Returns a run to open for the selected table cell. It is the run in which the mechanism made
+    /// the most difference, but with the mechanism turned off.
     pub(super) fn selected_run(&self) -> Option<Start> {
         let (scenario, seed) = self.runs.as_ref().ok()?.without(self.selected, &self.played)?;
         let line = self.lines.get(self.selected.0)?;

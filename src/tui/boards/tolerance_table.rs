@@ -65,8 +65,8 @@ impl Table {
         self.work_by(|cell| Some(cell.protocol) != selected);
     }
 
-    /// Simulates a short stretch of the run in progress. If there is none, starts the unfinished
-    /// run for which `key` returns the lowest value.
+    /// Simulates a short stretch of the run in progress. If no run is in progress, first starts the
+    /// unfinished one with the lowest `key`.
     pub(super) fn work_by<K: Ord>(&mut self, key: impl Fn(&Cell) -> K) {
         let Some((index, mut trial)) = self.playing.take().or_else(|| {
             let open = (0..self.cells.len()).filter(|index| self.results[*index].is_none());

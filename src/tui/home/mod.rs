@@ -89,8 +89,8 @@ pub(super) fn below(home: &Home, context: &Context<'_>, by: isize) -> Option<usi
     };
     let mut ahead: Vec<&view::EntryPosition> = slots.iter().filter(ahead).collect();
     ahead.sort_by_key(|slot| slot.row.abs_diff(here.row));
-    // Moving by one row stays in the current column while it has more entries. At the column's end,
-    // the selection continues in the other column.
+    // For a one-row move, stay in the current column if it has another entry in that direction.
+    // Otherwise the selection may cross to the other column.
     if by.unsigned_abs() == 1 && ahead.iter().any(|slot| slot.column == here.column) {
         ahead.retain(|slot| slot.column == here.column);
     }

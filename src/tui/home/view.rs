@@ -24,8 +24,8 @@ const TWO_COLUMNS: u16 = 76;
 const SHORT: u16 = 28;
 /// Maximum width of the screen's contents.
 const WIDTH_MAX: u16 = 132;
-/// Minimum free columns for showing a shortened form of the note after an entry's name. With fewer,
-/// a note that does not fit is left out.
+/// A note that does not fit after a home screen entry's name is shortened if at least this many
+/// columns are free, and omitted otherwise.
 const NOTE_MIN: usize = 24;
 
 /// The row and column of a home screen entry on its page.

@@ -115,8 +115,8 @@ fn curve(band: &Series<'_>, scale: &Scale, theme: &Theme, area: Rect, buf: &mut 
             0.1..0.9 => StyleRole::Error,
             _ => StyleRole::Contained,
         };
-        // A bar at 100% stops one eighth of a cell short of the top, so that it does not merge with
-        // the curve directly above.
+        // Compute the bar's height in eighths of a cell. A bar at 100% stops one eighth short of
+        // the top, so that it does not touch the chart row above.
         let eighths = ((mean * f64::from(area.height * 8 - 1)).round() as usize).max(1);
         for (y, rest) in (area.y..=bottom).rev().zip((1..=eighths).rev().step_by(8)) {
             glyph((x, y), BARS[rest.min(8) - 1], style, theme, buf);

@@ -1,5 +1,6 @@
-//! The incident view: a map of the system, the chain of steps from fault to failure (the cascade)
-//! and a chart of successful requests. The incident file defines how each is derived from the run.
+//! The incident view, which replays a real-world outage. It shows a diagram of the system, the
+//! chain of events from fault to failure (the cascade) and a chart of successful requests. The
+//! incident file defines how each is derived from the run.
 //!
 //! The replay, talks and lessons share this view. `Player` holds what the user has selected and
 //! does the background work; `input` handles keys; the other files draw.

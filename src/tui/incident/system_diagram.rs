@@ -80,8 +80,8 @@ impl<'a> Map<'a> {
         row.say(tone_style(case.tone), self.day.fill(status_text(case, is_short)))
     }
 
-    /// Lays out a labelled group of status texts below the diagram: on one row if they fit, and
-    /// otherwise on one row each.
+    /// Lays out `label` and the status texts in `items` for display below the system diagram. They
+    /// share one row if they fit, and otherwise get a row each.
     fn strip(&self, label: &str, items: &[Vec<Case>], columns: u16) -> Vec<Row<'a>> {
         let one_row = |is_short| {
             let mut row = Row::new(self.theme).say(StyleRole::Title, label.to_owned());

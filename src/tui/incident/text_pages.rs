@@ -1,5 +1,5 @@
 //! The incident view's text pages: the explanation of one event, the menu of alternative scenarios
-//! (what-ifs), a second account of the incident, its sources and its key figures.
+//! (what-ifs), another author's description of the incident, its sources and its key figures.
 
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
@@ -189,8 +189,8 @@ fn what_ifs(view: &View<'_>, sheet: &mut Sheet<'_>) {
     );
 }
 
-/// Lays out a second account of the incident, such as an article, side by side with the simulated
-/// events that it describes.
+/// Lays out the incident's cascade of events next to another author's description of the same
+/// events, such as an article.
 fn retelling(view: &View<'_>, sheet: &mut Sheet<'_>) {
     let Some(by) = &view.incident.retold_by else {
         return sheet.text(StyleRole::Text, "This incident has no second account to compare with.");
@@ -274,8 +274,9 @@ pub(super) fn method<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<R
     sheet.rows
 }
 
-/// Builds a table of the incident's key metrics so far. It compares a what-if rerun with the
-/// simulated real incident or, if none is shown, the simulated values with the documented ones.
+/// Builds a table of the incident's key metrics so far. If a what-if rerun is shown, the table
+/// compares it with the simulation of the real incident. Otherwise it compares the simulated values
+/// with the documented ones.
 pub(super) fn figures<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<Row<'a>> {
     const COLUMN: usize = 14;
     let (incident, day) = (view.incident, &view.day);

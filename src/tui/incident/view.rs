@@ -29,8 +29,8 @@ pub(super) struct View<'a> {
     pub lab: &'a Lab,
     /// The measurements of the run on screen, up to the playback position.
     pub day: Day,
-    /// Set if the run shown differs from the real incident: a description of the change, and the
-    /// real incident up to the same time for comparison.
+    /// Set if the run on screen differs from the real incident. Holds a description of the
+    /// difference, and the real incident's measurements up to the same time.
     pub real: Option<(String, Day)>,
 }
 
@@ -65,8 +65,8 @@ impl<'a> View<'a> {
         self.lab.guide.as_ref().map_or(Visibility::Shown, |lesson| lesson.visibility(id))
     }
 
-    /// Lists the incident's visible events in chronological order, each as its index and the index
-    /// of the time sample at which it happened.
+    /// Lists the incident's visible events in chronological order, as pairs of event index and
+    /// time. The time is an index into the run's samples.
     pub fn steps(&self) -> Vec<(usize, usize)> {
         let mut steps = self.day.timeline();
         steps.retain(|(step, _)| self.visibility(*step) != Visibility::Hidden);

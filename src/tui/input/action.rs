@@ -1,4 +1,4 @@
-//! The actions that keys, the palette and the mouse can trigger, and when each is available.
+//! The actions that keys, the palette and the mouse can trigger, with their names and descriptions.
 //!
 //! Help, the palette, the footer and the keymap get all their information about an action from its
 //! entry in `ACTIONS`.
@@ -117,7 +117,8 @@ pub enum Action {
     Quit,
     /// Shows the taxonomy of failure classes.
     Taxonomy,
-    /// Opens the lesson or scenario that shows the glossary term with this index.
+    /// Opens the lesson or scenario that demonstrates a glossary term. The value is the term's
+    /// index.
     Term(usize),
     /// Controls the talk in progress.
     Talk(TalkAction),
@@ -149,13 +150,13 @@ pub enum TalkAction {
 /// The help section that lists an action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Group {
-    /// Injecting and healing faults.
+    /// The help section for actions that inject and heal faults.
     Faults,
-    /// Moving through simulated time.
+    /// The help section for actions that move through simulated time.
     Time,
-    /// Views and navigation.
+    /// The help section for actions that change the view or move around in it.
     Looking,
-    /// General application commands.
+    /// The help section for general application commands.
     Program,
 }
 
@@ -378,8 +379,8 @@ pub(crate) fn offered(
 ) -> impl Iterator<Item = (&'static Class, &'static Variant)> + use<> {
     let usual = classes(digit).flat_map(|class| class.variants.iter().map(move |it| (class, it)));
     let has_services = scenario.is_some_and(|scenario| scenario.services().is_some());
-    // Add service-specific variants only to keys that already open a menu. A key with a single
-    // variant injects it at once, and must keep doing so.
+    // Add service-specific fault variants only if `digit` already opens a menu of variants. A digit
+    // with a single variant injects it immediately, and a second variant would change that.
     let has_menu = has_services && classes(digit).any(|class| class.variants.len() > 1);
     let more = FOR_SERVICES.iter().filter(move |(class, _)| has_menu && class.digit == digit);
     usual.chain(more.map(|(class, variant)| (*class, variant)))

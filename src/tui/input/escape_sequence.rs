@@ -38,7 +38,7 @@ pub(super) fn classify(held: &[u8]) -> Classification {
         [ESCAPE] | [ESCAPE, ESCAPE] => Classification::Unfinished,
         [ESCAPE, b'[', rest @ ..] | [CSI, rest @ ..] => control(rest),
         [ESCAPE, b'O', rest @ ..] | [SS3, rest @ ..] => single_shift(rest),
-        // Shift-Tab on the Linux console.
+        // The Linux console sends Shift-Tab as Escape followed by Tab.
         [ESCAPE, b'\t'] => key(Some(KeyCode::BackTab), KeyModifiers::SHIFT),
         // rxvt and iTerm2 report Alt by putting Escape before a key's usual sequence.
         [ESCAPE, ESCAPE, b'[' | b'O', ..] => match classify(&held[1..]) {
@@ -48,7 +48,8 @@ pub(super) fn classify(held: &[u8]) -> Classification {
             sight @ (Classification::Unfinished | Classification::Done(None)) => sight,
             _ => Classification::Keys,
         },
-        // A control string: DCS, OSC, PM, APC or SOS.
+        // These bytes after Escape start a control string (DCS, OSC, PM, APC or SOS), which
+        // terminals use to answer queries.
         [ESCAPE, b'P' | b']' | b'^' | b'_' | b'X', rest @ ..] => string(rest),
         [ESCAPE, ESCAPE, ..] => Classification::Keys,
         [ESCAPE, rest @ ..] => match character(rest) {
@@ -64,8 +65,8 @@ pub(super) fn is_one_key(bytes: &[u8]) -> bool {
     bytes == [ESCAPE] || matches!(classify(bytes), Classification::Done(Some(Event::Key(_))))
 }
 
-/// Returns whether an unterminated sequence was sent by the terminal and then truncated. A user is
-/// unlikely to type a numeric parameter right after Escape.
+/// Returns whether `held` looks like an escape sequence that was cut short, as opposed to keys
+/// typed after Escape. The sign is a numeric parameter, which a user is unlikely to type.
 pub(super) fn is_truncated(held: &[u8]) -> bool {
     let between_numbers = |pair: &[u8]| pair[0].is_ascii_digit() && pair[1] == b';';
     match held {
@@ -119,8 +120,8 @@ fn character(held: &[u8]) -> Classification {
 fn single_shift(rest: &[u8]) -> Classification {
     match rest {
         [] | [.., b'0'..=b'9' | b';'] => Classification::Unfinished,
-        // No key's escape sequence ends in a control or non-ASCII byte, so treat the input as
-        // separate key presses, such as Escape, O and Ctrl-c.
+        // No escape sequence for a key ends in a control or non-ASCII byte. Such input must be
+        // separate key presses, for example Escape, then `O`, then Ctrl-c.
         [.., 0..=0x1f | 0x7f..] => Classification::Keys,
         // rxvt sends Ctrl with an arrow key as `ESC O a` to `ESC O d`.
         [last @ b'a'..=b'd'] => key(arrow(last.to_ascii_uppercase()), KeyModifiers::CONTROL),
@@ -136,7 +137,7 @@ fn single_shift(rest: &[u8]) -> Classification {
 fn application_key(last: u8) -> Option<KeyCode> {
     Some(match last {
         b'M' => KeyCode::Enter,
-        // `*` to `/` and the digits are sent as their ASCII code plus 64.
+        // The keypad's digits and its `*+,-./` keys are sent as their ASCII code plus 64.
         b'j'..=b'y' => KeyCode::Char(char::from(last - 64)),
         _ => return arrow(last),
     })
@@ -175,7 +176,8 @@ fn control(rest: &[u8]) -> Classification {
             Classification::Done(Some(plain(KeyCode::F(last - b'A' + 1))))
         }
         [b'[', ..] => Classification::Keys,
-        // The legacy three-byte mouse encoding, from terminals that support no other.
+        // `ESC [ M` starts a mouse event in the legacy encoding: one byte each for the buttons, the
+        // column and the row. Some terminals support no other encoding.
         [b'M', place @ ..] => match place {
             [.., 0..=0x1f] => Classification::Keys,
             [buttons, x, y] => {
@@ -213,10 +215,10 @@ fn parse_csi(numbers: &[u8], last: u8) -> Classification {
             let place = text.trim_start_matches('<');
             return Classification::Done(mouse_in(place, 0, last == b'm'));
         }
-        // Parameters that start with a non-digit mark a response from the terminal instead of a
-        // key, so ignore the sequence.
+        // Ignore a sequence whose parameters start with a non-digit such as `?`. It is the
+        // terminal's response to a query, not a key press.
         _ if text.starts_with(|c: char| !c.is_ascii_digit()) => None,
-        // The rxvt mouse encoding.
+        // A final `M` marks a mouse event in rxvt's encoding, which adds 32 to the button code.
         b'M' => return Classification::Done(mouse_in(text, 32, false)),
         b'~' if first == 200 => return Classification::Paste,
         b'~' if first == 27 => number(2, 0).and_then(code_of),
@@ -278,8 +280,8 @@ fn numbered(key: u32) -> Option<KeyCode> {
         4 | 8 => KeyCode::End,
         5 => KeyCode::PageUp,
         6 => KeyCode::PageDown,
-        // Terminals skip some codes between groups of function keys, mirroring early keyboards, so
-        // each group has its own offset.
+        // Codes 11 to 34 are the function keys F1 to F20. Terminals skip codes 16, 22, 27 and 30,
+        // as early keyboards did, so each range subtracts a different offset.
         11..=15 => function(10),
         17..=21 => function(11),
         23..=26 => function(12),
@@ -289,7 +291,8 @@ fn numbered(key: u32) -> Option<KeyCode> {
     })
 }
 
-/// Decodes the modifier parameter, which is the modifier bit mask plus one.
+/// Decodes an escape sequence's modifier parameter. Its value is one more than a bit mask of the
+/// held keys (Shift is 1, Alt is 2, Control is 4, and so on).
 fn modifiers(sum: u32) -> KeyModifiers {
     let bits = [
         KeyModifiers::SHIFT,

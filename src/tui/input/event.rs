@@ -37,7 +37,7 @@ pub struct Key {
     pub held: Modifiers,
 }
 
-/// A key without modifiers.
+/// Identifies a key, without the modifiers that were held with it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Code {
     /// A character key.

@@ -37,7 +37,8 @@ fn request(key: Key) -> Option<InputRequest> {
         (Code::Char('k'), Modifiers::CONTROL) => Ask::DeleteTillEnd,
         (Code::Char('y'), Modifiers::CONTROL) => Ask::Yank,
         (Code::Char(c), Modifiers::NONE | Modifiers::SHIFT) => Ask::InsertChar(c),
-        // Some keyboards produce characters with Ctrl and Alt held down (`AltGr`).
+        // Insert a character that arrives with both Ctrl and Alt, because that is how some
+        // keyboards report the `AltGr` key.
         (Code::Char(c), held) if held == (Modifiers { alt: true, ..Modifiers::CONTROL }) => {
             Ask::InsertChar(c)
         }

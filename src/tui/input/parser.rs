@@ -85,11 +85,13 @@ impl Parser {
         }
     }
 
-    /// Emits the buffered bytes as individual keys. A truncated sequence is dropped instead.
+    /// Emits the buffered bytes as individual key presses. If they are the start of an escape
+    /// sequence that the terminal cut short, discards them instead.
     fn take_as_typed(&mut self, events: &mut Vec<Event>) {
         let mut held = std::mem::take(&mut self.pending);
         if escape_sequence::is_truncated(&held) {
-            // If a control key such as Ctrl-c interrupted the sequence, keep that key.
+            // Discard the truncated escape sequence, but keep the control key (such as Ctrl-c) that
+            // interrupted it, if any.
             let broken_off = held.iter().rposition(u8::is_ascii_control).filter(|at| *at > 0);
             held.drain(..broken_off.unwrap_or(held.len()));
             return self.read(&held, events);
@@ -99,8 +101,8 @@ impl Parser {
             events.push(Event::Key(KeyCode::Esc.into()));
         }
         self.read(held.get(1..).unwrap_or_default(), events);
-        // Alt plus a letter arrives as Escape followed by that letter. Merge the two into an Alt
-        // combination only if that combination has a key binding.
+        // The key combination Alt-x arrives as Escape followed by `x`. Merge two such events into
+        // one, but only if the combination is bound to something.
         if let Some([Event::Key(escape), Event::Key(next)]) = events.get(first..first + 2)
             && escape.code == KeyCode::Esc
             && self.is_bound(with_alt(*next))
@@ -124,9 +126,9 @@ impl Parser {
         }
     }
 
-    /// Ends a paste whose end marker never arrived, if the user has pressed Ctrl-c or a single key
-    /// after an idle period. Being idle is not enough: a slow connection can pause mid-paste, and
-    /// the remaining text must not run as commands.
+    /// Ends a paste whose end marker never arrived. This happens only when the user presses Ctrl-c,
+    /// or presses a single key after a pause. A pause alone is not enough: a slow connection can
+    /// stall mid-paste, and the remaining text must not run as commands.
     fn end_paste(&mut self, events: &mut Vec<Event>) {
         let Some(paste) = &mut self.pasted else { return };
         let length = paste.text.len();
@@ -238,8 +240,8 @@ mod tests {
             "\x1bP1+r5463=38\x1b\\",
             "\x1bP>|XTerm(390)\x1b\\",
             "\x1b_Gi=31;OK\x1b\\",
-            // The remaining responses are truncated. The numeric parameter after Escape shows that
-            // they were not typed, so they too must produce no keys.
+            // The remaining terminal responses are cut short. They must not produce keys either:
+            // their numeric parameters show that a user did not type them.
             "\x1b]11;rgb:1e1e/2e",
             "\x1b[24;8",
             "\x1b[1",

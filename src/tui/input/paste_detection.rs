@@ -20,8 +20,8 @@ const GAP_MAX: Duration = Duration::from_millis(5);
 /// The longest gap between key presses once a paste is recognised. A long paste can arrive in
 /// several chunks.
 const PAUSE_MAX: Duration = Duration::from_millis(100);
-/// Maximum time for which key presses are buffered, before and after they are recognised as a
-/// paste.
+/// Limits on how long key presses are buffered. `.0` applies while they might still be typing, and
+/// `.1` once they are recognised as a paste.
 const DELAY_MAX: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(5));
 
 /// One unit of input after paste detection: an ordinary event or pasted text.
@@ -56,7 +56,7 @@ struct Splitter {
     /// The latest consecutive key presses that produce characters. `text` holds those characters.
     keys: Vec<Event>,
     text: String,
-    /// Number of characters in `text` that differ from the one before.
+    /// Number of characters in `text`, counting a run of identical characters (a held key) once.
     changes: usize,
 }
 
@@ -67,8 +67,8 @@ impl Splitter {
             self.text.push(c);
             self.keys.push(event);
         } else if event != Event::Other {
-            // Any other event ends a paste, except an ignored one: Windows reports a release after
-            // each key.
+            // An event that is not a character ends the paste. `Event::Other` does not, because
+            // Windows sends one for the release of each pasted key.
             self.flush();
             self.arrivals.push(Arrival::Event(event));
         }
@@ -96,8 +96,8 @@ fn character(event: &Event) -> Option<char> {
         // A line feed arrives as Ctrl-j, or as Ctrl-Enter on Windows.
         (Code::Enter, _) | (Code::Char('j'), Modifiers::CONTROL) => Some('\n'),
         (Code::Tab, Modifiers::NONE) => Some('\t'),
-        // Accept a character typed with neither Ctrl nor Alt, or with both, which is how Windows
-        // reports `AltGr`.
+        // Accept a character typed without Ctrl or Alt. Also accept one typed with both, because
+        // Windows reports the `AltGr` key as Ctrl plus Alt.
         (Code::Char(c), held) if held.control == held.alt => Some(c),
         _ => None,
     }

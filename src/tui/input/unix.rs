@@ -77,9 +77,10 @@ impl Input {
 
 /// Why the thread that reads the terminal stopped.
 enum StopReason {
-    /// The `Input` was dropped.
+    /// The UI dropped its `Input`, so nothing receives the events any more.
     Closed,
-    /// The program should exit with this code.
+    /// The terminal closed or failed, or the user pressed Ctrl-c. The program should exit with this
+    /// code.
     Program(u8),
 }
 
@@ -108,8 +109,8 @@ fn listen(
         let interrupt = events.iter().position(is_interrupt);
         events.truncate(interrupt.map_or(usize::MAX, |at| at + 1));
         let batch = std::mem::take(&mut events);
-        // If the queue is full, drop keys. The last slot is reserved so that Ctrl-c always gets
-        // through.
+        // Drop these key events if the queue to the UI is nearly full. Its last slot is reserved so
+        // that Ctrl-c always gets through.
         if !batch.is_empty() && (interrupt.is_some() || sender.capacity() > 1) {
             let _ = sender.try_send(batch);
         }

@@ -24,7 +24,7 @@ pub enum RecommendedSpeed {
     Hurry,
     /// Play fast, because the cluster is starting up.
     Opening,
-    /// Play fast, because a talk's audience has already watched enough in slow motion.
+    /// Play fast, because the current step of a talk has used up its time limit for slow motion.
     Seen,
 }
 
@@ -58,8 +58,8 @@ pub fn read(lab: &Lab) -> RecommendedSpeed {
     let up = || scene.nodes.iter().filter(|node| node.life == ProcessState::Up);
     let asks = |role| matches!(role, Role::Candidate | Role::PreCandidate);
     let silent = || !scene.flights.iter().any(|f| f.from.is_node() && f.to.is_node());
-    // Slow down while an election is in progress, but not after a split vote: with no messages in
-    // flight and no pending writes, the candidates are only waiting for their timers.
+    // Slow down while a node is a candidate in an election. The exception is a split vote: with no
+    // messages in flight and no pending writes, the candidates are only waiting for a timeout.
     if up().any(|node| asks(node.glance.role)) && !(silent() && up().all(|n| n.unsynced == 0)) {
         return RecommendedSpeed::Slow("an election");
     }

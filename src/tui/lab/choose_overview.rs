@@ -17,8 +17,8 @@ use crate::tui::overview::slide::caption::Card;
 use crate::tui::overview::{Controls, observer_view, side_by_side, slide};
 use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
 
-/// The node, client or monitor for which the screen shows only what it can observe, instead of the
-/// true state of the system.
+/// Whose point of view the screen shows: a node's, a client's or a monitor's. The screen then hides
+/// everything that this observer cannot know.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Watcher {
     /// Show the cluster as the selected node sees it, or as the leader does if none is selected.
@@ -121,8 +121,8 @@ pub(crate) fn draw(
     }
 }
 
-/// Returns whether the talk's caption `card` is shown with a diagram of the run, as opposed to on a
-/// slide of text.
+/// Returns whether the talk slide that `card` describes includes a diagram of the run, as opposed
+/// to only text.
 fn shows_run(card: &Card) -> bool {
     matches!(card.page, None | Some(slide::Page::Asks))
 }

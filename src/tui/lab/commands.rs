@@ -14,9 +14,8 @@ use crate::tui::widgets::event_text;
 /// Maximum number of steps simulated when searching for the next election, fault, error or failure:
 /// a few milliseconds of work.
 const SEARCH_MAX: u64 = 5_000;
-/// Maximum number of steps simulated when searching for the next election, fault, error or failure
-/// if the scenario has a scheduled fault, which may be far ahead. This is less than a second of
-/// work.
+/// Replaces `SEARCH_MAX` as the step limit when the scenario has a scheduled fault, because that
+/// fault may be far in the future. Simulating this many steps takes less than a second.
 const PLANNED_MAX: u64 = 200_000;
 
 /// The time by which the default cluster has a leader and serves clients.
@@ -45,8 +44,9 @@ impl Lab {
             }
         }
         if in_past {
-            // A command issued in the past starts a new branch of the run. Discard the explanations
-            // of later events, which belong to the old branch, and resume logging from here.
+            // A command issued after rewinding starts a new branch of the run. Resume logging from
+            // this point, and discard the explanations of later events, which belong to the old
+            // branch.
             self.first_unlogged = from;
             self.inquiry = None;
             self.chains.retain(|chain| chain.finding.event < from);
@@ -69,8 +69,8 @@ impl Lab {
                 let links = self.scene.links.iter();
                 let mine = links.filter(|link| (link.from, link.to) == (from, to));
                 let own: Vec<FaultId> = mine.map(|link| link.fault).collect();
-                // Most faults are injected into the sending node even when a link is selected, so
-                // heal the sender's faults if the link has none of its own.
+                // If the selected link has no faults of its own, heal those of its sending node.
+                // Most faults injected while a link is selected go to that node.
                 let senders = active.iter().filter(|fault| self.is_fault_on(fault, from));
                 if own.is_empty() { senders.map(|fault| fault.id).collect() } else { own }
             }
@@ -172,8 +172,8 @@ impl Lab {
         self.scroll = 0;
     }
 
-    /// Switches to another branch of the run, at its latest simulated event. Returns the branch's
-    /// name.
+    /// Switches to the branch of the run's history at index `place`, positioned at its latest
+    /// simulated event. Returns the branch's name.
     pub fn go_over(&mut self, place: usize) -> &str {
         self.running = false;
         self.session.switch_branch(place);
@@ -204,9 +204,9 @@ pub struct PlaybackBounds {
 impl Lab {
     /// Cancels the talk's next scripted pause when the user issues a command during a talk.
     ///
-    /// An injected fault is backdated to the last election or command, but no earlier than the
-    /// start of the talk's step, so the result does not depend on the speaker's reaction time. If
-    /// an event is selected, the user has chosen the time and nothing is backdated.
+    /// If the command injects a fault, also rewinds to the last election or command, so that the
+    /// result does not depend on the speaker's reaction time. The rewind stops at the start of the
+    /// talk's current step. It is skipped if the speaker has chosen the time by selecting an event.
     fn take_over_from_talk(&mut self, command: &RunCommand) {
         let Some(cue) = &mut self.cue else { return };
         cue.until = None;

@@ -44,12 +44,12 @@ impl Lab {
         }
     }
 
-    /// Returns a fallback fault target if there is no leader and none will be elected, because too
-    /// many nodes are down or the protocol has no failover. A fault that targets the leader would
-    /// then wait forever.
+    /// Returns the node to target when there is no leader and none will be elected, because a fault
+    /// aimed at the leader would then never take effect. This happens if too many nodes are down or
+    /// the protocol has no failover.
     ///
-    /// Prefers a running node that clients use, because many faults show only there, then any
-    /// running node, then the first node.
+    /// The first choice is a running node that clients use, because many faults show only there.
+    /// Next is any running node, and then the first node.
     fn fallback_target(&self) -> Option<Address> {
         let up = || self.scene.nodes.iter().filter(|node| node.life != ProcessState::Down);
         let down = self.scene.nodes.len() - up().count();
@@ -176,8 +176,9 @@ impl Lab {
         self.session.scenario().has_unlimited_capacity() && !is_limited && !in_lesson
     }
 
-    /// Returns another target for a correlated fault if the default target is alone in its failure
-    /// domain, where the fault would look like a single crash.
+    /// Returns a running node that shares its failure domain with another, or `None` if the default
+    /// target already does. A correlated fault on a node that is alone in its domain would look
+    /// like a single crash.
     fn in_shared_domain(&self, domain: Domain) -> Option<Address> {
         let name = |node: Address| self.scene.places.get(node.index()).map(|at| at.name(domain));
         let up = || self.scene.nodes.iter().filter(|node| node.life != ProcessState::Down);

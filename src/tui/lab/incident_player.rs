@@ -12,9 +12,8 @@ use crate::tui::lab::playback_speed::Interest;
 /// Number of steps simulated between checks of the frame deadline.
 const SLICE: u64 = 1_024;
 
-/// Thresholds for automatic playback speed, as distances in samples (simulated seconds) from the
-/// incident's nearest event. Playback is slow within the first, normal within the second and fast
-/// beyond it.
+/// Two distances from the incident's nearest event, in simulated seconds. Automatic playback is
+/// slow within `NEAR.0` of an event, fast beyond `NEAR.1`, and normal in between.
 const NEAR: (usize, usize) = (2, 10);
 
 /// The page of the incident view that is shown below its header.
@@ -56,8 +55,8 @@ pub(crate) struct Player {
     /// (what-ifs) applied in each.
     pub completed_reruns: BTreeMap<Vec<usize>, Day>,
     pub rerun: Option<(Vec<usize>, Box<Rerun>)>,
-    /// The session's scenario, with the indices of the incident's alternative scenarios (what-ifs)
-    /// that it includes. The indices are `None` if it differs from the incident in some other way.
+    /// The session's scenario, and the indices of the incident's what-if changes that it applies.
+    /// The indices are `None` if the scenario has been changed in any other way.
     pub applied: (Scenario, Option<Vec<usize>>),
     pub goal: Option<SeekTarget>,
 }

@@ -154,8 +154,8 @@ impl LessonController {
         usual.max(from + Span(share as u64))
     }
 
-    /// Applies a user command if the tutor allows it, and returns whether playback should run. A
-    /// task stays paused until the first command.
+    /// Applies a user command if the lesson allows it, and returns whether playback should run.
+    /// During a lesson task, playback stays paused until the learner's first command.
     pub fn apply(&mut self, session: &mut Session, command: RunCommand) -> bool {
         // Ignore the error if the lesson rejects the command, because the user was already told why
         // when they pressed the key.
@@ -272,7 +272,7 @@ impl Lab {
         refused.map(Into::into)
     }
 
-    /// Continues with an edited version of the current lesson.
+    /// Replaces the open lesson with an edited version of it, keeping the learner's position.
     pub(crate) fn revise_lesson(&mut self, lesson: Lesson) {
         let Some(controller) = &mut self.guide else { return };
         controller.tutor.revise(&mut self.session, lesson);
@@ -288,8 +288,8 @@ impl Lab {
             self.aim = Selection::Member(node);
         }
         (self.event, self.scroll, self.other, self.watcher) = (None, 0, None, None);
-        // Discard cached explanations. Event IDs repeat across runs, so an explanation from another
-        // lesson step could match the wrong event.
+        // Discard cached explanations of failures. They are looked up by event ID, and the same ID
+        // can denote a different event in the new run.
         (self.chains, self.inquiry, self.helps) = (Vec::new(), None, None);
         (self.details, self.picture) = (false, crate::tui::overview::Picture::Cluster);
         self.guide.iter_mut().for_each(|lesson| lesson.scroll = 0);

@@ -74,11 +74,11 @@ pub struct Lab {
     /// The selected fault target. With no selection, faults target the leader or else the first
     /// node.
     pub aim: Selection,
-    /// The node affected by the last fault injected with no selection. It remains the default
-    /// target, even after a failover.
+    /// The node hit by the last fault that the user injected without selecting a target. It remains
+    /// the default target, even after a failover.
     pub mark: Option<Address>,
-    /// Number of user commands that have been saved, or that the user has agreed to discard.
-    /// Leaving a run with more commands than this asks for confirmation.
+    /// Number of user commands that are already saved, or that the user has agreed to discard. If
+    /// the run has more commands than this, leaving it requires confirmation.
     pub kept: usize,
     /// The selected trace record, if any.
     pub event: Option<EventId>,
@@ -121,8 +121,8 @@ pub struct Lab {
     first_unlogged: EventId,
     /// Index of the selected event in the panel that explains a failure, if one is selected.
     pub(super) step: Option<usize>,
-    /// After the user jumps to an event from the explanation panel: the position jumped to and the
-    /// position to return to, both in simulation steps.
+    /// Set when the user jumps to an event from the explanation panel, so that they can jump back.
+    /// Holds (destination, origin), both as simulation step counts.
     pub(super) jumped: Option<(u64, u64)>,
     /// The digit keys of the fault classes that the user injected in earlier runs.
     pub(super) earlier_classes: BTreeSet<char>,
@@ -236,8 +236,8 @@ impl Lab {
         if let Some(other) = &mut self.other {
             other.follow(&self.session, out_of_time);
         }
-        // Hold playback until the comparison run has caught up and the incident view has the
-        // simulation results it needs.
+        // Do not advance playback while the side-by-side comparison run is catching up, or while
+        // the incident view is waiting for a background simulation.
         let is_waiting = self.incident.as_ref().is_some_and(|player| player.is_waiting());
         if !self.running || self.waits_for_other() || is_waiting {
             return;
@@ -301,8 +301,8 @@ impl Lab {
         }
         let chain = analysis.chain();
         let asked = chain.finding.clone();
-        // The analysis may have switched to a related failure. Drop every cached explanation of a
-        // failure that the new causal chain covers.
+        // One causal chain can explain several related failures. Drop the cached explanation of
+        // every failure that the new chain covers.
         let is_superseded = |known: &Chain| {
             known.finding.same(&chain.finding)
                 || chain.failures.iter().any(|failure| failure.same(&known.finding))
@@ -313,8 +313,8 @@ impl Lab {
         if done {
             let rest = analysis.rest();
             self.inquiry = None;
-            // If the failure that the user asked about also occurs without the faults in this
-            // causal chain, it has another cause. Start a separate analysis for it.
+            // `rest` holds the failures that occur even without the faults in this causal chain. If
+            // the user asked about one of them, it has another cause, so analyse it separately.
             if let Some(rest) = rest
                 && self.finding_in_question().is_some_and(|asked| rest.holds(&asked))
             {
@@ -322,8 +322,8 @@ impl Lab {
                 self.inquiry = Some(CauseAnalysis::of_rest(&self.session, &rest));
                 return;
             }
-            // Discard the explanation of a contained error that no fault caused. Such errors are
-            // routine, and no oracle reports them.
+            // Discard explanations that identify no fault, unless an oracle reported the error. An
+            // unreported error with no fault is routine, and the protocol masked it.
             let is_reported = |chain: &Chain| chain.finding.is_from_oracle();
             self.chains.retain(|chain| !chain.faults.is_empty() || is_reported(chain));
             self.search_for_fix(&asked);
@@ -341,8 +341,8 @@ impl Lab {
         !self.details && matches!(self.picture, Picture::SpaceTime(_))
     }
 
-    /// Switches the overview to the diagram `picture`, or back to the cluster diagram if it is
-    /// already shown.
+    /// Switches the overview to the diagram `picture`. If `picture` is already shown, switches back
+    /// to the cluster diagram.
     pub(super) fn toggle(&mut self, picture: Picture) {
         let is_shown = !self.details && discriminant(&self.picture) == discriminant(&picture);
         self.picture = if is_shown { Picture::Cluster } else { picture };
@@ -387,9 +387,11 @@ impl Lab {
         }
     }
 
-    /// Returns the error or failure that the `w` (why) key explains: the one at the selected
-    /// record, otherwise the latest of the most severe active ones, otherwise the last one raised.
-    /// Among active ones, a violated guarantee outranks all others.
+    /// Returns the error or failure that the `w` (why) key explains.
+    ///
+    /// The one at the selected trace record comes first. Next is the most serious one that is still
+    /// active, ranked by whether it violates a guarantee, then by severity, then by recency. The
+    /// fallback is the last one raised.
     pub fn finding_in_question(&self) -> Option<Finding> {
         let raised = || self.session.signals().filter_map(raised);
         let selected = raised().find(|finding| Some(finding.event) == self.event);
@@ -433,7 +435,8 @@ impl Lab {
     pub fn scroll_by(&mut self, rows: isize) {
         let rows = if self.focus == Pane::Events { -rows } else { rows };
         if self.focus == Pane::Events {
-            // Clear the selected event, or the list would scroll back to it.
+            // Deselect the event, because the events pane would otherwise scroll back to keep it in
+            // view.
             self.event = None;
         }
         self.scroll = self.scroll.saturating_add_signed(rows);

@@ -27,11 +27,11 @@ const FULL: u64 = 1_000_000;
 /// Index in `SPEEDS` of the default speed, 1/10 of real time, at which an election of 150 to 300 ms
 /// can be followed by eye.
 const DEFAULT_SPEED: usize = 3;
-/// How many entries of `SPEEDS` automatic playback drops by during important events (`SLOWER`), and
-/// rises by during idle periods (`FASTER`).
+/// Automatic playback moves down `SLOWER` entries in `SPEEDS` during important events, and up
+/// `FASTER` entries during idle periods.
 const SLOWER: usize = 3;
 const FASTER: usize = 1;
-/// How many entries of `SPEEDS` automatic playback rises by while the cluster starts up.
+/// Automatic playback moves up this many entries in `SPEEDS` while the cluster starts up.
 const STARTUP_BOOST: usize = 2;
 /// Index in `SPEEDS` of real-time playback.
 const REAL_TIME: usize = 6;
@@ -43,8 +43,8 @@ const SLOW_MOTION_US: u64 = 7_000_000;
 /// ahead after a stall.
 const TICK_MAX_US: u64 = 100_000;
 
-/// How close the replay of an incident is to one of its events. Higher interest means slower
-/// playback.
+/// How close the replay of an incident is to one of its events. Playback is slowest at `High`, the
+/// closest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Interest {
     High,
@@ -97,9 +97,9 @@ impl PlaybackSpeed {
         }
     }
 
-    /// Chooses a speed at which `span` of virtual time plays within the time that a talk's audience
-    /// will wait. If that is faster than the current speed, automatic mode is turned off. Otherwise
-    /// the time spent in slow motion is capped, because an election may never end.
+    /// Makes sure that `span` of virtual time plays within `AUDIENCE_WAIT_US`, the longest that a
+    /// talk's audience should wait. If the current speed is too slow, switches to a faster fixed
+    /// speed. Also limits the time spent in slow motion, because an election may never end.
     pub fn take_at_most(&mut self, span: Span) {
         self.slow_motion_left_us = Some(SLOW_MOTION_US);
         let takes = |&(times, over): &(u64, u64)| span.0 * over / times <= AUDIENCE_WAIT_US;

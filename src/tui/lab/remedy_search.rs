@@ -32,8 +32,8 @@ pub struct RemedySearch {
     remedies: Remedies,
     /// Whether the search is paused because the user has closed the panel that shows its results.
     paused: bool,
-    /// Set when the user jumps to the moment at which the failure became likely: that position and
-    /// the one they came from, in simulation steps. Used to jump back.
+    /// Set when the user jumps to the moment at which the failure became likely, so that they can
+    /// jump back. Holds (destination, origin), both as simulation step counts.
     pub jumped: Option<(u64, u64)>,
 }
 
@@ -88,8 +88,8 @@ impl RemedySearch {
         if !was_known && !self.remedies.work(events_max).is_complete() {
             return false;
         }
-        // The cause analysis may have switched to a related failure, so accept any causal chain
-        // that covers the failure being explained.
+        // Find the causal chain that explains `self.finding`. One chain can cover several related
+        // failures, so check all of them and not only its main one.
         let covers_failure = |chain: &&Chain| {
             std::iter::once(&chain.finding).chain(&chain.failures).any(|f| f.same(&self.finding))
         };

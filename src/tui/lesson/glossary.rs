@@ -48,7 +48,8 @@ impl Lookup {
         let text: Vec<String> =
             page.blocks.iter().map(crate::lessons::page::Block::plain).collect();
         let mut used = glossary::used_in(&text.join(" "));
-        // Learners rarely look up a single common word, so multi-word terms come first.
+        // Sort multi-word terms such as "gray failure" first, because learners rarely need to look
+        // up a single common word.
         used.sort_by_key(|term| !term.name.contains([' ', '-']));
         Lookup { query: Input::default(), used, first: 0 }
     }

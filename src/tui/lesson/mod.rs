@@ -245,8 +245,8 @@ impl<'a> Sheet<'a> {
         let is_unit =
             |word: &Word| matches!(word.text.trim_end_matches(['.', ',', ':', ')']), "ms" | "s");
         let room = self.width.saturating_sub(first.max(others));
-        // Split the words into fragments, each with whether a row may start with it. Punctuation
-        // stays with the word before it, and a unit with its number.
+        // Pair each piece of text with a flag that says whether a line may break before it. No
+        // break is allowed before punctuation, or between a number and its unit.
         let mut pieces: Vec<(Word, bool)> = Vec::new();
         for word in words {
             let may_start = !word.is_continuation && !is_unit(word);
@@ -311,8 +311,8 @@ fn next_piece(text: &str) -> (&str, Option<StyleRole>, &str) {
             return (inside, Some(style), after);
         }
     }
-    // No complete markup starts here, so take plain text up to the next `*` or backtick. A marker
-    // that is never closed is shown as it is.
+    // The text does not start with a closed pair of Markdown markers. Return it as plain text up to
+    // the next `*` or backtick, so that an unclosed marker is shown literally.
     let first = text.chars().next().map_or(0, char::len_utf8);
     let end = text[first..].find(['*', '`']).map_or(text.len(), |at| first + at);
     (&text[..end], None, &text[end..])

@@ -17,13 +17,13 @@ use crate::tui::widgets::text::{Row, rows};
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::{boards, incident, views};
 
-/// The minimum screen width for showing the lesson text beside its diagram, and the width of the
-/// text in that layout.
+/// On a screen at least `.0` columns wide, the lesson text is drawn beside its diagram and is `.1`
+/// columns wide.
 const SIDE_BY_SIDE_WIDTHS: (u16, u16) = (150, 62);
 /// Maximum width of a line of text. Longer lines are hard to read.
 const TEXT_MAX: u16 = 100;
-/// (Screen height, text rows). On screens at least this tall, the lesson text gets at least this
-/// many rows, so that the diagram below it does not jump between steps.
+/// On a screen at least `TEXT_ROWS_MIN.0` rows tall, the lesson text gets at least
+/// `TEXT_ROWS_MIN.1` rows. This keeps the diagram below the text from jumping between lesson steps.
 const TEXT_ROWS_MIN: (u16, u16) = (30, 9);
 /// Rows to keep for the lesson's diagram. Blank lines between paragraphs are dropped if they would
 /// leave it fewer.
@@ -134,8 +134,8 @@ fn draw_figure(
         return boards::taxonomy::draw_overview(context.theme, area, buf);
     }
     if incident::is_shown(lab) {
-        // The incident view adds its own margin, so widen the area to avoid a double one. Omit its
-        // key hints too, because the lesson lists the keys.
+        // Widen the area by a column on each side, because the incident view adds its own margin.
+        // Also clear the view's key hints, because the lesson page lists the keys.
         let area = Rect { x: area.x - 1, width: area.width + 2, ..area };
         let controls = crate::tui::overview::Controls {
             keys: Vec::new(),

@@ -44,8 +44,9 @@ pub(crate) fn draw(
     let theme = context.theme;
     let width = usize::from(area.width.saturating_sub(4));
     let height = usize::from(area.height).saturating_sub(2);
-    // Prefer the table layout if it leaves the cluster visible. Otherwise use run-on descriptions,
-    // which may cover the screen, and as a last resort only titles.
+    // Use the first layout that fits. The table layout may take two thirds of the height, so that
+    // the cluster stays visible. The run-on layout may fill the screen. Titles alone are the last
+    // resort.
     let layouts =
         [(Layout::Table, height * 2 / 3), (Layout::RunOn, height), (Layout::Titles, usize::MAX)];
     let mut layouts =

@@ -342,8 +342,8 @@ mod tests {
         // Check twice: first with no run open, then with one, because fault actions are then
         // available and could change the ranking.
         for _ in 0..2 {
-            // A protocol's name is also a glossary term, which ranks first, so a search for it
-            // should find the scenario in second place.
+            // Each case is (query, expected rank, scenario index). For `raft` and `pbft`, the
+            // glossary term of that name ranks first, so the scenario comes second.
             for (query, rank, place) in [("raft", 1, 0), ("leader-cr", 0, 0), ("pbft", 1, 1)] {
                 assert_eq!(find(&state, query)[rank].action, Action::Listed(place), "{query}");
             }

@@ -26,7 +26,7 @@ pub enum Prompt {
         /// A description of each branch of the run's history, in the order in which the session
         /// lists them.
         items: Vec<String>,
-        /// Index of the selected item.
+        /// Index of the highlighted branch in `items`.
         selected: usize,
     },
     /// Choose how the comparison run differs from this one.
@@ -34,7 +34,7 @@ pub enum Prompt {
         /// The changes that a comparison run can make, such as removing a fault or changing a
         /// setting.
         items: Vec<RunVariant>,
-        /// Index of the selected item.
+        /// Index of the highlighted entry in `items`.
         selected: usize,
     },
     /// Confirm an action that would discard an unsaved run or end a talk.

@@ -23,7 +23,7 @@ pub(crate) const REVIEW: &str = "review";
 pub(crate) enum Status {
     Done,
     Started,
-    /// The first lesson that has not been started.
+    /// The lesson is the first one in the course that the user has not started.
     Next,
     Open,
 }

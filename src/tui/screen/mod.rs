@@ -1,4 +1,5 @@
-//! What all screens share: a read-only view of the application, and the runs that they can open.
+//! What all screens share: read-only access to the application state, and the built-in lessons and
+//! scenarios that they can open.
 
 mod action_availability;
 pub mod builtin_content;
@@ -23,7 +24,8 @@ pub(crate) fn with_run_view<T>(
     draw: impl FnOnce(RunView<'_>, &ViewOptions<'_>) -> T,
 ) -> T {
     let active = lab.session().active_findings();
-    // After a rewind, hide the causal chains of findings that have not occurred yet.
+    // If the user has rewound the run, hide the explanations of errors and failures that now lie in
+    // the future.
     let next = lab.session().next_record();
     let known = |chain: &&Chain| chain.finding.event < next;
     let chains: Vec<Chain> = lab.chains.iter().filter(known).cloned().collect();

@@ -44,7 +44,7 @@ pub enum Start {
         /// The point at which the replay diverges from the recording. It is shown to the user.
         parted: ReplayDivergence,
     },
-    /// A talk, at its current position.
+    /// Opens a talk at the presenter's current position.
     Talk(Box<Presenter>),
     /// A built-in lesson by name, or a user's lesson by file name.
     Lesson(String),
@@ -55,7 +55,7 @@ pub enum Start {
     Incident {
         /// The incident definition that determines how the run is displayed.
         incident: &'static crate::lab::incidents::Incident,
-        /// The run to open.
+        /// The run that the incident view displays.
         run: Box<Start>,
     },
 }
@@ -70,10 +70,10 @@ impl Start {
 /// The kind of a home screen entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum EntryKind {
-    /// Lessons and exercises.
+    /// The entry is a lesson or an exercise.
     Lesson,
     Scenario,
-    /// Saved replays.
+    /// The entry is a saved replay.
     Replay,
 }
 
@@ -84,8 +84,8 @@ pub struct HomeEntry {
     pub room: EntryKind,
     /// The name by which the lesson, scenario or saved replay is opened.
     pub name: String,
-    /// The entry's group: a scenario's protocol, or a lesson's status (`done`, `started`, `next`).
-    /// Empty otherwise.
+    /// For a scenario, its protocol. For a lesson, the field holds the progress status instead
+    /// (`done`, `started` or `next`). Empty otherwise.
     pub protocol: &'static str,
     /// A one-line description of the entry, shown on the home screen and in the palette.
     pub line: String,

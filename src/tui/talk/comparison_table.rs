@@ -119,14 +119,14 @@ fn outcome_cell(summary: &RunSummary<'_>) -> (StyleRole, String) {
     let calls = &summary.calls;
     let is_breach = summary.error.is_some_and(|(finding, _)| finding.grade == Severity::Breach);
     if summary.broken.is_some() || is_breach {
-        // If a Byzantine node equivocated, the headline's first sentence only says that it sent
-        // conflicting values, which is also true of runs that tolerate them. Use the second
-        // sentence, which names the violation.
+        // The run's headline has two sentences, and the first normally names the violation. If a
+        // Byzantine node equivocated, the first only reports the conflicting values, which a
+        // protocol may tolerate, so use the second.
         let sentence = usize::from(summary.stories.is_some());
         return (StyleRole::Failure, Headline::read(summary).says[sentence].clone());
     }
-    // A service graph has no latency bound for single requests, so describe its outcome with the
-    // headline's sentence about the effect on clients.
+    // A service graph has no latency bound for single requests. Describe its outcome with the
+    // second sentence of the run's headline, which states the effect on clients.
     if summary.flow.is_some() {
         let Headline { ink, says: [_, effect], .. } = Headline::read(summary);
         return (ink, effect);

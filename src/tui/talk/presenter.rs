@@ -150,8 +150,9 @@ impl Presenter {
             lab.pace.take_at_most(until.since(cue.from));
         }
         lab.cue = Some(cue);
-        // Choose the default target for faults that the speaker injects. It is the leader or, if
-        // there is none, the running node that the newest unhealed fault affects.
+        // Faults that the speaker injects target the leader by default. If there is no leader,
+        // target the node hit by the newest unhealed user-injected fault, provided that it is
+        // running.
         let by_hand = |(fault, stage): &&(Fault, FaultStatus)| {
             fault.origin == Origin::Hand && *stage != FaultStatus::Healed
         };
@@ -238,8 +239,8 @@ impl Presenter {
             return Card { run: String::new(), says, answers: answers.collect(), page };
         }
         let (run, page) = match stop.phase {
-            // Until the result is revealed, use the question slide. It has no headline, which would
-            // give away the answer.
+            // Until the answer is revealed, use the question slide. It omits the run's status
+            // headline, because that would give the answer away.
             _ if question.is_some() && !is_shown => (self.run_title(stop), Some(Page::Asks)),
             _ if is_shown && !step.compares.is_empty() => {
                 (String::new(), Some(Page::Table(self.compared.clone(), self.table_footnote(stop))))
@@ -282,8 +283,8 @@ impl Presenter {
         let run = |stop: TalkPosition| &self.talk.beats[stop.beat].run;
         let title = self.talk.run(run(stop)).map_or("", |run| &run.title);
         let before = self.talk.before(stop).filter(|before| *before != TalkPosition::OPENS);
-        // Do not announce a new run for an incident, whose screen already says whether it shows the
-        // real events or a what-if variant.
+        // For an incident, omit the "A new run" note. The incident view already says whether it
+        // shows the real events or a what-if variant.
         let is_incident =
             self.talk.run(run(stop)).is_some_and(|run| run.scenario.incident().is_some());
         match !is_incident && before.is_some_and(|before| run(before) != run(stop)) {

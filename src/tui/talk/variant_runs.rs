@@ -12,8 +12,9 @@ use crate::talks::{Phase, Talk, TalkPosition};
 pub(crate) struct VariantRuns(BTreeMap<(TalkPosition, usize), Session>);
 
 impl VariantRuns {
-    /// Returns the side-by-side runs of the talk's step at `stop`, each with its label. If `plays`
-    /// is set, they are at the start of the step with its commands applied, ready to be played.
+    /// Returns the labelled runs that the talk shows side by side at the position `stop`. If
+    /// `plays` is set, each run is positioned at the start of the talk step, with that step's
+    /// commands applied, ready for playback.
     pub(crate) fn at(
         &mut self,
         talk: &Talk,

@@ -164,7 +164,7 @@ async fn event_loop(state: &mut State) -> Result<u8> {
     let mut screen = Screen::new(Terminal::new(CrosstermBackend::new(io::stdout()))?);
     let mut input = Input::open(&state.keymap)?;
     draw(&mut screen, state)?;
-    // Defer reading files until after the first frame.
+    // Load the home screen's entries only now, so that file reads do not delay the first frame.
     if list_home(state) {
         draw(&mut screen, state)?;
     }
@@ -248,8 +248,8 @@ async fn suspend(
     }
     leave();
     signals.stop_the_group().await?;
-    // A shell that kills a stopped job also sends `SIGCONT`, but keeps control of the terminal.
-    // Check for a pending termination signal before taking the terminal back.
+    // Before taking the terminal back, check for a pending termination signal. A shell that kills a
+    // stopped job also resumes it with `SIGCONT`, but does not hand over the terminal.
     tokio::select! {
         biased;
         caught = signals.next() => if let Caught::End(signal) = caught {
@@ -296,9 +296,10 @@ const fn supersedes(next: &Event, this: &Event) -> bool {
     )
 }
 
-/// Handles keys that arrived too fast to be typed as a paste. A single line for a text field is
-/// instead typed key by key, because scripts send that: it may start with the key that opens the
-/// search, and end with Enter.
+/// Handles `text`, a burst of key presses that arrived too fast for a person to have typed them. It
+/// is normally treated as a paste. A single line meant for a text field is replayed key by key
+/// instead, because scripts send such lines. The line may start with the key that opens the search
+/// palette, and may end with Enter.
 fn apply_burst(state: &mut State, text: &str) -> bool {
     let (mut line, has_enter) = text.strip_suffix('\n').map_or((text, false), |line| (line, true));
     let is_one_line = !line.contains('\n');

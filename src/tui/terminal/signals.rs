@@ -23,9 +23,9 @@ mod unix {
 
     /// Returns whether a shell with job control could resume the process once it is stopped.
     ///
-    /// That requires a parent in the same session, and a process group other than the session
-    /// leader's. A process started directly by a terminal or a script is in the leader's group. If
-    /// a container was entered from an outside session, that session has id 0 inside it.
+    /// Two conditions must hold. The parent must be in the same Unix session. The process must also
+    /// be outside the session leader's process group, which is where a terminal or a script would
+    /// put it. Inside a container, a session that began outside the container has ID 0.
     pub fn can_be_continued() -> bool {
         let Ok(session) = getsid(None) else { return false };
         getpgrp() != session && getsid(Some(getppid())) == Ok(session)

@@ -86,8 +86,8 @@ fn values(session: &Session, key: u64, since: EventId) -> Vec<Block> {
     }
     rows.retain(|(record, ..)| *record > since);
     let rows = rows.split_off(rows.len().saturating_sub(VALUES_MAX));
-    // List the latest read only if it came after the last listed write. An earlier read would not
-    // show the key's current value.
+    // Show the key's latest read only if it came after the last write in `rows`. An earlier read
+    // would not show the key's current value.
     let newest = rows.last().map_or(since, |(record, ..)| *record);
     let read = read.filter(|(record, ..)| *record > newest);
     let event = |(record, at, text)| Block::Event { record, at, text };

@@ -157,8 +157,8 @@ impl PageWriter<'_> {
 
     fn named_event(&mut self, name: &str) {
         if let Some(found) = self.tutor.marks.get(name) {
-            // List the match only if it is a real event. One with a duration but no node only says
-            // that time has passed.
+            // Skip a match that has a duration but no node. It comes from a predicate such as
+            // `Passed` and only says that time has passed, so there is no event to show.
             if found.who.is_some() || found.took.is_none() {
                 self.event(found);
             }
@@ -217,8 +217,8 @@ impl PageWriter<'_> {
         for (index, choice) in question.options.iter().enumerate() {
             let mark = if chosen == Some(index) { OptionState::Chosen } else { OptionState::Open };
             let text = self.fill(choice.text(), None);
-            // Once an answer is chosen, hide the other options, because the digit keys now set the
-            // learner's confidence.
+            // Once the learner has chosen an option, hide the others. The digit keys now set the
+            // confidence level, so the numbered options would mislead.
             if chosen.is_none() || mark == OptionState::Chosen {
                 self.blocks.push(Block::Choice { digit: index as u8 + 1, text, mark });
             }
@@ -242,13 +242,13 @@ impl PageWriter<'_> {
             evidence = self.reply(wrong, &text, Reply::Wrong);
         }
         let to = if chosen == Some(right) { Reply::Right } else { Reply::Told };
-        // The right option's `reply` is written for learners who chose it. Show it to others only
-        // if the option has no general explanation (`why`).
+        // Include the correct option's feedback (`reply`) if the learner chose that option. Other
+        // learners see it only if there is no general explanation (`why`) to show instead.
         let reply = if to == Reply::Right || right.why().is_empty() { right.reply() } else { "" };
         let text = format!("{quoted} {}", format!("{reply} {}", right.why()).trim());
         if let Some(event) = self.reply(right, &text, to).or(evidence) {
-            // List the event only if it is a real event, not just elapsed time, and the run on
-            // screen has already reached it.
+            // Show the event below the feedback only if the run on screen has reached it. Skip a
+            // match that has a duration but no node: it only says that time has passed.
             let is_event = event.who.is_some() || event.took.is_none();
             if is_event && event.at <= self.session.clock() {
                 self.event(&event);
@@ -363,8 +363,8 @@ impl PageWriter<'_> {
         let text: Vec<&str> = replies.chain([explain.text.as_str()]).collect();
         let text = text.join(" ");
         for event in &explain.events {
-            // List each event below the text, unless the text uses it only for a count or a
-            // duration.
+            // List each named event below the explanation, except those whose placeholders supply
+            // only a count or a duration.
             if !is_used_only_for_numbers(&text, &event.name) {
                 self.named_event(&event.name);
             }
@@ -373,8 +373,8 @@ impl PageWriter<'_> {
         self.lanes(&explain.lanes);
     }
 
-    /// Appends one timeline for each entry of `lanes`. It spans from when the entry's run branched
-    /// off to the event that the entry's predicate matches.
+    /// Appends one timeline to the page for each entry of `lanes`. A timeline starts where its run
+    /// branched off, and ends at the event that the entry's predicate matches.
     fn lanes(&mut self, lanes: &[Named]) {
         let look = self.tutor.predicate_context(self.session);
         let found = lanes.iter().map(|lane| (lane, lane.is.holds(&look)));

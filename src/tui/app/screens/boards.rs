@@ -66,7 +66,7 @@ fn start(state: &mut State, start: Result<Start, String>) {
     state.open_or_report(start);
 }
 
-/// Turns the open run's fault-tolerance mechanism at index `selected` on or off.
+/// Toggles one of the open run's fault-tolerance mechanisms. `selected` is its index in the list.
 fn toggle_mechanism(state: &mut State, selected: usize) {
     let Some(lab) = state.lab.as_deref_mut() else { return };
     let Some((switch, on)) = lab.scene.switches.get(selected).copied() else { return };

@@ -16,8 +16,8 @@ use crate::tui::views::view_inputs::Pane;
 /// explains it.
 pub(crate) fn open(state: &mut State) {
     let Some(lab) = state.shown_lab() else { return };
-    // Discard cached explanations of pending requests, because those requests may have completed
-    // since.
+    // Discard cached explanations of why a request is still pending, because that request may have
+    // completed by now.
     lab.chains.retain(|chain| !pending_request::is_of_one(chain));
     lab.step = None;
     let finding = lab.finding_in_question();
@@ -27,8 +27,8 @@ pub(crate) fn open(state: &mut State) {
         state.over = Some(Overlay::Why);
         return;
     }
-    // If nothing has gone wrong, fall back to explaining the latest error that a fault-tolerance
-    // mechanism contained.
+    // If the run has no error or failure to explain, use the latest error that a fault-tolerance
+    // mechanism masked.
     let held = || contained(lab.session(), &BTreeSet::new()).pop().map(|episode| episode.finding);
     let Some(finding) = finding.or_else(held) else {
         if lab.faults.is_empty() {
@@ -42,8 +42,8 @@ pub(crate) fn open(state: &mut State) {
         lab.focus = Pane::Chain;
     }
     lab.scroll = 0;
-    // A failed request is usually one of many, so analyse the whole group of related failures (its
-    // episode) together.
+    // A failed request is usually one of many with the same cause. Find the group of related
+    // failures (the episode) that contains `finding`, and analyse the whole group.
     let found = episodes(lab.session()).into_iter().find(|episode| {
         episode.finding.same(&finding) || episode.also.iter().any(|also| also.same(&finding))
     });
@@ -52,8 +52,8 @@ pub(crate) fn open(state: &mut State) {
         Some(episode) => (episode.finding, episode.also),
         None => (finding, Vec::new()),
     };
-    // Reuse a causal chain from an earlier analysis if there is one. Prefer a chain that covers
-    // this exact failure to one for its group of related failures.
+    // Reuse a causal chain from an earlier analysis if possible. First look for one that covers the
+    // failure that the user asked about, then for one about its group of related failures.
     let covers_failure = |chain: &Chain| chain.failures.iter().any(|failure| failure.same(&asked));
     let cached = lab.chains.iter().position(covers_failure);
     let cached = cached.or_else(|| lab.chains.iter().position(|c| c.finding.same(&finding)));
@@ -94,8 +94,8 @@ pub(crate) fn refresh(state: &mut State) {
     }
 }
 
-/// Explains why the oldest pending request is still waiting. Does so only if there is no failure to
-/// explain, and the request has either exceeded its SLO or is blocked by a fault.
+/// Explains why the oldest pending request is still waiting. Returns `None` if there is a failure
+/// to explain instead, or if the request is within its SLO and no fault is blocking it.
 fn explain_pending_request(lab: &Lab, finding: Option<&Finding>) -> Option<Chain> {
     let (waited, slo) = pending_request::longest_wait(lab.session())?;
     let is_asked = match finding {
@@ -134,8 +134,8 @@ pub(crate) fn select_step(state: &mut State, action: Action) -> bool {
     true
 }
 
-/// Seeks from the explanation panel to the time at which the failure became inevitable, or back to
-/// the previous position. Returns whether the action was handled.
+/// Handles the keys that jump from the explanation panel to the moment at which the failure's
+/// probability rose most steeply, and back again. Returns whether the action was handled.
 pub(crate) fn jump(state: &mut State, action: Action) -> bool {
     let is_asked = matches!(state.over, Some(Overlay::Why));
     let Some(lab) = state.shown_lab() else { return false };

@@ -20,8 +20,9 @@ pub fn list(state: &mut State) {
 pub(crate) fn choose(state: &mut State, index: usize) {
     let entries = entries(&state.context());
     let Some(entry) = entries.get(index) else { return };
-    // Choose the entry to select afterwards. The home screen's first section changes once something
-    // has been opened, so select its top entry instead of keeping the index.
+    // Choose which entry is selected afterwards. Opening a sub-list selects its first entry.
+    // Opening an entry in the `Start` section changes that section, so the selection returns to the
+    // top.
     let next = match entry.target {
         Target::Page(page) => entries.iter().position(|entry| entry.page == page),
         _ => (entry.section == Section::Start).then_some(0),

@@ -73,9 +73,9 @@ pub(crate) fn is_counting(state: &State) -> bool {
     matches!(state.over, Some(Overlay::Prompt(Prompt::Text { ask: Ask::Hands, .. })))
 }
 
-/// Records any audience vote counts typed into the open prompt, and closes it. If they are invalid,
-/// shows why and returns `false`. A second call discards invalid counts, so that the speaker can
-/// continue with only a presentation remote.
+/// Records the audience vote counts typed into the open prompt, and closes the prompt. If the
+/// counts are invalid, shows why and returns `false`. Calling this again then discards them, so a
+/// speaker who has only a presentation remote can still move on.
 fn submit_counts(state: &mut State) -> bool {
     let Some(Overlay::Prompt(Prompt::Text { ask: Ask::Hands, input, wrong })) = &state.over else {
         return true;
@@ -159,8 +159,8 @@ fn play(state: &mut State, stop: TalkPosition) {
     let applied = session.acts().len();
     for (at, command) in show.talk.done(stop).into_iter().skip(applied) {
         if at > session.clock().0 + 1 {
-            // Animated playback requires all commands of a talk step to be applied at its start.
-            // This command comes later, so jump straight to the step's end state.
+            // A talk step can be animated only if all its commands are due at its start. This
+            // command is due later, so show the step's end state without animation.
             return stand(state, stop);
         }
         session.apply(command);
@@ -195,8 +195,8 @@ pub(crate) fn pause_if_reached(state: &mut State) {
     }
     let stop = show.stop;
     if lab.session().clock() == until {
-        // The run is exactly at the position where the talk pauses, with all events due by then
-        // processed. Cache it, so that showing this position does not simulate it again.
+        // Playback stopped exactly at the talk's pause, with all events up to it processed. Cache
+        // this state, so that `stand` does not have to simulate it again.
         show.remember(lab.session());
     }
     stand(state, stop);

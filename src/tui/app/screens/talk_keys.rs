@@ -16,8 +16,8 @@ pub fn key(state: &mut State, key: impl Into<Key>) -> bool {
         return false;
     }
     let is_digit = matches!(key.code, Code::Char('0'..='9')) && key.held == Modifiers::NONE;
-    // While the screen is blanked, a key only unblanks it. The exception is a digit at a question,
-    // which also starts the entry of vote counts.
+    // While the screen is blanked, any key unblanks it and does nothing else. The exception is a
+    // digit pressed during a question, which also opens the prompt for vote counts.
     if talk::unblank(state) && !(is_digit && is_asking(state)) {
         return true;
     }
@@ -73,8 +73,9 @@ fn applies(state: &State, key: Key, action: TalkAction) -> bool {
         let is_remote = matches!(key.code, Code::PageDown | Code::PageUp | Code::F(_));
         return is_remote && action != TalkAction::Vote;
     }
-    // Whether the key also has a normal binding that must keep working while the speaker
-    // experiments with the run. The talk always overrides the paging and restart keys.
+    // `is_shared` is true if the key also has a normal binding, which must keep working while the
+    // speaker experiments with the run. Paging and restart keys do not count: they always control
+    // the talk.
     let is_shared =
         !matches!(state.keymap.action(key), None | Some(Action::Page(_) | Action::Again));
     let has_votes = state.show.as_ref().is_some_and(|show| show.votes().is_some());

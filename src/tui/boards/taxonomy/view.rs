@@ -35,8 +35,8 @@ const PANEL_MIN: u16 = 12;
 /// Minimum panel width for listing a failure class's fault variants with their descriptions,
 /// instead of by name only.
 const VARIANT_LIST_WIDTH_MIN: u16 = 60;
-/// A note on the cases in which the textbook hierarchy of failure classes, where each includes the
-/// next, does not hold.
+/// A note shown below the nested boxes of failure classes. The boxes imply that each class includes
+/// the next, and the note lists the exceptions.
 const EXCEPTIONS: &str = "Exceptions: a restart that loses state is not an omission, and timing \
      failures need a time bound. Press L for the lattice.";
 
@@ -81,8 +81,8 @@ impl Taxonomy {
         self.draw_panel(context, panel, buf);
     }
 
-    /// Draws the failure classes: those that include each other as nested boxes, a note on the
-    /// exceptions to that nesting, and a list of the remaining classes.
+    /// Draws the failure classes in three parts: nested boxes for the classes that include one
+    /// another, a note on the exceptions to that nesting, and a list of the remaining classes.
     fn draw_classes(
         &self,
         theme: &Theme,

@@ -74,7 +74,8 @@ impl File<'_> {
                 Ok(entry) => {
                     let before = errors.len();
                     let keys = self.keys(&mut place, keys, errors);
-                    // An empty list unbinds the action, but a list of only invalid keys does not.
+                    // Record the change unless every listed key was invalid. A list that is empty
+                    // in the file is valid, and unbinds the action.
                     if !keys.is_empty() || errors.len() == before {
                         changes.push(Change { entry, keys });
                     }

@@ -113,8 +113,8 @@ pub(super) fn display_name(Key { code, held }: Key) -> String {
 /// Maps a character to the digit on the same key, for layouts whose digit row does not produce
 /// ASCII digits.
 ///
-/// `é` is 2 on a French layout and 0 on a Czech one, so the layout that matched last, `row`, is
-/// tried first.
+/// Layouts can disagree: `é` is 2 on a French keyboard and 0 on a Czech one. `row` is the index of
+/// the layout that matched last. It is tried first, and updated on a match.
 pub(super) fn digit(written: char, row: &mut usize) -> Option<char> {
     let from = |zero: &char| char::from_digit((written as u32).checked_sub(*zero as u32)?, 10);
     if let Some(digit) = ZEROS.iter().find_map(from) {

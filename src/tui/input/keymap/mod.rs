@@ -53,13 +53,13 @@ pub struct Keymap {
 pub struct KeysError {
     /// Name of the keymap file that contains the error.
     pub file: String,
-    /// One-based line number.
+    /// Line of the error in the keymap file, starting at 1.
     pub line: usize,
-    /// One-based column, in characters.
+    /// Column of the error in the keymap file, in characters, starting at 1.
     pub column: usize,
     /// The error message, including the offending text.
     pub message: String,
-    /// A description of the valid values.
+    /// A description of what the keymap file should have contained at this position.
     pub expected: String,
 }
 
@@ -95,16 +95,15 @@ impl Keymap {
         let file = File { name: file, text: text.trim_start_matches('\u{feff}') };
         let mut errors = Vec::new();
         let mut changes = file.changes(&mut errors);
-        // If the file uses a key that a later release gave a default binding, drop that default
-        // instead of reporting a conflict.
+        // A user's keymap may predate some default bindings. If it uses the key of such a binding,
+        // drop the default instead of reporting a conflict.
         self.bindings.retain(|&(key, action)| {
             let is_newer = action.is_for_talks() || NEWER_BINDINGS.contains(&action);
             let mut own = changes.iter().flat_map(Change::bindings);
             !(is_newer && own.any(|own| conflict(own, (key, action))))
         });
-        // Remove conflicting keys one at a time. An action that loses all its new keys falls back
-        // to its previous ones, which may cause another conflict, so search again after each
-        // removal.
+        // Remove conflicting keys from `changes` one at a time. An action left with no new keys
+        // keeps its old ones, which may conflict in turn, so search again after each removal.
         while let Some((place, key, other)) = self.clash(&changes) {
             let change = &mut changes[place];
             let (twice, at) = change.keys.remove(key);
@@ -120,8 +119,8 @@ impl Keymap {
         errors
     }
 
-    /// Finds a key that `changes` would bind twice. Returns its position as indices into `changes`
-    /// and that change's keys, and the name of the action that already has the key.
+    /// Finds a key that `changes` would bind twice. Returns the index of the offending change, the
+    /// index of the key within that change, and the name of the action that already has the key.
     fn clash(&self, changes: &[Change]) -> Option<(usize, usize, &'static str)> {
         let kept = self.bindings.iter().filter(|(_, action)| is_unchanged(*action, changes));
         let id = |action: Action| action.entry().map_or("", |entry| entry.id);
@@ -163,8 +162,8 @@ impl Keymap {
         self.bindings.iter().filter(move |(bound, _)| *bound == key).map(|(_, action)| *action)
     }
 
-    /// Returns the digit on the key that produced `written`, for layouts whose digit row produces
-    /// other characters.
+    /// Returns the digit on the same physical key as the character `written`, such as `2` for `é`
+    /// on a French keyboard.
     pub fn digit(&mut self, written: char) -> Option<char> {
         key::digit(written, &mut self.digit_layout)
     }

@@ -101,13 +101,14 @@ fn error(lab: &Lab, chain: Option<&Chain>) -> Content {
         let name = if is_checked { display_names::as_error(finding.property) } else { "contained" };
         steps.push(Step { at: finding.at, name, text: finding.text.clone() });
     }
-    // A fault can cause several errors. If the overview shows one that is not part of this causal
-    // chain, list it too, so that the two displays agree.
+    // A fault can cause several errors, and `shown` is the one that the overview screen displays.
+    // List it even if this causal chain omits it, so that the panel agrees with the overview.
     let shown = shown.filter(|it| chain.faults.iter().any(|named| Some(named.fault) == it.fault));
     let shown_name = shown.as_ref().map(|shown| shown.name);
     let other = shown.filter(|shown| steps.iter().all(|step| step.name != shown.name));
-    // Use the error that the overview screen shows as the section's heading. Rows about a different
-    // error are prefixed with its name.
+    // Name the panel's error section after the error that the overview screen displays, or else
+    // after the first error in the causal chain. A row about any other error starts with that
+    // error's name.
     let name = match shown_name.or(steps.first().map(|step| step.name)) {
         Some(name) => name,
         None if lab.inquiry.is_some() => "not found yet",

@@ -49,7 +49,8 @@ fn progress(lab: &Lab) -> String {
     }
 }
 
-/// A paragraph of the panel. When space is short, those with the highest rank are left out first.
+/// A paragraph of the explanation panel. When space is short, paragraphs with the largest `rank`
+/// are dropped first.
 struct Paragraph {
     rank: u8,
     /// The label or time in the left column; `None` if the text takes the full width.
@@ -170,8 +171,8 @@ fn fixes(context: &Context<'_>, lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
             format!("Press {key} to rerun with {best}."),
         ));
     }
-    // Show the failure's probability over time only if it rose at some point, since the text offers
-    // to jump to that point.
+    // Describe the failure's probability only if there is a moment at which it rose sharply,
+    // because the paragraph offers a key that jumps to that moment.
     if let Some((text, Some(_))) = &search.odds {
         let key = context.keymap.key(Action::NextMilestone);
         lines.push(Paragraph::new(6, StyleRole::Text, format!("{text} Press {key} to go there.")));
@@ -293,7 +294,8 @@ mod tests {
         assert!(!search.said.is_empty(), "{search:?}");
         assert!(search.best.is_some(), "{:?}", search.said);
         app::update(&mut state, Action::Remedy);
-        // The run has unsaved user commands, so confirm the prompt.
+        // The rerun would discard unsaved user commands, so a prompt asks for confirmation. Press
+        // Enter to confirm.
         app::input(&mut state, crate::tui::input::Code::Enter);
         let lab = state.lab.as_ref().expect("another run is open");
         assert!(lab.running && lab.session.clock() == crate::sim::Instant::ZERO);
