@@ -1,7 +1,7 @@
-//! Benchmarks explaining a run, as a multiple of the time that the run itself takes.
+//! Benchmarks the root-cause explanation of a run, relative to the time taken to simulate that run.
 //!
 //! `cargo bench --bench explain` times the explanation of the worst failure and the search for
-//! fixes in some built-in scenarios, and in runs with 3 and 30 outages.
+//! fixes. It uses some built-in scenarios, and runs with 3 and 30 outages.
 
 use std::fmt::Write;
 use std::time::{Duration, Instant as Wall};

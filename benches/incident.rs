@@ -1,6 +1,7 @@
 //! Benchmarks the replay of a real outage: simulating all of it, seeking in it and drawing it.
 //!
-//! `cargo bench --bench incident` prints each time, and its ratio to that of the whole day.
+//! `cargo bench --bench incident` prints the time that each operation takes, and its ratio to the
+//! time taken to simulate the whole outage.
 
 use std::time::{Duration, Instant};
 

@@ -26,7 +26,8 @@ const EVENTS: u64 = 200_000;
 /// Number of times that each benchmark runs. The fastest time is used, since noise only adds time.
 const ROUNDS: usize = 5;
 
-/// Duration of the interactive benchmark in virtual seconds. `FRAMES` is its frame rate.
+/// Duration of the interactive benchmark, in simulated seconds. `FRAMES` is the number of frames
+/// per second.
 const LIVE_SECONDS: u64 = 20;
 const FRAMES: u64 = 30;
 
@@ -36,8 +37,8 @@ fn scenario() -> Scenario {
     Scenario { workload: WorkloadSpec::Register(spec), ..plain }
 }
 
-/// The baseline: a heap of events of the same size as the simulator's, each of which schedules
-/// another. No discrete-event simulator of this kind can be faster.
+/// Runs the baseline benchmark: a loop that pops an event from a heap and pushes a new one. The
+/// events are as large as the simulator's, so no heap-based simulator can be faster.
 fn bare_loop() -> u64 {
     let mut heap = BinaryHeap::new();
     let mut sum = 0;
@@ -112,8 +113,8 @@ fn ratios() {
     );
 }
 
-/// Runs 1,000 nodes as the interactive lab does: with a full trace, all oracles, snapshots and a
-/// `Scene` per frame.
+/// Runs 1,000 nodes as the interactive lab does: with a full trace, all oracles, snapshots for
+/// rewinding, and one `WorldSnapshot` per frame.
 fn thousand_nodes() {
     for name in ["gossip-thousand", "swim-thousand"] {
         let text = builtin::find(name).expect("it comes with the program");

@@ -83,8 +83,8 @@ impl Driver {
     /// Advances the simulation until a step produces a trace record or applies an input, but not
     /// beyond the time `until`. Returns whether any step was taken.
     pub(crate) fn advance_to_record(&mut self, until: Instant, sink: &mut TraceSink) -> bool {
-        // Run events only up to just before the next input, because an input is applied before the
-        // events of the same instant.
+        // Stop one microsecond before the next scheduled input (such as a fault), because an input
+        // must be applied before any simulator event with the same time.
         let events_until = match self.journal.get(self.applied) {
             Some(timed_input) => {
                 timed_input.at.0.checked_sub(1).map(|before| until.min(Instant(before)))
@@ -105,8 +105,8 @@ impl Driver {
                 if timed_input.at > until {
                     return false;
                 }
-                // An input scheduled while the run was paused may be slightly in the past. Apply it
-                // now, so that time never goes backwards.
+                // An input scheduled while the run was paused may have a time slightly in the past.
+                // Apply such an input at the current time, so that time never goes backwards.
                 let at = timed_input.at.max(self.world.now());
                 self.world.apply(at, &timed_input.input, sink);
                 self.applied += 1;
@@ -118,8 +118,8 @@ impl Driver {
             }
             let before = self.world.events();
             self.world.advance(sink);
-            // The queue entry may have been left over from a rescheduled timer. That is not an
-            // event, so count a step only if the event count rose.
+            // Count a step only if the world processed an event. The queue entry may instead have
+            // been the stale entry of a rescheduled timer.
             if self.world.events() > before {
                 self.moves += 1;
                 return true;

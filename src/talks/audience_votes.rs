@@ -11,9 +11,11 @@ pub const HANDS_MAX: u32 = 100_000;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Votes {
-    /// Votes before the discussion.
+    /// The number of votes for each answer in the first round, before the audience discusses the
+    /// question.
     pub first: Vec<u32>,
-    /// Votes after the discussion.
+    /// The number of votes for each answer in the second round, after the audience has discussed
+    /// the question.
     pub second: Vec<u32>,
 }
 
@@ -59,14 +61,15 @@ impl Votes {
     }
 
     /// Formats the percentage of votes for an answer before and after the discussion: `55% → 80%`,
-    /// or `55%` if there has been only one vote.
+    /// or `55%` if the audience voted only once.
     pub(crate) fn shares(&self, answer: usize) -> String {
         let tallies = [&self.first, &self.second].into_iter().filter(|tally| !tally.is_empty());
         let shares = tallies.map(|tally| format!("{}%", share(tally, answer, 100)));
         shares.collect::<Vec<_>>().join(" → ")
     }
 
-    /// Formats the votes for an answer: `12 → 25`, or `12` if there is only one tally.
+    /// Formats the number of votes for an answer before and after the discussion: `12 → 25`, or
+    /// `12` if the audience voted only once.
     pub fn of(&self, answer: usize) -> Option<String> {
         let first = self.first.get(answer)?;
         let second = self.second.get(answer);
@@ -80,14 +83,15 @@ pub(crate) fn label(answer: usize) -> char {
     ('A'..='Z').nth(answer).unwrap_or('?')
 }
 
-/// Returns the prompt that asks the presenter to enter the vote count for each of `answers`
-/// answers.
+/// Returns the prompt that asks the presenter to enter the vote counts. `answers` is the number of
+/// answer options.
 pub(crate) fn prompt(answers: usize) -> String {
     let labels: Vec<String> = (0..answers).map(|answer| label(answer).to_string()).collect();
     format!("How many votes for {}? For example: {}", labels.join(", "), example(answers))
 }
 
-/// Returns example input with one vote count for each of `answers` answers: `12 7 3`.
+/// Returns example input for the vote prompt, with one count per answer option: `12 7 3` if
+/// `answers` is 3.
 fn example(answers: usize) -> String {
     let counts = ["12", "7", "3"].into_iter().chain(std::iter::repeat("1"));
     counts.take(answers).collect::<Vec<_>>().join(" ")

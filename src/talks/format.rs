@@ -30,7 +30,7 @@ pub struct Talk {
     /// An optional take-home exercise.
     #[serde(default)]
     pub homework: Option<Homework>,
-    /// Open questions for the handout.
+    /// Open-ended discussion questions for the handout.
     #[serde(default)]
     pub discussion: Vec<String>,
     /// Citations for the handout. If the talk shows an incident, the incident's sources are listed
@@ -47,8 +47,8 @@ pub struct Run {
     pub name: String,
     /// The scenario to run.
     pub scenario: World,
-    /// Changed settings in `--set` syntax: `api.db.pool = 40`. Reading the file applies them to
-    /// `scenario`.
+    /// Setting overrides in `--set` syntax: `api.db.pool = 40`. They are applied to `scenario` when
+    /// the talk file is read.
     #[serde(default)]
     pub with: Option<String>,
     pub seed: u64,
@@ -71,27 +71,28 @@ pub struct TalkStep {
     pub name: String,
     /// Name of the run that the step shows.
     pub run: String,
-    /// Start time within the run.
+    /// The simulated time in the run at which the step starts.
     pub at: Span,
     /// A question for the audience, asked before the run continues.
     #[serde(default)]
     pub asks: Option<Question>,
-    /// Commands applied to the run at the step's start time. This is virtual time, so the result
-    /// does not depend on when the speaker advances.
+    /// Commands to apply to the run at the step's start time. That is a simulated time, so the
+    /// result does not depend on when the speaker presses a key.
     #[serde(default)]
     pub does: Vec<RunCommand>,
-    /// Caption shown while the run plays, telling the audience what to watch. If the step has a
-    /// question, that is shown instead.
+    /// The caption shown while the run plays, which tells the audience what to watch. If the step
+    /// has a question, the question is shown instead.
     #[serde(default)]
     pub meanwhile: String,
-    /// Time at which the run pauses again. Defaults to the start time.
+    /// The simulated time at which the step ends and the run pauses. Defaults to the step's start
+    /// time.
     #[serde(default)]
     pub until: Option<Span>,
     /// Whether the step shows the run as a cluster diagram or a sequence diagram.
     #[serde(default)]
     pub view: View,
-    /// Earlier steps whose outcomes this step compares, as (step name, label) pairs. If any are
-    /// given, the comparison is shown instead of the run.
+    /// Earlier steps of the talk whose outcomes are shown together for comparison, as (step name,
+    /// label) pairs. If the list is not empty, this step shows the comparison instead of a run.
     #[serde(default)]
     pub compares: Vec<(String, String)>,
     /// Alternative versions of the run, with other settings or commands, that play side by side
@@ -111,8 +112,8 @@ pub struct TalkStep {
     pub takes: Span,
 }
 
-/// An alternative version of a talk step's run, shown side by side with it. It has the same seed
-/// and earlier commands, but other settings or other commands in that step.
+/// An alternative run that a talk step shows side by side with its main run. It has the same seed
+/// and the same earlier commands, but different settings or different commands in that step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
@@ -122,7 +123,7 @@ pub struct Variant {
     /// Changed settings in `--set` syntax, which apply from the start of the run.
     #[serde(default)]
     pub with: Option<String>,
-    /// Commands to apply in this variant of the run instead of the talk step's own.
+    /// Commands that this variant of the run applies in place of the talk step's commands.
     #[serde(default)]
     pub does: Option<Vec<RunCommand>>,
     /// The status headline, such as `NO LEADER`, that this variant of the run must display at the
@@ -141,7 +142,7 @@ pub enum View {
     SpaceTime,
 }
 
-/// A question with its answers.
+/// A multiple-choice question for the audience.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Question {
@@ -232,8 +233,8 @@ impl Run {
     fn resolve(&mut self) -> Result<(), Problem> {
         let path = [Field("scenario"), Item(0)];
         self.scenario.put_in_place(&path)?;
-        // Report errors under `scenario` alone, because in the file the fields of `Inline(…)` are
-        // not nested in a second pair of parentheses.
+        // Report errors at the path `scenario`, without `Item(0)`. In the file, the scenario's
+        // fields are written directly inside `Inline(…)`.
         self.scenario().check().map_err(|problem| problem.under(&path[..1]))?;
         self.with.clone().map_or(Ok(()), |settings| self.change(&settings))
     }
@@ -245,8 +246,8 @@ impl Talk {
         self.runs.iter().find(|run| run.name == name)
     }
 
-    /// Returns a copy of the talk that ends at the step with index `step`, with the settings and
-    /// commands of `variant` applied to that step's run.
+    /// Returns a copy of the talk in which `variant` replaces the main run of the step at index
+    /// `step`. The variant's settings and commands are applied, and all later steps are removed.
     pub(crate) fn with_variant(&self, step: usize, variant: &Variant) -> Result<Talk, Problem> {
         let mut talk = self.clone();
         talk.beats.truncate(step + 1);

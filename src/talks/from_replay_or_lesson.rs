@@ -46,8 +46,8 @@ pub fn of_lesson(lesson: &Lesson) -> Talk {
             push_question_step(open.take(), &newest, &mut talk);
             open = Some((question_step(question, &tutor, &session), session.clone()));
         }
-        // Advance the lesson without a learner by skipping. Skipping a task applies its solution,
-        // and skipping playback fast-forwards the run.
+        // No learner is present, so send `Input::Skip`. It applies the solution of a task, or
+        // fast-forwards the run during playback.
         let _ = tutor.step(&mut session, Input::Skip);
         newest = session.clone();
         if tutor.at() == at && tutor.step(&mut session, Input::Next).is_err() {
@@ -58,8 +58,8 @@ pub fn of_lesson(lesson: &Lesson) -> Talk {
     talk
 }
 
-/// Adds a step for the pending lesson question, if any, to the talk. The step plays the run up to
-/// the state that it reached before the next question.
+/// Adds a talk step for `open`, the lesson question that was asked last, if there is one. The step
+/// plays the run until the point at which the lesson asks its next question.
 fn push_question_step(open: Option<(TalkStep, Session)>, newest: &Session, talk: &mut Talk) {
     let Some((step, asked)) = open else { return };
     let run = |session: &Session| (session.seed(), session.scenario().title.clone());
@@ -121,8 +121,8 @@ fn talk_from_commands(
     commands: &[(Instant, RunCommand)],
     end: Instant,
 ) -> Talk {
-    // A step's commands take effect one microsecond after the step starts, so start each step one
-    // microsecond before its recorded command.
+    // Start each talk step one microsecond before its recorded command, because a step's commands
+    // take effect one microsecond after the step starts.
     let before = |at: Instant| Span(at.0.saturating_sub(1));
     let begins = commands.first().map_or(Span(end.0), |(at, _)| before(*at));
     let mut steps = vec![caption_step("begin", begins, title)];
@@ -141,7 +141,7 @@ fn talk_from_commands(
     }
 }
 
-/// Creates the run of a talk that has only one.
+/// Creates the `Run` for a generated talk, which shows only one simulation run.
 pub(super) fn run(scenario: World, seed: u64) -> Run {
     Run { name: RUN.to_owned(), scenario, with: None, seed, title: String::new(), acts: Vec::new() }
 }

@@ -26,8 +26,8 @@ pub struct Marked {
     pub broke: Vec<&'static str>,
 }
 
-/// Replays a run and grades it. Without an exercise, the run passes if it violates any guarantee.
-/// A run of the wrong scenario fails without being replayed.
+/// Replays a submitted run and grades it. If `homework` is `None`, the run passes if it violates
+/// any guarantee. A run of the wrong scenario fails without being replayed.
 ///
 /// # Errors
 /// Fails if the replay cannot be opened or diverges from the original run.
@@ -59,9 +59,9 @@ pub fn mark(replay: &Replay, homework: Option<&Homework>) -> Result<Marked, Repl
     Ok(Marked { lacks, faults: how.len(), how, broke })
 }
 
-/// Describes a command if it changes a feature toggle, which counts as a fault in grading. The
-/// capacity limit is exempt, because the lab turns it on automatically when a student injects
-/// overload.
+/// Describes a command that changes a feature toggle, such as `retry off`. Grading counts each such
+/// change as a fault. Returns `None` for other commands, and for the capacity limit toggle, which
+/// the lab turns on automatically when a student injects overload.
 fn describe_switch(command: &RunCommand) -> Option<String> {
     match command {
         RunCommand::Set { switch, on } if switch != CAPACITY_LIMIT => {
@@ -80,8 +80,8 @@ pub(crate) fn essentials(scenario: Scenario) -> Scenario {
 fn wrong_scenario(replay: &Replay, name: &str) -> Result<Option<String>, ReplayError> {
     let found = essentials(replay.scenario.scenario()?);
     let asked = read_scenario(name, builtin::find(name).unwrap_or_default());
-    // Accept a matching name even if the contents differ, since the replay may come from an earlier
-    // version of the scenario.
+    // The run uses the right scenario if either its name or its contents match. The name alone is
+    // enough because the replay may come from an earlier version of that scenario.
     let is_wrong = replay.name() != Some(name) && asked.is_ok_and(|it| essentials(it) != found);
     Ok(is_wrong.then(|| {
         let used = replay.name().map_or("another scenario".to_owned(), |it| format!("`{it}`"));
@@ -122,10 +122,10 @@ fn shortcomings(session: &Session, homework: &Homework, actions: usize) -> Vec<S
     reasons
 }
 
-/// Says why a run is not a gray failure, or returns `None` if it is one.
+/// Returns the reason why a submitted run does not show a gray failure, or `None` if it does.
 ///
-/// The oracle for gray failures sees only requests that time out or are often slow. A failure of
-/// any other kind, such as a stale read, is just as gray if the health checks keep passing.
+/// Any failure counts as gray if the health checks keep passing, even a stale read. This is broader
+/// than the gray-failure oracle, which detects only requests that time out or are often slow.
 fn why_not_gray(session: &Session, verdicts: &[Verdict]) -> Option<&'static str> {
     let (truth, now) = (session.panel().truth(), session.clock());
     let health = truth.views();
@@ -139,8 +139,8 @@ fn why_not_gray(session: &Session, verdicts: &[Verdict]) -> Option<&'static str>
     let Some(detection_time) = health.monitors().iter().map(|eye| eye.within).max() else {
         return Some("the run has no health check");
     };
-    // A failure counts as missed by the health checks if it is a wrong value, which they cannot
-    // see, or if their detection time has elapsed.
+    // The health checks missed a failure if they have had enough time to detect it. A wrong value
+    // counts as missed at once, because health checks can never detect one.
     let is_missed = |failure: &&Verdict| {
         display_names::for_property(failure.property).class == Some(FailureClass::Value)
             || failure.at.is_some_and(|at| now.since(at) >= detection_time)

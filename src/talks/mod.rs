@@ -2,7 +2,7 @@
 //!
 //! This module contains the file format (`format`) and its validation (`validate`), navigation
 //! between steps (`navigation`), `audience_votes`, the state saved for a notes window and for
-//! resuming after a crash (`saved_state`), and the grading of homework (`homework`).
+//! resuming after a crash (`saved_state`), and the grading of homework (`homework_grading`).
 //!
 //! Non-goals: clocks, file I/O, key handling, drawing and scripted outcomes. A step names a run, a
 //! time and the commands to apply. The simulation determines what happens next, and a rehearsal

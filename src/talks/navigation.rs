@@ -15,7 +15,7 @@ pub enum Phase {
     Opens,
     /// Paused at the start of the step, where a question may be asked.
     Begins,
-    /// Paused at the end of the step, after its commands were applied.
+    /// The talk is paused at the end of the step, after the step's commands were applied.
     Stands,
 }
 
@@ -43,7 +43,7 @@ impl TalkPosition {
 }
 
 impl TalkStep {
-    /// Returns the time at which the step ends.
+    /// Returns the simulated time at which this step of the talk ends.
     pub fn stands(&self) -> Span {
         self.until.unwrap_or(self.at)
     }
@@ -76,9 +76,9 @@ impl Talk {
         Instant(if stop.phase == Phase::Stands { step.stands().0 } else { step.at.0 })
     }
 
-    /// Returns the commands that have been applied to the displayed run by the time the talk
-    /// reaches a position. A step's commands are one microsecond apart, because two user commands
-    /// cannot share an instant.
+    /// Returns the commands applied to the displayed run by the time the talk reaches `stop`. The
+    /// commands of one step are timed one microsecond apart, because two user commands cannot share
+    /// an instant.
     pub fn done(&self, stop: TalkPosition) -> Vec<Done> {
         let run = &self.beats[stop.beat].run;
         let until = self.at(stop).0;

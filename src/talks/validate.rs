@@ -15,15 +15,16 @@ use crate::sim::Span;
 
 /// Maximum number of steps in a talk: more than fit in an hour.
 pub const BEATS_MAX: usize = 60;
-/// Maximum number of answers to a question, so that a choice can be shown on the fingers of one
-/// hand.
+/// Maximum number of answers to a question, so that audience members can vote by holding up
+/// fingers.
 pub const ANSWERS_MAX: usize = 4;
 /// Maximum speaking time for a step.
 pub const TAKES_MAX: Span = Span::secs(3_600);
 /// Maximum number of alternative runs that a talk step may show side by side. More would not fit on
 /// an 80x24 screen.
 const VARIANTS_MAX: usize = 4;
-/// Maximum width of the label of a run that is shown side by side: half of a screen of 80x24.
+/// Maximum width in columns of a run's label when runs are shown side by side. It must fit in half
+/// of an 80-column screen.
 const LABEL_WIDTH_MAX: usize = 38;
 
 type Checked = Result<(), Problem>;
@@ -86,7 +87,7 @@ fn require_text(text: &str, path: &[Step]) -> Checked {
     require_printable(text, path)
 }
 
-/// Rejects control characters other than line breaks and tabs, which a terminal would interpret.
+/// Rejects control characters, which a terminal would interpret. Line breaks and tabs are allowed.
 fn require_printable(text: &str, path: &[Step]) -> Checked {
     let control = text.chars().find(|c| c.is_control() && !matches!(c, '\n' | '\r' | '\t'));
     control.map_or(Ok(()), |control| {
@@ -178,8 +179,8 @@ fn variant(talk: &Talk, index: usize, variant: &Variant) -> Checked {
     require(differs, &[], "this variant changes nothing", "`with: \"…\"` or `does: […]`")?;
     let varied = talk.with_variant(index, variant)?;
     leaves_time_for_commands(&varied.beats[index])?;
-    // Validate the run's commands again, because the variant's settings may remove a node or
-    // feature toggle that they refer to.
+    // Validate the commands of every step of this run again. The variant's settings may have
+    // removed a node or feature toggle that a command refers to.
     let inherited = varied.beats.iter().enumerate();
     for (k, step) in inherited.filter(|(_, step)| step.run == varied.beats[index].run) {
         validate_commands::check(&varied, k).map_err(|problem| {

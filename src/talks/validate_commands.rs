@@ -24,8 +24,9 @@ pub(super) fn check(talk: &Talk, index: usize) -> Checked {
                 injectable(&PlannedFault { id, at: step.at, until: None, fault }, scenario)
             }
             RunCommand::Heal(id) => check_heal(*id, step.at, &earlier, scenario),
-            // Look for the toggle in a fresh run first. Simulate up to this step only if that
-            // fails, since some toggles exist only while a fault is active.
+            // Check that the feature toggle exists, first in a fresh run, which is cheap. If it is
+            // missing there, simulate up to this step, since some toggles exist only during a
+            // fault.
             RunCommand::Set { switch, .. } => {
                 check_switch(switch, &Session::new(scenario.clone(), run.seed)).or_else(|_| {
                     let mut session = talk.reach(begins, None);
@@ -40,8 +41,8 @@ pub(super) fn check(talk: &Talk, index: usize) -> Checked {
     Ok(())
 }
 
-/// Checks that a fault has begun by the time `at`, and that nothing has healed it. Faults are
-/// numbered from 1: first those of the scenario, then the injected ones.
+/// Checks that the fault `id` can be healed at time `at`: it must have begun, and must not be
+/// healed yet. Faults are numbered from 1, the scenario's first and then the injected ones.
 fn check_heal(id: FaultId, at: Span, earlier: &[RunCommand], scenario: &Scenario) -> Checked {
     let injected = earlier.iter().filter(|command| matches!(command, RunCommand::Inject { .. }));
     let (count, number) = (scenario.faults.len() + injected.count(), id.0 as usize);

@@ -10,7 +10,7 @@ pub fn press(state: &mut State, code: KeyCode) {
     app::input(state, &Event::Key(KeyEvent::new(code, KeyModifiers::NONE)));
 }
 
-/// Resizes the terminal, draws a frame and returns its rows.
+/// Resizes the terminal, draws a frame and returns the screen's text.
 pub fn text(state: &mut State, width: u16, height: u16) -> String {
     let mut buffer = Buffer::empty(Rect::new(0, 0, width, height));
     state.size = (width, height);

@@ -49,7 +49,7 @@ impl Pty {
         Pty::run(Pty::command(program, arguments, more), at)
     }
 
-    /// Builds a command with a minimal environment plus the variables in `more`.
+    /// Builds a command whose environment has only a few basic variables, plus those in `more`.
     pub fn command(program: &str, arguments: &[&str], more: &[(&str, &str)]) -> CommandBuilder {
         let mut command = CommandBuilder::new(program);
         command.args(arguments);
@@ -99,8 +99,8 @@ impl Pty {
     /// the reader thread stops only after a read.
     pub fn close(&mut self) {
         self.closing.store(true, Ordering::Relaxed);
-        // Wait for the reader thread first: its handle keeps the master side open until its next
-        // read returns.
+        // Join the reader thread before dropping the pseudo-terminal. The thread's handle keeps the
+        // terminal open until its next read returns.
         self.reader.take().expect("a window is closed once").join().expect("it panics nowhere");
         self.window = None;
     }

@@ -31,7 +31,7 @@ const CATCH_UP_MAX_MS: f64 = 100.0;
 /// Maximum screen size in columns and rows.
 const SIZE_MAX: (u16, u16) = (400, 200);
 
-/// A request from the JavaScript side.
+/// A request from the page's JavaScript to the WebAssembly module.
 #[derive(Deserialize)]
 pub enum Request {
     Open(StartupOptions),
@@ -87,11 +87,11 @@ struct Changes {
     /// Default foreground and background colours.
     paper: (String, String),
     theme: String,
-    /// Whether more frames are needed even without input.
+    /// Whether the page must keep requesting frames even without input.
     busy: bool,
     /// Cursor position, if a text field is active.
     cursor: Option<(u16, u16)>,
-    /// Whether Tab moves the focus between panes.
+    /// Whether the Tab key currently moves the focus between the TUI's panes.
     panes: bool,
     /// Whether a talk is being presented. If so, the page must not reload on F5, which presentation
     /// remotes send.
@@ -172,8 +172,8 @@ impl Page {
             app::ends(&mut self.state);
         }
         if std::mem::take(&mut self.state.quit) {
-            // A web page cannot quit, so go to the home screen. The run stays open, so no
-            // confirmation is needed.
+            // A web page cannot quit, so go to the home screen instead. The run stays open and
+            // nothing is lost, so the user is not asked to confirm.
             if self.state.place == Place::Home {
                 self.state.say("this is the home screen; close the tab to quit");
             }

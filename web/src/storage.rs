@@ -15,7 +15,8 @@ use faultlab::tui::screen::startup_options::{
 /// by its URL.
 const SHARE_LOCATION: &str = "the address of this page: copy it to share this run";
 
-/// Global storage. It is global because the callbacks in `Options` are plain function pointers.
+/// The web build's saved data, such as lesson progress. It is kept in a global, because the
+/// callbacks in `Options` are plain function pointers and cannot capture state.
 #[derive(Default)]
 struct Storage {
     progress: Progress,

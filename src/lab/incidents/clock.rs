@@ -77,7 +77,7 @@ pub struct Clock {
     /// The date on which the incident began, as display text.
     pub date: String,
     pub starts: Time,
-    /// The real time that one simulated second represents at the start.
+    /// How much time of the real incident one simulated second represents, at the start of the run.
     pub second_is: Span,
     /// Later periods with a different time scale, for an incident in which some phases take seconds
     /// and others take hours.
@@ -126,15 +126,16 @@ impl Clock {
         self.scales().skip(1).map(|(sample, ..)| sample)
     }
 
-    /// Returns the index of the first period in `then` whose start is invalid. Each must start a
-    /// positive whole number of sample intervals after the previous period.
+    /// Returns the index of the first period in the `then` list whose start time is invalid. A
+    /// period must start a whole number of sample intervals (at least one) after the previous
+    /// period starts.
     pub(super) fn first_misaligned_period(&self) -> Option<usize> {
         self.scales().zip(self.scales().skip(1)).position(|((_, from, step), (_, next, _))| {
             next <= from || !(next - from).is_multiple_of(step)
         })
     }
 
-    /// Returns how many real seconds pass between a sample and the next.
+    /// Returns how many seconds of the real incident pass between this sample and the next.
     pub fn seconds(&self, sample: usize) -> u64 {
         self.scale(|scale| scale.0 <= sample).2
     }

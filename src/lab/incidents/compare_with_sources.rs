@@ -49,8 +49,8 @@ impl Day {
         problem("time", found, expected).filter(|_| is_missed)
     }
 
-    /// Checks the run against one documented fact. Returns descriptions of the found and the
-    /// expected value if they do not match.
+    /// Checks the run against one documented fact about the real outage. On a mismatch, returns the
+    /// actual and the expected value as text.
     pub fn missed_fact(&self, test: &Test) -> Option<(String, String)> {
         let incident = self.incident;
         match test {

@@ -133,8 +133,8 @@ impl Incident {
         }
     }
 
-    /// Formats how much time of the real incident corresponds to a number of simulated
-    /// microseconds, at the time `now`.
+    /// Converts `micros` simulated microseconds to a duration in the real incident, and formats it.
+    /// It uses the time scale in effect at `now`.
     pub fn real_duration(&self, micros: u64, now: Instant) -> String {
         let scale = self.clock.seconds((now.0 / PERIOD.0) as usize);
         duration((u128::from(micros) * u128::from(scale)).div_ceil(1_000_000) as u64)
@@ -194,8 +194,8 @@ impl Day {
         pieces(text).into_iter().map(fill).collect()
     }
 
-    /// Formats a summary statistic. While the incident is still running, a median is replaced by
-    /// the gauge's current value, so that it agrees with the system diagram.
+    /// Formats a summary statistic. Until the incident is over, a median is shown as the gauge's
+    /// current value instead, so that the number agrees with the system diagram.
     pub fn figure_text(&self, statistic: &Statistic) -> String {
         match statistic {
             Statistic::Median(gauge, _) if !self.is_over() => {
@@ -220,8 +220,8 @@ impl Day {
         format!("{}{}", if is_inferred { "~" } else { "" }, self.plain_time(step))
     }
 
-    /// Returns the time of a timeline step without the `~` that marks simulated times. Used for
-    /// runs that no source documents.
+    /// Returns the time of a timeline event, without the `~` prefix that marks a time as simulated
+    /// rather than documented.
     pub fn plain_time(&self, step: usize) -> String {
         match self.occurred_at(step) {
             None => String::new(),
@@ -230,8 +230,8 @@ impl Day {
         }
     }
 
-    /// Names the source that documents a timeline event. If another source gives the event's time,
-    /// and the run matches that time, names that source too.
+    /// Names the source that documents a timeline event. If the event's time comes from a second
+    /// source and the run matches that time, both are named: `Meta; time: Kentik`.
     pub fn source_label(&self, index: usize) -> String {
         let step = self.incident.step(index);
         match &step.time {

@@ -33,8 +33,8 @@ pub struct Incident {
     pub headlines: Vec<Case>,
     /// The diagram of the system: its boxes and the links between them, from left to right.
     pub map: Vec<Element>,
-    /// Labelled status rows shown below the system diagram. Each item of a row is a list of
-    /// alternative texts, of which the first that applies is shown.
+    /// Labelled status rows shown below the system diagram. Each cell of a row is a list of
+    /// conditional texts, and shows the first one whose condition holds.
     #[serde(default)]
     pub below_map: Named<Vec<Vec<Case>>>,
     pub cascade: Vec<Step>,
@@ -64,7 +64,7 @@ pub struct Incident {
     pub(super) samples: OnceLock<Samples>,
 }
 
-/// Each file is read once, so incidents are compared by identity.
+/// Compares incidents by address. Each incident file is read only once, so there are no copies.
 impl PartialEq for Incident {
     fn eq(&self, other: &Incident) -> bool {
         std::ptr::eq(self, other)
@@ -109,7 +109,8 @@ pub struct Gauge {
     /// The number of simulated seconds over which a rate is averaged.
     #[serde(default = "one")]
     pub over: usize,
-    /// For a gauge that counts things, how many real ones each simulated one represents.
+    /// A scale factor for counts: how many real items (such as servers) one simulated item
+    /// represents.
     #[serde(default = "one")]
     pub each: usize,
 }
@@ -122,9 +123,11 @@ const fn one() -> usize {
 pub enum Measure {
     /// The fraction of a client's requests that succeed without a retry.
     Served(String),
-    /// The fraction of a client's attempts that a dependency answers.
+    /// The fraction of attempts by a client (the first name) that get a response from a dependency
+    /// (the second name).
     Answered(String, String),
-    /// A client's attempts at a dependency, per request that it starts.
+    /// The average number of attempts that a client (the first name) sends to a dependency (the
+    /// second name) for each request. Retries raise it above 1.
     Load(String, String),
     /// The number of a service's instances that are in a state.
     Instances(String, State),
@@ -267,17 +270,17 @@ pub struct Step {
     /// a fault, an error or a failure.
     #[serde(default)]
     pub why: String,
-    /// The ids of the earlier timeline steps that caused this one.
+    /// The ids of the earlier events in the incident's timeline that caused this event.
     #[serde(default)]
     pub because: Vec<String>,
-    /// The terms from the incident's glossary that this step's text uses.
+    /// The terms from the incident's glossary that this event's text uses.
     #[serde(default)]
     pub terms: Vec<String>,
     /// The source that documents the event.
     #[serde(default)]
     pub source: Option<String>,
-    /// When the event happened according to a source, which need not be the source that documents
-    /// the event itself.
+    /// The documented time of the event, with its own source, which may differ from the `source` of
+    /// the event.
     #[serde(default)]
     pub time: Option<DocumentedTime>,
     /// Whether this event may occur only in a hypothetical variant of the incident (a what-if), and
@@ -297,7 +300,8 @@ pub struct Step {
 pub struct DocumentedTime {
     pub at: Time,
     pub by: String,
-    /// How many minutes the simulated time of the event may differ from the documented time.
+    /// The tolerance in minutes: how far the event's simulated time may be from its documented
+    /// time.
     #[serde(default)]
     pub within: u32,
 }
@@ -352,27 +356,28 @@ pub struct Figure {
 
 #[derive(Debug, Deserialize)]
 pub enum Statistic {
-    /// The average shortfall of the named gauge below 100%, such as the percentage of requests that
-    /// were not served. The gauge must measure a fraction.
+    /// The average amount by which the named gauge is below 100%, such as the percentage of
+    /// requests that were not served. The gauge must measure a fraction.
     Lost(String),
-    /// The average shortfall of the named gauge below 100% while the condition holds, or zero if it
-    /// never holds.
+    /// Like `Lost`, the average amount by which the named gauge is below 100%, but measured only
+    /// while the condition holds. Zero if the condition never holds.
     LostWhile(String, Condition),
     /// The highest value that the named gauge reaches. The gauge must not measure a fraction.
     Peak(String),
-    /// The minutes during which a condition holds.
+    /// The total number of minutes for which the condition holds.
     Minutes(Condition),
-    /// The minutes from one timeline step to another, or to the end of the run if the second has
-    /// not occurred.
+    /// The number of minutes between two events of the incident's timeline, given by id. If the
+    /// second event has not occurred, the time is measured to the end of the run.
     Between(String, String),
-    /// The median of a gauge while a condition holds, or over the whole run if it never does.
+    /// The median of the named gauge while the condition holds. If the condition never holds, the
+    /// median over the whole run.
     Median(String, Condition),
     /// 100 if the timeline step has occurred, otherwise 0. Averaged over many runs, this gives the
     /// percentage of runs in which it occurs.
     Occurs(String),
 }
 
-/// A documented fact that the run must reproduce.
+/// A fact about the real outage that the simulated run must reproduce.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Fact {
@@ -418,10 +423,12 @@ pub struct WhatIf {
     pub title: Option<String>,
     pub says: String,
     pub set: String,
-    /// Whether the incident screen suggests this hypothetical change to the user.
+    /// Whether the incident screen suggests this what-if (a hypothetical change to the scenario) to
+    /// the user.
     #[serde(default)]
     pub suggested: bool,
-    /// The source that proposed this change, or `None` if the author of the incident file did.
+    /// The source, such as a post-mortem, that proposed this what-if change. `None` if the author
+    /// of the incident file proposed it.
     #[serde(default)]
     pub proposed_by: Option<String>,
 }

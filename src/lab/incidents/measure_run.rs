@@ -21,7 +21,8 @@ pub struct Day {
     actions: Vec<(String, usize, u32)>,
     /// For each gauge, its value at each sample.
     values: Vec<Vec<f64>>,
-    /// For each gauge that counts instances, the number that exist.
+    /// For each gauge that counts a service's instances, the total number of instances of that
+    /// service.
     totals: Vec<Option<u16>>,
     /// For each event in the incident's timeline, the index of the sample at which it occurred, or
     /// `None` if it has not.
@@ -57,7 +58,7 @@ impl Day {
         Day::new(incident, session.scenario(), session.samples())
     }
 
-    /// Returns the same run as it was at an earlier sample.
+    /// Rewinds these measurements, so that they end at the sample with index `now`.
     #[must_use]
     pub fn until(mut self, now: usize) -> Day {
         self.samples.truncate(self.samples.len().min(now + 1));
@@ -169,12 +170,13 @@ impl Day {
             }
             Statistic::Occurs(step) => self.occurred_at_by_id(step).map_or(0.0, |_| 100.0),
         };
-        // An empty sum is negative zero, which would be displayed with its sign.
+        // Adding 0.0 turns -0.0 (the sum of no values) into 0.0, so that it is not displayed as
+        // `-0`.
         libm::round(value) + 0.0
     }
 
-    /// Returns how far a gauge that measures a fraction is below 100% on average while `when`
-    /// holds. Each sample is weighted by the real time that it covers.
+    /// Returns the average amount by which `gauge`, which must measure a fraction, is below 100%
+    /// while the condition `when` holds. Each sample is weighted by the real time that it covers.
     fn percent_lost(&self, gauge: &str, when: &Condition) -> f64 {
         let (mut lost, mut total) = (0.0, 0.0);
         for at in (0..self.samples.len()).filter(|at| self.holds(when, *at)) {

@@ -14,10 +14,11 @@ use crate::protocols::ProtocolSpec;
 pub enum World {
     /// A scenario that is written in the file itself.
     Inline(Box<Scenario>),
-    /// A built-in scenario. Reading the file replaces it with [`World::Inline`].
+    /// The name of a built-in scenario. It is replaced with [`World::Inline`] when the file is
+    /// read.
     Named(String),
-    /// A built-in incident with some of its what-ifs applied. Reading the file replaces it with
-    /// [`World::Inline`].
+    /// The name of a built-in incident, and the names of the what-ifs (hypothetical changes) to
+    /// apply to its scenario. It is replaced with [`World::Inline`] when the file is read.
     WhatIf(String, Vec<String>),
     /// The scenario of the given incident. Used only by talks that are generated from an incident
     /// file.
@@ -27,7 +28,7 @@ pub enum World {
 }
 
 impl World {
-    /// Replaces a name with the scenario that it refers to.
+    /// Looks up a scenario that is given by name, and replaces the name with the scenario itself.
     ///
     /// # Errors
     /// Returns an error at `path` if nothing has that name.

@@ -137,8 +137,8 @@ fn measure(measure: &Measure, graph: &MeshSpec) -> Checked {
 #[derive(Clone, Copy)]
 struct NameChecker<'a> {
     incident: &'a Incident,
-    /// How many timeline events, counted from the first, may be referred to. An event may refer
-    /// only to events before it.
+    /// The number of timeline events, from the start of the list, that the section being checked
+    /// may refer to. An event may refer only to the events before it.
     steps: usize,
 }
 
@@ -215,8 +215,8 @@ impl NameChecker<'_> {
         })
     }
 
-    /// Checks a list of alternative texts that must end with a default, so that one of them always
-    /// applies.
+    /// Validates a list of conditional texts. The last one must be unconditional, so that there is
+    /// always a text to show.
     fn cases_with_default(self, field: &'static str, cases: &[Case]) -> Checked {
         let has_default = cases.last().is_some_and(|case| matches!(case.when, Condition::Always));
         let expected = "a last case without `when`";

@@ -81,8 +81,8 @@ impl Incident {
         what_ifs.iter().try_fold(self.scenario().clone(), apply)
     }
 
-    /// Returns the indices of the what-ifs that turn the incident's own scenario into `scenario`,
-    /// or `None` if it differs in other ways too.
+    /// Returns the indices of the what-ifs that were applied to the incident's scenario to produce
+    /// `scenario`. Returns `None` if what-ifs alone do not account for the differences.
     pub fn applied_in(&self, scenario: &Scenario) -> Option<Vec<usize>> {
         if scenario == self.scenario() {
             return Some(Vec::new());

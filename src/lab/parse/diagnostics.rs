@@ -31,7 +31,8 @@ impl Wording {
     }
 }
 
-/// Returns whether an error refers to a token that was already consumed, rather than the next one.
+/// Returns whether a RON parse error is about the token just before the parser's position, rather
+/// than the token after it.
 pub fn is_about_what_was_read(error: &Error) -> bool {
     matches!(
         error,
@@ -210,8 +211,8 @@ fn nearest<'a>(found: &str, known: &[&'a str]) -> Option<&'a str> {
     (changes * 3 <= name.chars().count().max(3)).then_some(name)
 }
 
-/// Returns a hint for a name that is not valid in a scenario's `mechanisms` list: where that
-/// mechanism is configured instead, or what it is called.
+/// Returns a hint for an invalid name in a scenario's `mechanisms` list. The hint gives the
+/// mechanism's correct name, or the field in which it is configured instead.
 pub(crate) fn mechanism_hint(name: &str) -> Option<&'static str> {
     let plain: String = name.chars().filter(char::is_ascii_alphanumeric).collect();
     Some(match plain.to_ascii_lowercase().as_str() {

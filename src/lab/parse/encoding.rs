@@ -28,7 +28,8 @@ pub(crate) fn decode_any_size(name: &str, bytes: &[u8]) -> Result<String, Report
     let text = match bytes {
         [0xff, 0xfe, rest @ ..] => utf16(name, rest, u16::from_le_bytes)?,
         [0xfe, 0xff, rest @ ..] => utf16(name, rest, u16::from_be_bytes)?,
-        // Our files start with an ASCII character, so in UTF-16 one of the first two bytes is zero.
+        // Detect UTF-16 without a byte order mark. faultlab's files start with an ASCII character,
+        // so in UTF-16 one of the first two bytes is zero.
         [1..=0xff, 0, ..] => utf16(name, bytes, u16::from_le_bytes)?,
         [0, 1..=0xff, ..] => utf16(name, bytes, u16::from_be_bytes)?,
         _ => read_text(name, bytes)?.to_owned(),

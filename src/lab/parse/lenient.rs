@@ -2,12 +2,12 @@
 //!
 //! It runs only if strict parsing fails. It accepts typographic quotes, spaces and dashes,
 //! `crash-recovery` for `CrashRecovery`, a quoted enum variant, an unquoted string or duration,
-//! `"n1"` for `Node("n1")`, and the wrong kind of bracket. It also accepts standard RON that the
-//! strict parser's extensions exclude: `Raft((pre_vote: true))`.
+//! `"n1"` for `Node("n1")`, and the wrong kind of bracket. It also accepts `Raft((pre_vote:
+//! true))`, which is standard RON but which the strict parser rejects.
 //!
-//! Each deserializer error states what was expected. If the offending token differs from that only
-//! in notation, it is rewritten and the text is parsed again. Tokens keep their source ranges, so
-//! any remaining error points to the original text.
+//! Each deserializer error states what was expected. If the offending token is the expected value
+//! in a different notation, the token is rewritten and the text is parsed again. Tokens keep their
+//! source ranges, so any remaining error points to the original text.
 
 use std::borrow::Cow;
 use std::ops::Range;
@@ -50,7 +50,7 @@ struct ErrorLocation {
     /// Index of the token in `LenientParser::pieces`. It is out of range for an error at the end of
     /// the file.
     piece: usize,
-    /// Whether the deserializer stopped partway through the token.
+    /// Whether the parse error is in the middle of a token, rather than at its boundary.
     within: bool,
 }
 
@@ -116,8 +116,9 @@ impl LenientParser<'_> {
         ErrorLocation { piece: self.pieces.len(), within: false }
     }
 
-    /// Finds the valid names at a position where a name was expected but something else, such as
-    /// `"n1"`, was found. It parses again with `NO_NAME` there and returns the resulting error.
+    /// Handles an error where a name was expected but another token, such as `"n1"`, was found.
+    /// Parses again with `NO_NAME` in place of that token, to get an error that lists the valid
+    /// names.
     fn error_with_valid_names<T: DeserializeOwned>(
         &self,
         site: &ErrorLocation,
@@ -172,7 +173,8 @@ impl LenientParser<'_> {
             Error::ExpectedStructLike | Error::ExpectedNamedStructLike(_) if corrected == "{" => {
                 around("(", ")")?
             }
-            // A variant without settings may omit the parentheses: `Raft` for `Raft()`.
+            // Add the missing parentheses to a variant that was written without settings: `Raft`
+            // becomes `Raft()`.
             Error::ExpectedStructLike => {
                 let name =
                     self.pieces[..site.piece].iter().rposition(|piece| piece.kind.is_some())?;
@@ -199,13 +201,13 @@ impl LenientParser<'_> {
             Error::ExpectedIdentifier if corrected == "(" && self.is_only_argument(site.piece) => {
                 around(" ", " ")?
             }
-            // Rewrite an integer such as `0x1f` in decimal, because some integer fields are parsed
-            // as floats, which accept no other notation.
+            // Rewrite an integer such as `0x1f` in decimal. Some integer fields are parsed as
+            // floats, and the float parser accepts only decimal notation.
             _ if *kind == Some(Kind::Number) => here(integer(corrected)?.to_string()),
             _ => return None,
         };
-        // Reject a correction that leaves a token unchanged: the error must have another cause, and
-        // parsing again would only repeat it.
+        // Give up if the correction would leave a token's text unchanged, because parsing again
+        // would only repeat the same error.
         correction
             .iter()
             .all(|(piece, corrected)| self.pieces[*piece].corrected != *corrected)
@@ -305,8 +307,8 @@ impl LenientParser<'_> {
         })
     }
 
-    /// Detects an error caused by unbalanced quotes, where the quote that ends a string was meant
-    /// to start another. The deserializer itself only reports the text after it.
+    /// Detects an error caused by a missing quote, which makes the next string's opening quote
+    /// close the current string. The deserializer would report only the text after that quote.
     fn unbalanced_quotes(&self, piece: usize) -> Option<(Range<usize>, Wording)> {
         let until = self.pieces.len().min(piece + 1);
         let is_text = |piece: &Piece| piece.kind == Some(Kind::Quoted);

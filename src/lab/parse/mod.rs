@@ -127,8 +127,8 @@ pub fn read_ron<T: DeserializeOwned>(name: &str, text: &str) -> Result<T, Report
     read_part(name, text, text)
 }
 
-/// Parses a value from `part`, a copy of `text` with everything else blanked out, so that errors
-/// have their original locations.
+/// Parses a value from `part`, a copy of the file's `text` in which everything but that value is
+/// replaced by spaces. Offsets are unchanged, so errors point to the right place in `text`.
 pub(super) fn read_part<T: DeserializeOwned>(
     name: &str,
     text: &str,
@@ -191,8 +191,8 @@ pub(super) fn options() -> ron::Options {
     ron::Options::default().with_default_extension(extensions())
 }
 
-/// If parsing `text` fails on an unknown field, returns the name of the enclosing struct and the
-/// fields that it accepts.
+/// If parsing `text` fails on an unknown field, returns the name of the struct being parsed and the
+/// names of its valid fields.
 pub(super) fn accepted_fields<T: DeserializeOwned>(
     text: &str,
 ) -> Option<(String, &'static [&'static str])> {

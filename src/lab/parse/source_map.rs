@@ -136,8 +136,8 @@ pub fn has_field(text: &str, name: &'static str) -> bool {
     Finder { text, tokens: &tokens, at: 0 }.enter(Step::Field(name)).is_some()
 }
 
-/// Returns two ranges for a field of the top-level value: the whole field, including its name and
-/// trailing comma, and only its value.
+/// Locates the field `name` of the top-level RON value. Returns two byte ranges: the whole field
+/// with its name and trailing comma, and the field's value alone.
 pub(crate) fn field(text: &str, name: &'static str) -> Option<[Range<usize>; 2]> {
     let tokens: Vec<Token> = tokens(text).collect();
     let mut finder = Finder { text, tokens: &tokens, at: 0 };
@@ -194,8 +194,8 @@ impl Finder<'_> {
                     named && (is_it(name) || field_names::current(name).any(is_it))
                 }
                 Step::Item(wanted) => !named && number == wanted,
-                // Match by position alone, because a map of dependencies may be written as a list
-                // of names.
+                // Match a map entry by its index, without requiring a key. A file may write a map
+                // of dependencies as a plain list of names.
                 Step::Entry(wanted) => number == wanted,
             };
             let name = self.tokens[at].range.clone();
@@ -213,12 +213,12 @@ impl Finder<'_> {
         }
     }
 
-    /// If the current value is `Some(value)`, moves to that value and returns its location. Paths
-    /// have no step for `Some`, because it may be omitted.
+    /// If the cursor is at `Some(value)`, moves to `value` and returns its location. Error paths
+    /// have no step for `Some`, because a file may omit it.
     fn enter_some(&mut self) -> Option<Range<usize>> {
         let is_some = self.text[self.value_head()] == *"Some";
-        // Do not descend into a `Some` with named fields, such as `Some(time: "2ms")`: its
-        // parentheses also serve as those of the struct.
+        // In `Some(time: "2ms")`, RON omits the inner struct's own parentheses, so there is no
+        // inner value to enter.
         (is_some && self.kind(self.at + 3) != Some(Kind::Punctuation(':'))).then_some(())?;
         self.enter(Step::Item(0))
     }
@@ -375,8 +375,8 @@ pub(crate) fn is_quote(c: char) -> bool {
     matches!(c, '"' | '\'') || is_typographic_quote(c)
 }
 
-/// Returns the length of the string in typographic quotes at the start of `text`, if it is closed
-/// before another one opens.
+/// If `text` starts with a string in typographic quotes, such as `“abc”`, returns its length in
+/// bytes. Returns `None` if the string is unclosed, or another opening quote comes first.
 fn typographic_string_length(text: &str) -> Option<usize> {
     let first = text.chars().next()?;
     let (open, close) = QUOTES.iter().find(|(open, _)| *open == first)?;

@@ -21,7 +21,7 @@ const WINDOW_MAX: u32 = 20_000;
 /// in it were delivered or dropped.
 const AFTER_MAX: u32 = 5_000;
 
-/// A message, from its send to its delivery or loss.
+/// The journey of one message, from when it is sent until it is delivered or dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MessagePath {
     /// The sender.
@@ -69,11 +69,11 @@ pub enum End {
 /// The point on its path at which a message was dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DropPoint {
-    /// At the sender, before transmission.
+    /// The message was dropped at the sender, before transmission.
     Sender,
-    /// In the network.
+    /// The message was dropped in the network.
     Link,
-    /// At the recipient.
+    /// The message was dropped at the recipient.
     Receiver,
 }
 
@@ -86,9 +86,11 @@ impl MessagePath {
         }
     }
 
-    /// Returns the message's progress at `at` on a scale of 0 to `steps`, or `None` if it is not in
-    /// flight then. A message queued at its recipient has made full progress. A message dropped by
-    /// the network ends at its send time; a view may draw it ending halfway.
+    /// Returns how far the message has travelled at time `at`, from 0 (sent) to `steps` (arrived),
+    /// or `None` if it is not in flight then.
+    ///
+    /// A message queued at its recipient counts as arrived. A message dropped by the network ends
+    /// at its send time, although a view may draw it ending halfway.
     pub fn gone(&self, at: Instant, steps: u64) -> Option<u64> {
         let until = match self.end {
             End::Open { due } => due.unwrap_or(self.sent_at),
@@ -161,14 +163,14 @@ pub fn travelling(session: &Session, scene: &WorldSnapshot, since: Instant) -> V
     paths
 }
 
-/// Sets the expected delivery times from `flights`, and adds in-flight messages that are not listed
-/// yet.
+/// Updates `paths` from `flights`, the messages now in flight: sets each one's expected delivery
+/// time, and adds any that `paths` lacks.
 pub fn due(paths: &mut Vec<MessagePath>, flights: &[Flight]) {
     for flight in flights {
         let end = End::Open { due: Some(flight.due) };
         match paths.binary_search_by_key(&flight.sent, |path| path.sent) {
-            // Update only messages that have no outcome yet. If a duplicate is still in flight, the
-            // original keeps its recorded delivery or drop.
+            // Set the expected delivery time only if the message has not been delivered or dropped.
+            // If it has, this flight is a duplicate, and the recorded outcome is kept.
             Ok(place) if paths[place].ended().is_none() => paths[place].end = end,
             Ok(_) => {}
             Err(place) => {
@@ -223,9 +225,9 @@ fn sent(record: &Record) -> Option<EventId> {
     record.because.first().filter(|_| is_end).map(|because| because.id())
 }
 
-/// Records a delivery or drop as the outcome of its message in `paths`. For a duplicated
-/// message, only the first outcome counts. Returns whether the message was updated, or `None` if it
-/// is not in the list.
+/// Stores the delivery or drop in `record` as the outcome of the matching message in `paths`.
+/// Returns `Some(false)` if the message already has an outcome, as a duplicated one may, and `None`
+/// if it is not in `paths`.
 fn end<'a>(
     paths: &mut [MessagePath],
     record: &Record,
@@ -248,8 +250,8 @@ fn end<'a>(
     Some(true)
 }
 
-/// Returns whether a message was dropped at the sender, in the network or at the recipient, given
-/// the drop reason and the record of the fault that caused it.
+/// Returns where a message was dropped: at the sender, in the network or at the recipient.
+/// `primitive` is the trace record of the fault that caused the drop, if any.
 fn drop_location(why: DropReason, primitive: Option<&Record>) -> DropPoint {
     match why {
         DropReason::Unsent => DropPoint::Sender,

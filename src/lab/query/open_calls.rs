@@ -8,8 +8,7 @@ use crate::sim::{Address, Instant, Span};
 
 /// Maximum number of timed-out calls that are remembered.
 const ABANDONED_MAX: usize = 100_000;
-/// Number of calls to a service over which the fraction of them that each instance receives is
-/// measured.
+/// Each instance's share of its service's traffic is measured over a window of this many calls.
 const SHARE_WINDOW: u64 = 200;
 
 /// Identifies a call by the caller's address and the id that the caller gave it.
@@ -41,14 +40,16 @@ pub(crate) struct OpenCalls {
     by_age: BTreeSet<(Address, Address, Instant, u64)>,
     /// The calls that have timed out, and may still be answered.
     abandoned: BTreeMap<CallKey, Call>,
-    /// The number of open calls of each caller to each service.
+    /// The number of unanswered calls, keyed by the calling instance and the index of the called
+    /// service.
     outbound: BTreeMap<(Address, usize), u32>,
     /// The number of open calls to each instance.
     inbound: BTreeMap<Address, u32>,
-    /// For each service, the calls that it has received in the current measurement window: the
-    /// total, and the count for each instance.
+    /// For each service, the number of calls received in the current measurement window: in total,
+    /// and by each instance.
     window: BTreeMap<usize, (u64, BTreeMap<Address, u64>)>,
-    /// The percentage of its service's calls that each instance received in the last full window.
+    /// Each instance's share, in percent, of the calls that its service received in the last
+    /// complete measurement window.
     shares: BTreeMap<Address, u64>,
 }
 
@@ -108,8 +109,8 @@ impl OpenCalls {
         let oldest = self.by_age.range((caller, callee, Instant::ZERO, 0)..).next();
         let key = (caller, oldest.filter(|it| (it.0, it.1) == (caller, callee))?.3);
         let mut call = self.close(key)?;
-        // If the elapsed time equals a health probe's timeout, the call was made for that probe, so
-        // record that shorter timeout.
+        // A call made for a health probe has the probe's shorter timeout. Recognize such a call by
+        // its elapsed time, which equals that timeout, and correct `call.timeout`.
         let probes = self.layout.of(caller).into_iter().flat_map(|it| {
             it.spec.liveness.iter().map(|probe| probe.timeout).chain([it.spec.check.timeout])
         });
@@ -121,29 +122,32 @@ impl OpenCalls {
         Some(call)
     }
 
-    /// Closes the calls of an instance whose process has ended.
+    /// Removes all open calls made by `caller`, an instance whose process has ended.
     pub fn forget(&mut self, caller: Address) {
         for key in self.calls_from(caller).map(|(key, _)| *key).collect::<Vec<_>>() {
             self.close(key);
         }
     }
 
-    /// Returns the oldest open call of `node` if it explains why `node` did not respond within
-    /// `timeout`. If requests are queued at `node`, the call must have been open for at least a
-    /// quarter of the timeout.
+    /// Returns the oldest open call made by `node`, if waiting for that call explains why `node`
+    /// did not respond within `timeout`. If `node` has queued requests, they may be the cause
+    /// instead, so the call counts only after a quarter of `timeout`.
     pub fn blocking(&self, node: Address, timeout: Span, now: Instant) -> Option<Call> {
         let oldest = *self.calls_from(node).next()?.1;
         (now.since(oldest.sent).0 * 4 >= timeout.0 || self.queued(node) == 0).then_some(oldest)
     }
 
-    /// Checks whether one dependency has exhausted a caller's worker pool: all workers are blocked
-    /// on calls, most of them to the same service as the just-closed call `ending`. If so, returns
-    /// the number of workers and since when they have been blocked.
+    /// Checks whether one dependency has exhausted a caller's worker pool. `ending` is a call that
+    /// has just been closed.
+    ///
+    /// The pool is exhausted if all workers are blocked on calls, and most of those go to the same
+    /// service as `ending`. If so, returns the number of workers and the time since which they have
+    /// been blocked.
     pub fn blocked_by(&self, ending: Call, now: Instant) -> Option<(u32, Instant)> {
         let waiting = self.count(ending.caller, ending.callee) + 1;
         let workers = self.blocked_workers(ending.caller).filter(|it| waiting * 2 > *it)?;
-        // Ignore calls sent at `now`: the worker freed by `ending` may already have made its next
-        // one.
+        // Find when the last worker became blocked. Ignore calls sent at `now`, because the worker
+        // that waited for `ending` may already have made a new call.
         let newest =
             self.calls_from(ending.caller).rev().map(|(_, call)| call.sent).find(|at| *at < now);
         Some((workers, newest.unwrap_or(ending.sent)))
@@ -165,13 +169,14 @@ impl OpenCalls {
         let service = self.layout.of(node).filter(|it| it.spec.message_queue.is_none())?;
         let workers = service.spec.workers;
         let has_requests = self.inbound.get(&node).is_some_and(|open| open + 1 >= workers);
-        // If calls are made in parallel, many open calls do not imply many blocked workers, so also
-        // require enough inbound requests.
+        // With parallel calls, one worker can have many calls open. So if the service makes any,
+        // also require enough inbound requests to occupy its workers.
         let is_parallel = service.spec.needs.iter().any(|(_, need)| need.parallel);
         (self.count_all(node) + 1 >= workers && (has_requests || !is_parallel)).then_some(workers)
     }
 
-    /// Returns a lower bound on the number of requests that wait for a worker of an instance.
+    /// Returns a lower bound on the number of requests that are queued at an instance, waiting for
+    /// a free worker.
     fn queued(&self, node: Address) -> u32 {
         let (Some(service), Some(open)) = (self.layout.of(node), self.inbound.get(&node)) else {
             return 0;
@@ -186,8 +191,8 @@ impl OpenCalls {
         self.queued(node) > workers.max(4) && self.count_all(node) == 0
     }
 
-    /// Returns the percentage of calls that a least-request balancer sends to an instance, if that
-    /// is at least one and a half times its fair share.
+    /// Returns the percentage of its service's calls that an instance receives, if that is at least
+    /// 1.5 times an even share. A least-request load balancer can cause this.
     pub fn excess_share(&self, node: Address) -> Option<u64> {
         let instances = u64::from(self.layout.of(node)?.spec.copies);
         self.shares.get(&node).copied().filter(|percent| percent * instances >= 150)

@@ -25,8 +25,8 @@ pub struct LatestMessage {
     pub at: Instant,
 }
 
-/// Returns, for each node outside `members`, the latest message that any of `members` received from
-/// it.
+/// For each node outside the group `members`, returns the latest message from that node that was
+/// delivered to a node in the group.
 pub fn last_words(session: &Session, members: &[Address]) -> BTreeMap<Address, LatestMessage> {
     let others = session.scene().nodes.into_iter().map(|node| node.address);
     let others = others.filter(|node| !members.contains(node)).count();
@@ -49,8 +49,8 @@ pub fn last_words(session: &Session, members: &[Address]) -> BTreeMap<Address, L
     latest
 }
 
-/// Returns the earliest time covered by the search in [`last_words`], which scans only recent trace
-/// records. Returns `None` if it covers the whole run.
+/// Returns the earliest time that [`last_words`] can see, since it scans only the most recent trace
+/// records. Returns `None` if those records cover the whole run.
 pub(crate) fn horizon(session: &Session) -> Option<Instant> {
     let limit = EventId(session.next_record().0.saturating_sub(RECORDS_MAX as u32));
     let first = limit.max(session.memory_begins());

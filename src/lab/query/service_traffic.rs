@@ -12,11 +12,12 @@ use crate::sim::{Address, CallFailure};
 /// Traffic on one edge of the service graph, as rates per second.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct EdgeTraffic {
-    /// Attempts sent.
+    /// Call attempts sent per second.
     pub calls: f64,
-    /// Attempts that timed out.
+    /// Call attempts per second that timed out.
     pub timeouts: f64,
-    /// Attempts that failed in any other way, including those that were never sent.
+    /// Call attempts per second that failed for a reason other than a timeout, including those that
+    /// were never sent.
     pub errors: f64,
 }
 
@@ -31,11 +32,11 @@ impl EdgeTraffic {
 /// Traffic from a group of external clients, as rates per second.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Visits {
-    /// Requests started.
+    /// Requests started per second.
     pub begun: f64,
-    /// Requests that received a response.
+    /// Requests per second that received a response.
     pub served: f64,
-    /// Requests that the clients abandoned.
+    /// Requests per second that the clients gave up on.
     pub lost: f64,
 }
 
@@ -55,11 +56,11 @@ pub struct Flow {
     pub ways: BTreeMap<(usize, usize), EdgeTraffic>,
     /// Traffic per group of external clients, keyed by service index.
     pub visits: BTreeMap<usize, Visits>,
-    /// Counts of attempts by outcome for each caller and callee, from which the rates in `ways` are
-    /// computed.
+    /// The number of call attempts with each outcome, keyed by caller and callee. The per-second
+    /// rates in the `ways` field are computed from these counts.
     pub(crate) calls: BTreeMap<(usize, usize), Calls>,
-    /// Counts of requests by outcome for each group of external clients, from which the rates in
-    /// `visits` are computed.
+    /// The number of requests with each outcome, for each group of external clients. The per-second
+    /// rates in the `visits` field are computed from these counts.
     pub(crate) requests: BTreeMap<usize, Calls>,
     instances: BTreeMap<Address, Instance>,
 }
@@ -116,8 +117,8 @@ impl Flow {
     pub fn layers(&self) -> Vec<Vec<usize>> {
         let parts = &self.layout.parts;
         let mut depth = vec![0_usize; parts.len()];
-        // Health checks can make the dependency graph cyclic, so bound the number of passes. One
-        // pass per service is enough for any acyclic path.
+        // Propagate depths from callers to callees, with one pass per service, which covers any
+        // acyclic path. The limit is needed because health checks can make the graph cyclic.
         for _ in 0..parts.len() {
             for (from, part) in parts.iter().enumerate() {
                 for to in part.needs.iter().filter(|to| **to != from) {

@@ -41,11 +41,11 @@ pub struct Replay {
     /// The user's commands, with their times.
     #[serde(default)]
     pub acts: Vec<(Instant, RunCommand)>,
-    /// The total number of simulation steps taken. It exceeds the viewed position, `moves`, if the
-    /// user had rewound before saving.
+    /// The furthest point simulated, in steps from the start. It is greater than the `moves` field
+    /// if the user rewound before saving.
     pub reached: u64,
-    /// The number of simulation steps up to the point that the user was viewing when the replay was
-    /// saved.
+    /// The position that the user was viewing when the replay was saved, in simulation steps from
+    /// the start.
     pub moves: u64,
     /// The simulated time that the user was viewing, which is at or after the time of step `moves`.
     pub clock: Instant,
@@ -122,7 +122,7 @@ pub enum ReplayError {
     Ended {
         /// Number of steps in the replayed run.
         moves: u64,
-        /// Number of steps in the recorded run.
+        /// Number of simulation steps in the recorded run.
         kept: u64,
     },
 }
@@ -170,7 +170,8 @@ impl From<BadToken> for ReplayError {
 impl Source {
     /// Chooses how to store a scenario: by name if it is built in, otherwise in full.
     pub fn of(scenario: &Scenario) -> Source {
-        // Filter by title first, to avoid parsing every built-in scenario.
+        // Find the built-in scenario that equals this one. Search the text for the title first, to
+        // avoid parsing every built-in file.
         let same = |(name, text): &&(&str, &str)| {
             text.contains(&scenario.title)
                 && read_scenario(name, text).is_ok_and(|known| known == *scenario)
@@ -365,8 +366,8 @@ impl Replay {
     pub(super) fn apply_commands(&self, until: Instant) -> Result<Session, ReplayError> {
         let mut session = Session::new(self.scenario.scenario()?, self.seed);
         for (at, command) in self.acts.iter().filter(|(at, _)| *at <= until) {
-            // A command takes effect one microsecond after the session's current time, so stop one
-            // microsecond before its recorded time.
+            // Advance to one microsecond before the command's recorded time, because
+            // `Session::apply` schedules a command one microsecond ahead.
             if !session.advance_to(Instant(at.0 - 1), MOVES_MAX) {
                 return Err(ReplayError::Nonsense(format!(
                     "more than {MOVES_MAX} events before {at}"

@@ -16,11 +16,11 @@ pub struct Reopened {
     pub parted: Option<ReplayDivergence>,
 }
 
-/// Indicates that a replayed run differs from the recorded one. A replay stores only one digest,
-/// taken at its saved position, so the exact time at which they diverged is unknown.
+/// Reports that a replayed run differs from the recorded one. The exact time of the divergence is
+/// unknown, because a replay stores only one digest, taken at its saved position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReplayDivergence {
-    /// The runs diverged at or before this time.
+    /// An upper bound on the time at which the replayed run diverged from the recorded one.
     pub by: Instant,
 }
 
@@ -35,8 +35,9 @@ impl fmt::Display for ReplayDivergence {
 }
 
 impl Replay {
-    /// Replays the run to its saved position. If it diverges, replays it by simulated time instead,
-    /// with the user's commands at their original times.
+    /// Replays the run to its saved step count. If the result differs from the recorded run,
+    /// replays it to its saved simulated time instead, with the user's commands at their original
+    /// times.
     ///
     /// # Errors
     /// Fails if the scenario is unknown or has changed.
@@ -57,8 +58,8 @@ impl Replay {
         let mut session = self.apply_commands(Instant(u64::MAX))?;
         session.advance_to(self.clock, MOVES_MAX);
         if self.moves < self.reached {
-            // The user had rewound before saving. The furthest point reached is recorded only as a
-            // step count, so simulate that many steps and then rewind to the saved time.
+            // The user rewound before saving the replay. Simulate up to the furthest point they
+            // reached, which is saved only as a step count, then rewind to the saved time.
             while session.frontier().moves < self.reached && session.step() {}
             session.seek(Seek::Time(self.clock));
         }

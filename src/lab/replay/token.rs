@@ -17,7 +17,7 @@ use crate::sim::rng::mix;
 
 /// The token format version. No other version can be read.
 pub const VERSION: u32 = 3;
-/// Maximum token length, beyond what is practical to paste.
+/// Maximum length of a replay token in characters. It is more than anyone could practically paste.
 pub const TOKEN_CHARS_MAX: usize = 256 * 1024;
 /// Maximum size of the decompressed data, the same as the file size limit.
 pub const DATA_BYTES_MAX: usize = 1 << 20;
@@ -39,7 +39,7 @@ const QUOTED_CHARS_MAX: usize = 20;
 /// An error from decoding a token.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BadToken {
-    /// The text does not have a token's prefix.
+    /// The text does not start with the prefix of a replay token.
     NoToken(String),
     /// The token has an unsupported format version.
     OtherVersion(String),
@@ -47,13 +47,14 @@ pub enum BadToken {
     TooLong(usize),
     /// An invalid character and its position, starting at 1.
     Character(char, usize),
-    /// The token is truncated.
+    /// The replay token is truncated.
     Cut,
     /// There is extra text after the token.
     Continued,
     /// The checksum does not match, so a character was changed.
     Checksum,
-    /// The checksum matches but the data is corrupt, so faultlab did not write the token.
+    /// The checksum matches but the data cannot be decompressed, so the token was not produced by
+    /// faultlab.
     Broken,
     /// The data decompresses to more than `DATA_BYTES_MAX`.
     Bomb,
@@ -104,8 +105,9 @@ pub fn is_meant(text: &str) -> bool {
     version > 0 && rest[version..].starts_with('-')
 }
 
-/// Strips the quotes, brackets and trailing punctuation around a token copied from an email or a
-/// web page. A path such as `./FL3-kept.ron` keeps its prefix, so it is not mistaken for a token.
+/// Strips the quotes, brackets and trailing punctuation around a replay token copied from an email
+/// or a web page. The `./` of a path such as `./FL3-kept.ron` is kept, so that the path is not
+/// mistaken for a token.
 fn trim_punctuation(text: &str) -> &str {
     let opens = |c: char| is_blank(c) || is_quote(c) || "<([`".contains(c);
     let text = text.trim_start_matches(|c| opens(c) || c == MAIL_QUOTE_MARK);
@@ -117,8 +119,8 @@ pub(crate) fn is_token_char(c: char) -> bool {
     c.is_ascii_alphanumeric() || matches!(c, '-' | '_')
 }
 
-/// Returns the total length in characters that a token declares, given at least its first
-/// `LENGTH_PREFIX_CHARS` characters.
+/// Reads a replay token's total length in characters from its header. `start` must contain at least
+/// the first `LENGTH_PREFIX_CHARS` characters of the token.
 #[cfg(feature = "terminal")]
 pub(crate) fn declared_length(start: &str) -> Option<usize> {
     let (prefix, length) = start.get(..LENGTH_PREFIX_CHARS)?.split_once('-')?;
@@ -127,13 +129,14 @@ pub(crate) fn declared_length(start: &str) -> Option<usize> {
     (chars <= TOKEN_CHARS_MAX).then_some(chars)
 }
 
-/// Returns the number of base64 characters in a token whose header has this length field.
+/// Returns the number of base64 characters in a replay token. `length` is the length field of the
+/// token's header, as big-endian bytes.
 fn encoded_chars(length: &[u8]) -> usize {
     let length = length.iter().fold(0, |length, byte| length << 8 | usize::from(*byte));
     (HEAD_BYTES + length).saturating_mul(4).div_ceil(3)
 }
 
-/// Encodes data as a token.
+/// Encodes data as a replay token.
 pub fn wrap(data: &[u8]) -> String {
     let deflated = compress_to_vec(data, COMPRESSION_LEVEL);
     let mut bytes = (deflated.len() as u32).to_be_bytes()[1..].to_vec();
@@ -164,8 +167,8 @@ pub fn unwrap(text: &str) -> Result<Vec<u8>, BadToken> {
     if let Some((place, found)) = rest.chars().enumerate().find(foreign) {
         return Err(BadToken::Character(found, before + place + 1));
     }
-    // A last base64 group of one character encodes no byte, and occurs only in a damaged token.
-    // Drop it so that the rest can be decoded; the length is checked below.
+    // Drop a leftover base64 character that encodes no byte, so that the rest can be decoded. Only
+    // a damaged token has one, and the length check below reports it.
     let whole = if rest.len() % 4 == 1 { &rest[..rest.len() - 1] } else { rest };
     let bytes = decode_leniently(whole);
     let Some((head, deflated)) = bytes.split_at_checked(HEAD_BYTES) else {
@@ -188,8 +191,8 @@ pub fn unwrap(text: &str) -> Result<Vec<u8>, BadToken> {
     })
 }
 
-/// Decodes base64 while ignoring trailing bits, so that a truncated token can be distinguished from
-/// an altered one.
+/// Decodes base64 without checking the unused bits of the last character. A truncated token then
+/// still decodes, so it can be reported as truncated instead of as altered.
 fn decode_leniently(text: &str) -> Vec<u8> {
     let mut lenient = BASE64URL_NOPAD.specification();
     lenient.check_trailing_bits = false;

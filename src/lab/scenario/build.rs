@@ -179,8 +179,8 @@ fn service(scenario: &Scenario) -> Service {
     }
 }
 
-/// Connects a client to the scenario's monitors: it reports its outcomes to the anomaly detectors
-/// and, with `Ejection`, avoids unhealthy nodes.
+/// Connects a client to the scenario's monitors. The client reports its request outcomes to the
+/// anomaly detectors. If the `Ejection` mechanism is on, it also avoids unhealthy nodes.
 fn connect_to_monitors(client: RegisterClient, scenario: &Scenario) -> RegisterClient {
     if scenario.monitors.is_empty() {
         return client;
@@ -193,8 +193,8 @@ fn connect_to_monitors(client: RegisterClient, scenario: &Scenario) -> RegisterC
 /// Creates the oracles that check a scenario.
 pub fn panel(scenario: &Scenario) -> OracleSet {
     let tolerated = match scenario.protocol {
-        // These protocols stay safe with a node down, but may make little progress meanwhile. The
-        // oracles therefore do not expect them to tolerate any node being down.
+        // Do not require progress from these protocols while any node is down. They stay safe then,
+        // but may commit very little.
         ProtocolSpec::ThreePhaseCommit(_) | ProtocolSpec::PrimaryBackup(_) => 0,
         _ => scenario.bound().down,
     };
@@ -260,9 +260,11 @@ pub fn own_switches(scenario: &Scenario) -> Vec<&'static str> {
     all.take_while(|name| *name != CHECKSUM).collect()
 }
 
-/// Lists the switches (runtime feature toggles) available in a run of a scenario. Three appear only
-/// with particular faults: staged rollout with a guarded configuration change, the disk watchdog
-/// with a slow or stalled disk, and `inbox_first` with a paused or slow node.
+/// Lists the switches (runtime feature toggles) available in a run of a scenario.
+///
+/// Three exist only if the scenario has a matching fault. Staged rollout needs a guarded
+/// configuration change, the disk watchdog needs a slow or stalled disk, and `inbox_first` needs a
+/// paused or slow node.
 pub fn switches(scenario: &Scenario) -> Vec<&'static str> {
     let world = world(scenario, 0, &mut TraceSink::new(TraceLevel::Nothing));
     let guarded = |planned: &PlannedFault| {
@@ -272,8 +274,9 @@ pub fn switches(scenario: &Scenario) -> Vec<&'static str> {
     let watchdog = hampers_disks(scenario).then_some(WATCHDOG);
     let known = world.scene().switches.into_iter().map(|(name, _)| name);
     let mut names: Vec<&str> = known.chain(guard).collect();
-    // When the user injects overload, the lab turns on a capacity limit. A scenario saved from such
-    // a run sets that switch without defining `service`, so accept it and the overload protections.
+    // Injecting overload in the lab turns on the `CAPACITY_LIMIT` switch. A scenario saved from
+    // such a run has no `service` field, but may still use that switch and the overload
+    // protections.
     if scenario.has_unlimited_capacity()
         && scenario.switches.iter().any(|planned| planned.switch == CAPACITY_LIMIT)
     {

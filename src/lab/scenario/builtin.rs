@@ -227,8 +227,8 @@ pub const SCENARIOS: &[(&str, &str)] = scenarios![
     "basics" / "votes-then-stop",
 ];
 
-/// The name and text of scenarios as they were in earlier releases, for replays and `--set` paths
-/// that refer to them. A test fails if one is missing.
+/// Earlier released versions of built-in scenarios, as (name, text) pairs. Old replays and `--set`
+/// paths may refer to them. A test fails if a released version is missing.
 pub const FORMER: &[(&str, &str)] =
     &[("facebook-2021", include_str!("../../../assets/scenarios/former/facebook-2021.ron"))];
 

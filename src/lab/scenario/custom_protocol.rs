@@ -50,8 +50,9 @@ impl CustomProtocol {
     /// overload and monitors are checked as they would be for the scenario's protocol.
     ///
     /// # Panics
-    /// If your own oracle has the name of another one, or its grade is not [`Severity::Breach`]
-    /// (the cause analysis has no general rules for the other grades), or after 100 oracles.
+    /// Panics if your own oracle has the same name as another one, or if more than 100 oracles are
+    /// added. Also panics if your oracle's grade is not [`Severity::Breach`], because the cause
+    /// analysis has no general rules for the other grades.
     #[must_use]
     pub fn with_oracle(mut self, kind: &'static Kind) -> CustomProtocol {
         let name = kind.property;
@@ -79,8 +80,8 @@ impl CustomProtocol {
         self.oracles.iter().copied().find(|kind| kind.property == property)
     }
 
-    /// Lists the oracles for a run: those added with `with_oracle`, then those of the scenario's
-    /// built-in protocol that apply to any protocol.
+    /// Lists the oracles for a run. First come those added with `with_oracle`, then the scenario's
+    /// protocol-independent ones, such as availability and latency.
     fn kinds(&self, scenario: &Scenario) -> Vec<&'static Kind> {
         let of_clients = [available::KIND.property, latency_slo::KIND.property];
         let general = [&of_clients[..], OF_LOAD, &OF_MONITORS].concat();

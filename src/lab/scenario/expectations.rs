@@ -14,8 +14,9 @@ use crate::oracles::display_names::{self, Names};
 use crate::oracles::{Severity, State, Verdict};
 use crate::protocols::mesh::value_types::Named;
 
-/// An expectation as a file may write it. Reading normalises it to an [`Expectation`] with a
-/// property id, so the spelling does not affect a scenario's hash.
+/// An expectation in any spelling that a scenario file accepts. It is normalised to an
+/// [`Expectation`] with a property id when read, so that the spelling does not affect the
+/// scenario's hash.
 #[derive(Deserialize)]
 #[serde(rename = "Expectation")]
 pub(crate) enum Written {
@@ -30,8 +31,8 @@ pub(crate) enum Written {
 
 impl From<Written> for Expectation {
     fn from(written: Written) -> Expectation {
-        // A property has two standard names: one for the guarantee and one for its violation.
-        // `Held`, `Violated` and `Stalled` take the first, and the other variants take the second.
+        // Look up each property by the name that its variant uses. `Held`, `Violated` and `Stalled`
+        // name a guarantee, and the other variants name a violation of one.
         let guarantee = |name| id(name, |names| names.guarantee);
         let violation = |name| id(name, |names| names.violation);
         match written {
@@ -93,7 +94,7 @@ impl Spelling {
     }
 }
 
-/// A scenario file's expectations as its author spelled them, for quoting in messages.
+/// A scenario file's expectations exactly as they are written in it, for quoting in error messages.
 #[derive(Debug)]
 pub(crate) struct Spellings {
     expect: Vec<Spelling>,
@@ -112,12 +113,14 @@ impl Spellings {
         Spellings { expect, what_if: field(text, "what_if") }
     }
 
-    /// Formats the expectation at this index of the file's `expect` list as its author spelled it.
+    /// Formats entry `index` of the scenario file's `expect` list, exactly as it is written in the
+    /// file.
     pub(crate) fn expect(&self, index: usize, expectation: &Expectation) -> String {
         Spelling::quote(self.expect.get(index), expectation)
     }
 
-    /// Formats an entry of the file's `what_if` map, with its expectation as the author spelled it.
+    /// Formats an entry of the scenario file's `what_if` map, quoting its expectation exactly as it
+    /// is written in the file.
     pub(crate) fn what_if(&self, entry: &WhatIf) -> String {
         let mut entries = self.what_if.iter().flat_map(Named::iter);
         let spelling = entries.find(|(change, _)| *change == entry.change).map(|(_, found)| found);
@@ -137,8 +140,8 @@ impl fmt::Display for Expectation {
 }
 
 impl Expectation {
-    /// Disambiguates a violation name that several properties share, such as "stale read", by
-    /// replacing it with the id of the property that the scenario checks.
+    /// Resolves an ambiguous name in this expectation. Several properties may share a violation
+    /// name such as "stale read". It is replaced with the id of the one that is in `checked`.
     pub(crate) fn resolve(&mut self, checked: &[&str]) {
         let (Expectation::Held(name)
         | Expectation::Violated(name)
@@ -151,8 +154,8 @@ impl Expectation {
         }
     }
 
-    /// Formats the expectation for display. A property that only detects an internal error, and is
-    /// not a guarantee, is written with `Seen` or `NotSeen`.
+    /// Formats the expectation for display. If the property is an internal anomaly rather than a
+    /// guarantee, the form is `Seen("…")` or `NotSeen("…")`.
     pub(crate) fn standard_form(&self) -> String {
         let grade = oracles::find(self.property()).map(|kind| kind.grade);
         match (self, grade) {

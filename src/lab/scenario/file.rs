@@ -32,8 +32,8 @@ pub struct ScenarioFile {
 pub struct WhatIf {
     /// The overrides, such as `api.db.pool = 20`.
     pub change: String,
-    /// The scenario with the overrides applied. Its only expectation is the outcome expected of
-    /// this change.
+    /// The scenario with the overrides applied. Its `expect` list holds only the outcome that this
+    /// what-if expects.
     pub scenario: Scenario,
 }
 
@@ -103,7 +103,8 @@ fn blank(text: &str, is_out: impl Fn(usize) -> bool) -> String {
     left
 }
 
-/// Applies each change, checking that its settings and its expected property exist.
+/// Builds a variant of `scenario` for each entry of the file's `what_if` map. Fails if an entry
+/// names an unknown setting or property.
 fn build_what_ifs(
     scenario: &Scenario,
     changes: &Named<Expectation>,

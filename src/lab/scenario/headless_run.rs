@@ -54,15 +54,16 @@ impl Trial {
         self.driver.reseed(salt);
     }
 
-    /// Runs to `until` and returns whether it got there. `watch` receives each traced record with
-    /// the oracles' signals for it, and may stop the run early.
+    /// Runs the simulation to the time `until`, and returns whether it got there. `watch` is called
+    /// with each trace record and the findings that it raised or cleared, and may stop the run
+    /// early.
     pub fn run(
         &mut self,
         until: Instant,
         mut watch: impl FnMut(&Record, &[Signal]) -> ControlFlow<()>,
     ) -> bool {
-        // Process pending trace records before each step, because building the world has already
-        // produced the records of time zero.
+        // Pass on the pending trace records first, and only then advance. Even before the first
+        // step, there are records from building the world.
         loop {
             if self.process_records(&mut watch).is_break() {
                 return false;

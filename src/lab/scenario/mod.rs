@@ -39,8 +39,8 @@ use crate::workloads::{MonitorSpec, WorkloadSpec};
 pub struct Scenario {
     /// One-line description.
     pub title: String,
-    /// The scenario's cell in the table of protocols against failure classes that `faultlab matrix`
-    /// computes, if it has one.
+    /// The scenario's cell in the `faultlab matrix` table (protocols by failure class), if it has
+    /// one.
     #[serde(default)]
     pub cell: Option<CellSpec>,
     /// The protocol and its settings.
@@ -121,8 +121,8 @@ impl Scenario {
     }
 }
 
-/// Places a scenario in the table of protocols against failure classes that `faultlab matrix`
-/// computes. The row is the scenario's protocol.
+/// A scenario's cell in the `faultlab matrix` table, which has a row for each protocol and a column
+/// for each failure class. The scenario's protocol determines the row.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct CellSpec {
@@ -169,8 +169,8 @@ pub enum TopologySpec {
 pub enum VersionsSpec {
     /// All nodes run the same version: `Same("1.0")`.
     Same(String),
-    /// Versions are assigned round-robin, so that a majority need not share one: `InTurn(["1.0",
-    /// "1.1", "2.0"])`.
+    /// Versions are assigned to nodes round-robin, which can keep any one version from running on a
+    /// majority. Example: `InTurn(["1.0", "1.1", "2.0"])`.
     InTurn(Vec<String>),
     /// A partial rollout, in which the first nodes run the new version.
     Staggered {
@@ -312,8 +312,8 @@ pub enum Mechanism {
 }
 
 impl Mechanism {
-    /// Given a name that is not a variant of `Mechanism`, returns a hint: where a scenario
-    /// configures that mechanism instead, or what it is called.
+    /// Returns a hint for a name that is not a variant of `Mechanism`. The hint gives the
+    /// mechanism's correct name, or the scenario field in which it is configured instead.
     pub fn elsewhere(name: &str) -> Option<&'static str> {
         parse::diagnostics::mechanism_hint(name)
     }
@@ -363,9 +363,9 @@ pub enum Expectation {
     Violated(String),
     /// Progress stalled for longer than the property's bound, whether or not it resumed.
     Stalled(String),
-    /// The property detected a transient anomaly. For a liveness property, this means that progress
-    /// stalled for longer than its bound while faults were active, and then resumed; files write
-    /// that case as `Interrupted`.
+    /// The property's oracle detected a transient anomaly. For a liveness property, this means that
+    /// progress stalled beyond its bound while faults were active, and later resumed. Scenario
+    /// files write that case as `Interrupted`.
     Deviation(String),
 }
 
@@ -379,8 +379,8 @@ impl Expectation {
         }
     }
 
-    /// Returns the name of the `Expectation` variant that describes a failed property of this
-    /// severity, such as `Stalled`.
+    /// Returns the name of the `Expectation` variant to use when a property of this severity is
+    /// expected to fail, such as `Stalled`.
     pub const fn broken(grade: Severity) -> &'static str {
         match grade {
             Severity::Breach | Severity::Failure => "Violated",
@@ -389,7 +389,7 @@ impl Expectation {
         }
     }
 
-    /// Returns the name of the variant.
+    /// Returns the name of this `Expectation` variant, such as `Held`.
     pub const fn word(&self) -> &'static str {
         match self {
             Expectation::Held(_) => "Held",
@@ -406,7 +406,7 @@ impl Expectation {
 pub struct BoundsSpec {
     /// The latency SLO: the longest acceptable response time.
     pub on_time: Span,
-    /// Time within which a stable system must commit again.
+    /// The liveness bound: once the system is stable, it must commit again within this time.
     pub progress_within: Span,
     /// How long a replica may lag behind acknowledged data.
     pub lag: Span,
@@ -451,8 +451,9 @@ impl Scenario {
         fault_bounds::bound(&self.protocol, self.nodes)
     }
 
-    /// Returns the facts about the scenario's protocol that cause analysis uses in its
-    /// explanations, or the defaults if a custom protocol replaces it.
+    /// Returns the protocol's characteristics, which the cause analysis uses in its explanations.
+    /// If `is_custom` is set, a custom protocol replaces the scenario's, so this returns the
+    /// defaults.
     pub(crate) fn characteristics(&self, is_custom: bool) -> Characteristics {
         if is_custom {
             Characteristics::default()
@@ -472,7 +473,8 @@ impl Scenario {
         HarmLog::new(self.bounds.on_time, self.services().is_some())
     }
 
-    /// Returns the nodes that take part in serving a read or a write, and the quorum size.
+    /// Returns the nodes that serve a write (if `writes` is set) or a read, and how many of them
+    /// form a quorum.
     pub fn quorum(&self, writes: bool) -> (Vec<Address>, usize) {
         fault_bounds::quorum(&self.protocol, self.nodes, writes)
     }
@@ -494,8 +496,8 @@ fn default_mechanisms() -> Vec<Mechanism> {
     ]
 }
 
-/// Deserializes the node count. It accepts any number first, so that the error for a fractional or
-/// out-of-range one can state the valid range.
+/// Deserializes a scenario's `nodes` field. Any number is parsed and then checked, so that a
+/// fractional or out-of-range value gets an error that states the valid range.
 fn deserialize_node_count<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u16, D::Error> {
     let found = f64::deserialize(deserializer)?;
     if found.fract() == 0.0 && (0.0..=f64::from(u16::MAX)).contains(&found) {

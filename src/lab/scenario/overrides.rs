@@ -54,7 +54,8 @@ pub fn set(scenario: &Scenario, text: &str) -> Result<Scenario, OverrideError> {
         let (path, value) = parts(setting).map_err(|wording| wrong(setting, wording))?;
         changed = apply_one(&changed, path, value).map_err(|wording| wrong(setting, wording))?;
     }
-    // Validate only at the end, so that interdependent settings can be changed together.
+    // Validate the scenario only after all overrides are applied, because one override may be valid
+    // only together with another.
     changed.check().map_err(|problem| {
         let (message, expected, help) = (problem.message, problem.expected, problem.help);
         wrong(text, Wording { message, expected, help })
@@ -85,7 +86,8 @@ pub fn parts(setting: &str) -> Result<(&str, &str), Wording> {
     })
 }
 
-/// Splits a text at the commas that are outside brackets and quotes.
+/// Splits a list of overrides, such as `a = 1, b = [2, 3]`, at the commas outside brackets and
+/// quotes.
 pub fn settings(text: &str) -> impl Iterator<Item = &str> {
     let (mut depth, mut quoted) = (0_i32, false);
     text.split(move |c: char| {
@@ -105,14 +107,14 @@ fn apply_one(scenario: &Scenario, path: &str, value: &str) -> Result<Scenario, W
     let names: Vec<&str> = path.split('.').map(str::trim).collect();
     let (mut at, mut inside, mut omitted) = (0, 0, None);
     for name in &names {
-        // Stop at an optional setting that is `None`. It has no fields to enter, so the code below
-        // builds its value from the rest of the path.
+        // Stop following the path at an optional setting whose value is `None`, since it has no
+        // fields. A value for it is built below, from the remaining names in the path.
         if inside > 0 && written.is_none(at) {
             break;
         }
         inside += 1;
-        // `takes` is the legacy name of `service_time`. They are separate fields and `service_time`
-        // takes precedence, so set it whichever name the path uses.
+        // Treat the legacy name `takes` as `service_time`. They are separate fields, and
+        // `service_time` takes precedence, so that is the one to set.
         let is_time = at > 0 && (*name == "takes" || same_name(name, SERVICE_TIME));
         let is_time = is_time && written.fields(at).iter().any(|(known, _)| known == "takes");
         let name = if is_time { SERVICE_TIME } else { name };
@@ -144,8 +146,8 @@ fn apply_one(scenario: &Scenario, path: &str, value: &str) -> Result<Scenario, W
         return Err(Wording::new("this isn't a single value", "one value, such as `20` or `[db]`"));
     }
     let mut changed = read(value).or_else(|wrong| {
-        // Try again with the value in quotes, because users rarely quote strings such as `200/s` on
-        // a command line.
+        // The value failed to parse, so try it again as a quoted string. Users rarely quote a
+        // string such as `200/s` on a command line.
         let quoted = read(&format!("{value:?}"));
         quoted.map_err(|other| if wrong.expected == EXPECTED_STRING { other } else { wrong })
     })?;
@@ -157,7 +159,8 @@ fn apply_one(scenario: &Scenario, path: &str, value: &str) -> Result<Scenario, W
     Ok(changed)
 }
 
-/// Returns whether a text is a single value.
+/// Returns whether the text is exactly one RON value, such as `20` or `[db]`, with nothing after
+/// it.
 fn is_single_value(value: &str) -> bool {
     let written = TokenizedScenario { text: value, tokens: source_map::tokens(value).collect() };
     written.after(0) == written.tokens.len()
@@ -183,8 +186,9 @@ impl TokenizedScenario<'_> {
         self.token_text(at) == "None"
     }
 
-    /// Lists the children of the value at token `at`, each as its name and first token. A list item
-    /// is named by its `id` field, or else by its position from 1.
+    /// Lists the fields or items of the value that starts at token `at`, as pairs of name and first
+    /// token index. A list item is named by its `id` field, or else by its position, counted from
+    /// 1.
     fn fields(&self, at: usize) -> Vec<(String, usize)> {
         let open = at + usize::from(self.kind(at) == Some(Kind::Word));
         let Some(Kind::Punctuation(bracket @ ('(' | '{' | '['))) = self.kind(open) else {
@@ -216,8 +220,8 @@ impl TokenizedScenario<'_> {
         fields
     }
 
-    /// Lists the names that can come next in a path: the value's children and, recursively, those
-    /// of the fields that a path may omit.
+    /// Lists the names that can come next in a setting's path, after the value at token `at`. These
+    /// are the value's own fields, plus those nested in any field listed in `OMITTABLE_FIELDS`.
     fn path_candidates(&self, at: usize) -> Vec<(String, usize)> {
         let own = self.fields(at);
         let passed =
@@ -226,21 +230,22 @@ impl TokenizedScenario<'_> {
         own.into_iter().chain(passed).collect()
     }
 
-    /// Returns the index of the token at which the value of `name` starts, searching within the
-    /// value at token `at`.
+    /// Returns the index of the first token of the field `name`, within the value that starts at
+    /// token `at`.
     ///
     /// # Errors
-    /// Fails if there is no such child, listing the valid names.
+    /// Fails if the value has no such field. The error lists the valid names.
     fn enter(&self, at: usize, name: &str) -> Result<usize, Wording> {
         let known = self.path_candidates(at);
-        // At the top level, the protocol's fields take precedence over the scenario's.
+        // For the first name in a setting's path, search the protocol's fields before the
+        // scenario's own fields.
         let protocol = known.iter().find(|(known, _)| at == 0 && known == "protocol");
         let first = protocol.map_or_else(Vec::new, |(_, protocol)| self.path_candidates(*protocol));
         let find = |is_meant: &dyn Fn(&str) -> bool| {
             first.iter().chain(&known).find(|(known, _)| is_meant(known)).map(|(_, value)| *value)
         };
-        // Prefer an exact match to a renamed field, so that `cache` means a dependency with that
-        // name before it means the field serialized as `keeps`.
+        // Try the name as written first, and only then as a field's new name. For example, `cache`
+        // selects a dependency called `cache` if there is one, and otherwise the `keeps` field.
         let found = find(&|known| same_name(known, name) || known == switch_id(name));
         let renamed = |known: &str| field_names::current(known).any(|it| same_name(it, name));
         if let Some(value) = found.or_else(|| find(&renamed).filter(|_| at > 0)) {
@@ -265,20 +270,22 @@ impl TokenizedScenario<'_> {
 
     /// Returns the byte offset of the first field of the struct at token `at`.
     fn first_field(&self, at: usize) -> Option<usize> {
-        // A field's name is two tokens (name and colon) before its value.
+        // `first` is the first token of the field's value. The field's name is two tokens earlier,
+        // before the colon.
         let (_, first) = self.fields(at).into_iter().next()?;
         (self.kind(first - 1) == Some(Kind::Punctuation(':')))
             .then(|| self.tokens[first - 2].range.start)
     }
 
-    /// Returns the name of the struct at token `at`, and all fields that a file may give it.
+    /// Returns the name of the struct that starts at token `at`, and the names of all its valid
+    /// fields.
     fn accepted_fields(&self, at: usize) -> Option<(String, &'static [&'static str])> {
         let (before, after) = self.text.split_at(self.first_field(at)?);
         parse::accepted_fields::<Scenario>(&format!("{before}no_such_field: 0, {after}"))
     }
 
-    /// Finds a field that the serialized scenario omits because it has its default value. Returns
-    /// its name and the byte offset at which to insert it.
+    /// Looks for the field `name` among those left out of the serialized scenario because they have
+    /// their default value. Returns the field's name and the byte offset at which to insert it.
     fn omitted_field(&self, at: usize, name: &str) -> Option<(&'static str, usize)> {
         let protocol = self.fields(at).into_iter().find(|(name, _)| at == 0 && name == "protocol");
         protocol.map(|(_, protocol)| protocol).into_iter().chain([at]).find_map(|at| {

@@ -61,8 +61,8 @@ impl Names {
         meant.map(|(who, _)| who).collect()
     }
 
-    /// Rewrites a text to use request type names. A request's type is encoded as a read of a key,
-    /// so `read k2` becomes, for example, `checkout request`.
+    /// Replaces reads in a text with request type names: `read k2` becomes, for example, `checkout
+    /// request`. A service graph encodes each request type as a read of one key.
     pub(crate) fn name_requests(&self, text: &str) -> String {
         let (mut named, mut rest) = (String::new(), text);
         let find = |text: &str| {
@@ -223,8 +223,8 @@ pub(crate) fn validate_graph(spec: &MeshSpec) -> Checked {
 /// Default number of workers per service.
 const DEFAULT_WORKERS: u32 = 200;
 
-/// Lists overrides that often mitigate an outage: more of a limited resource, or less of a
-/// behaviour that amplifies it. Each entry is one change, which may involve several settings.
+/// Lists setting overrides that often mitigate an outage, by raising a limit (such as a pool size)
+/// or by reducing amplification (such as retries). One entry may change several settings.
 pub(crate) fn candidate_mitigations(spec: &MeshSpec) -> Vec<String> {
     let mut tried = Vec::new();
     let mut tries = Vec::new();
@@ -246,8 +246,8 @@ pub(crate) fn candidate_mitigations(spec: &MeshSpec) -> Vec<String> {
             tried.push(format!("{name}.cache.stale = Refuse"));
         }
     }
-    // Suggest disabling retries on every dependency but the last one listed, so that only one layer
-    // still retries.
+    // `tries` holds one override per dependency that disables its retries. Drop the last one, so
+    // that exactly one layer still retries.
     tries.pop();
     if !tries.is_empty() {
         tried.push(tries.join(", "));
@@ -255,8 +255,8 @@ pub(crate) fn candidate_mitigations(spec: &MeshSpec) -> Vec<String> {
     tried
 }
 
-/// Lists overrides that undo those settings of a service that are known to amplify a small fault
-/// into an outage.
+/// Lists overrides that turn off or reduce the service's risky settings: those known to amplify a
+/// small fault into an outage.
 fn amplifiers(spec: &MeshSpec, name: &str, part: &PartSpec) -> Vec<String> {
     let (check, liveness) = (&part.check, part.liveness.as_ref());
     let mut probes = Vec::new();
@@ -281,8 +281,8 @@ fn amplifiers(spec: &MeshSpec, name: &str, part: &PartSpec) -> Vec<String> {
     for (callee, how) in part.needs.iter() {
         let Some(called) = spec.parts.get(callee) else { continue };
         add(how.hold_connection, format!("{callee}.hold_connection = false"));
-        // Size each instance's pool so that this service uses at most half of the dependency's
-        // connections, leaving the rest for other callers.
+        // Compute a per-instance pool size at which this service uses at most half of the
+        // dependency's connections. The other half is left for other callers.
         let share =
             called.max_connections.map(|it| (it / 2 / u32::from(part.max_instances())).max(1));
         if let Some(share) = share.filter(|share| part.calls.is_none() && *share < how.pool) {

@@ -100,8 +100,9 @@ pub(super) fn validate(scenario: &Scenario) -> Checked {
     Ok(())
 }
 
-/// Returns a copy of the scenario whose `slo` map has the key that `setting` refers to (`checkout`
-/// in `slo.checkout.p99`), so that an override can add an objective as well as change one.
+/// Returns a copy of the scenario with an entry in its `slo` map for the request group that
+/// `setting` names, such as `checkout` in `slo.checkout.p99`. This lets an override add a new
+/// objective.
 pub(super) fn with_entry_for(scenario: &Scenario, setting: &str) -> Scenario {
     let mut scenario = scenario.clone();
     let mut path = setting.split('.').map(str::trim);

@@ -53,8 +53,8 @@ fn of_protocol(protocol: &ProtocolSpec) -> Vec<String> {
         ProtocolSpec::TwoPhaseCommit(spec) => {
             ranges("vote_timeout", &spec.vote_timeout, &[50, 400])
         }
-        // Three-phase commit is safe only if its timeouts exceed every message delay, so suggest
-        // only raising them all together.
+        // Suggest one change, which raises all three timeouts tenfold. Three-phase commit is safe
+        // only if every timeout exceeds the longest message delay.
         ProtocolSpec::ThreePhaseCommit(spec) => {
             let timeouts = [
                 ("vote_timeout", &spec.vote_timeout),
@@ -106,8 +106,8 @@ fn of_services(layout: &Layout, faulty: &[Address]) -> Vec<String> {
 
 fn of_dependency(caller: &ResolvedService, place: usize, callee: &ResolvedService) -> Vec<String> {
     let (need, path) = (caller.need(place), format!("{}.{}", caller.name, callee.name));
-    // Suggest no new timeout for external clients, because an operator cannot control how long
-    // users wait.
+    // Choose the timeouts to suggest, as percentages of the current one. External clients get none,
+    // because an operator cannot control how long users wait.
     let percents: &[u64] = match (caller.is_outside(), need.optional || need.fallback.is_some()) {
         (true, _) => &[],
         (false, true) => &[1, 5, 25, 400],
@@ -122,8 +122,8 @@ fn of_dependency(caller: &ResolvedService, place: usize, callee: &ResolvedServic
         if need.times.split().0 > 1 && !need.parallel && !need.hold_connection {
             settings.insert(0, format!("{path}.parallel = true"));
         } else if need.hedge.is_none() && !need.hold_connection && callee.spec.copies > 1 {
-            // Hedge after three times the mean service time, which is about the 95th percentile of
-            // an exponential distribution.
+            // Suggest sending a hedged request after three times the mean service time. That is
+            // about the 95th percentile of an exponential distribution.
             let delay = callee.takes(Kind::default()).max(Span::millis(10));
             settings.insert(0, format!("{path}.hedge = {}", scaled(delay, 300)));
         }

@@ -161,8 +161,9 @@ fn cell(scenario: &Scenario) -> Checked {
     Err(problem)
 }
 
-/// Checks that the scenario's matrix cell has a valid id, and that the expectations agree with its
-/// prefix: `S` if the protocol must survive the faults, `V` if it must fail.
+/// Checks the scenario's `cell.id`, which places it in the `faultlab matrix` table. The id's prefix
+/// must agree with the scenario's expectations: `S` if the protocol survives the faults, `V` if it
+/// fails.
 fn cell_expectations(scenario: &Scenario) -> Checked {
     let Some(cell) = &scenario.cell else { return Ok(()) };
     let path = [Field("cell"), Field("id")];
@@ -185,8 +186,8 @@ fn protocol(protocol: &ProtocolSpec, nodes: u16) -> Checked {
         services::validate_graph(spec)?;
     }
     protocol.check(nodes).map_err(|wrong| {
-        // `nodes` is a top-level field of the scenario, so an error about it is reported there
-        // instead of under `protocol`.
+        // Report the error at `protocol.<field>`. The exception is `nodes`, which is a top-level
+        // field of the scenario file.
         let path = [Field("protocol"), Field(wrong.field)];
         let path = if wrong.field == "nodes" { &path[1..] } else { &path[..] };
         Problem::at(path, wrong.message, wrong.expected)
@@ -313,7 +314,8 @@ fn fault(planned: &PlannedFault, scenario: &Scenario) -> Checked {
     injectable(planned, scenario)
 }
 
-/// Checks the `fault` field: its parameters, and that its targets exist in the scenario.
+/// Validates a scheduled fault's `fault` field: its parameters must be valid, and its targets must
+/// exist in the scenario.
 pub(crate) fn injectable(planned: &PlannedFault, scenario: &Scenario) -> Checked {
     let aimed = scenario.protocol.has_leader() || !planned.fault.wants_leader();
     let message = format!("{} has no leader", scenario.protocol.entry().name);

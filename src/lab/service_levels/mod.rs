@@ -90,12 +90,12 @@ pub(crate) struct Level {
     pub after: Stats,
     /// The slowest recovery of any request kind and traffic source in the group.
     pub recovery: Recovery,
-    /// For each period with active faults, the start time of the last request that they degraded,
-    /// if any.
+    /// For each period in which a fault was active, the start time of the last degraded (failed,
+    /// partial or slow) request, if any.
     degraded_until: Vec<Option<Instant>>,
 }
 
-/// The service levels of a run up to some time.
+/// The success rates, latencies and recovery times of a run, measured up to a given time.
 #[derive(Clone, Debug)]
 pub(crate) struct ServiceLevels {
     /// The time of the measurement.
@@ -144,14 +144,14 @@ impl ServiceLevels {
         &self.levels[0]
     }
 
-    /// Lists the service levels per request type and per traffic source. It omits groups with no
-    /// requests, and groups with all of them, which would repeat [`ServiceLevels::overall`].
+    /// Lists the service levels per request type and per traffic source. Omits any group that is
+    /// empty, and any that contains every request and so would repeat [`ServiceLevels::overall`].
     pub(crate) fn breakdown(&self) -> impl Iterator<Item = &Level> {
         let total = self.overall().whole_run.started();
         self.levels.iter().filter(move |level| (1..total).contains(&level.whole_run.started()))
     }
 
-    /// Measures the requests of a group that started in a period.
+    /// Computes statistics for the requests in `group` that started during `period`.
     pub(crate) fn between(&self, group: Group, period: Range<Instant>) -> Stats {
         let [first, end] = [period.start, period.end]
             .map(|at| self.requests.partition_point(|request| request.start < at));

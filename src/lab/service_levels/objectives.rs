@@ -102,8 +102,8 @@ impl ServiceLevels {
     fn judge_level(&self, level: &Level, objectives: &Objectives) -> Vec<Judgement> {
         let window = self.window(level);
         let stats = Stats::of(window.iter().copied());
-        // Compute each percentile both with and without the failed requests and take the worse, so
-        // that neither omitting timeouts nor counting fast failures improves it.
+        // Compute each latency percentile with and without the failed requests, and use the higher.
+        // Otherwise, leaving out timeouts or counting fast failures would flatter the result.
         let decided = window.iter().filter(|request| request.state != State::Pending);
         let mut waits: Vec<Span> = decided.map(|request| request.latency).collect();
         let p50 = stats.p50.max(percentile(&mut waits, 50)).map(Value::Time);
@@ -143,8 +143,9 @@ impl ServiceLevels {
                 Phase::During => true,
                 Phase::After => {
                     let period = self.faults.partition_point(|it| it.start <= request.start) - 1;
-                    // A short fault may overlap few requests, so include later ones until there are
-                    // `REQUESTS_MIN`.
+                    // Include a request from after the fault if the service was still degraded.
+                    // Also include it if there are fewer than `REQUESTS_MIN` so far, as happens
+                    // with a short fault.
                     decided < REQUESTS_MIN || Some(request.start) <= level.degraded_until[period]
                 }
             };
@@ -156,8 +157,8 @@ impl ServiceLevels {
         window
     }
 
-    /// Returns the time that a group of requests took to recover. It is measured from the end of
-    /// the fault, or from its start if the fault never ends.
+    /// Returns the time that a group of requests took to recover, measured from the end of the
+    /// fault. If the fault never ends, the time is measured from its start.
     fn recovery_time(&self, level: &Level) -> Option<Value> {
         let lasting = self.faults.last().filter(|period| period.end.is_none());
         let from_start = lasting.zip(level.degraded_until.last().copied().flatten());

@@ -10,7 +10,7 @@ use crate::lab::{Scenario, Trial};
 use crate::protocols::mesh::Kind;
 use crate::sim::{ClientReport, EventId, EventKind, FaultId, Instant, Outcome, Record, Span};
 
-/// The interval at which [`Recorder::sampled`] measures again.
+/// The interval of simulated time at which [`Recorder::sampled`] recomputes the service levels.
 const SAMPLE_PERIOD: Span = Span::secs(1);
 
 /// The time and identity of a trace record.

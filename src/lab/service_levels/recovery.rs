@@ -18,22 +18,23 @@ const SLOW_FACTOR: u64 = 2;
 const OUTLIER_FACTOR: u64 = 10;
 /// Minimum time that an unanswered request must wait before it counts as failed.
 const OVERDUE_MIN: Span = Span::millis(250);
-/// The CUSUM threshold: the log-likelihood ratio at which requests count as degraded. A false alarm
-/// takes at least e^12, or 160,000, requests on average.
+/// The alarm threshold of the CUSUM test: requests count as degraded once the log-likelihood ratio
+/// reaches it. On average, a false alarm occurs at most once in e^12 (about 160,000) requests.
 const ALARM: f64 = 12.0;
 
 /// Whether and when a group of requests recovered from the faults, ordered from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Recovery {
-    /// There was no request since the fault began, or none before it to compare with.
+    /// Recovery cannot be judged: there were no requests before the fault, or none after it began.
     Unknown,
-    /// The requests fared no worse than before the fault.
+    /// The fault did not make requests fail more often or take longer.
     Unaffected,
-    /// The requests returned to normal while the fault was still active, this long after it began.
+    /// The service returned to normal while the fault was still active. Holds the time from the
+    /// start of the fault to the recovery.
     DuringFault(Span),
-    /// The requests returned to normal this long after the fault ended.
+    /// The service returned to normal this long after the fault ended.
     AfterFault(Span),
-    /// The requests were still degraded at the end of the run.
+    /// Requests were still failing, partial or slow at the end of the run.
     NotRecovered,
 }
 
@@ -43,7 +44,8 @@ pub(super) struct Stream {
     pub kind: Kind,
     /// The worst recovery from any of the run's fault periods.
     pub recovery: Recovery,
-    /// For each fault period, the start of the last degraded request.
+    /// For each period in which a fault was active, the start time of the last degraded (failed,
+    /// partial or slow) request, if any.
     pub degraded_until: Vec<Option<Instant>>,
 }
 
@@ -59,8 +61,8 @@ pub(super) fn analyse(requests: &mut [Request], faults: &[FaultPeriod]) -> Vec<S
         let before = requests.iter().map(|it| &**it).filter(|it| it.phase == Phase::Before);
         let baseline = Stats::of(before);
         mark_overdue(&mut requests, &baseline);
-        // Stop at the first request whose outcome is still unknown. Later ones that have finished
-        // are mostly fast ones, which would bias the result.
+        // Analyse only the requests before the first one whose outcome is unknown. After that one,
+        // mostly fast requests have finished, which would bias the result.
         let is_decided = |it: &&Request| it.state != State::Pending || is_slow(it, &baseline);
         let decided: Vec<&Request> =
             requests.iter().map(|it| &**it).take_while(is_decided).collect();
@@ -70,8 +72,9 @@ pub(super) fn analyse(requests: &mut [Request], faults: &[FaultPeriod]) -> Vec<S
     streams.into_iter().map(analyse).collect()
 }
 
-/// Marks an unanswered request as overdue if it has waited far longer than usual, and longer than
-/// any response took. The second condition keeps a service that is merely slow at 100% success.
+/// Marks an unanswered request as overdue if it has waited far longer than usual, and also longer
+/// than the slowest successful request. Without the second condition, a service that is merely slow
+/// would appear to fail.
 fn mark_overdue(requests: &mut [&mut Request], baseline: &Stats) {
     let slowest = requests.iter().filter(|it| it.is_success()).map(|it| it.latency).max();
     let usual = baseline.p99.map(|p99| Span(p99.0 * SLOW_FACTOR));
@@ -91,9 +94,11 @@ fn exceeds(request: &Request, baseline: &Stats, factor: u64) -> bool {
         && baseline.p99.is_some_and(|p99| request.latency.0 > p99.0 * factor)
 }
 
-/// Returns the worst recovery of `requests` from any fault period, and the start of the last
-/// degraded request in each period. `baseline` describes these requests before the first fault, and
-/// `background` describes all requests before it.
+/// Measures how `requests` recovered from each fault period. Returns the worst recovery and, for
+/// each period, the start time of the last degraded request.
+///
+/// Both statistics cover the time before the first fault: `baseline` for this stream of requests,
+/// and `background` for all traffic.
 fn recover(
     requests: &[&Request],
     [baseline, background]: [&Stats; 2],
@@ -119,24 +124,25 @@ fn recover(
     (worst, degraded_until)
 }
 
-/// Finds the requests that failed, were partial or were slow more often than the pre-fault
-/// `baseline` can explain.
+/// Finds the degraded requests: those that failed, got a partial response or were slow, at a rate
+/// too high to be explained by `baseline`, the statistics from before the fault.
 fn degraded(requests: &[&Request], baseline: &Stats, background: &Stats) -> Degraded {
     let during = Stats::of(requests.iter().copied().filter(|it| it.phase == Phase::During));
-    // A short baseline may have no failures by chance, so count them as new only if they also far
-    // exceed the pre-fault rate of all traffic.
+    // Failures (or partial responses) are new if the baseline had none. A short baseline may have
+    // none by chance, so they must also exceed three times the pre-fault rate of all traffic.
     let is_new = |count: fn(&Stats) -> u64| {
         let expected = (count(background) * during.requests).div_ceil(background.requests.max(1));
         count(baseline) == 0 && count(&during) > 3 * expected
     };
     let (are_failures_new, are_partials_new) = (is_new(Stats::failed), is_new(|it| it.partial));
     let usual = |count: u64| (count as f64 + 0.5) / (baseline.requests as f64 + 1.0);
-    // Start one test each for failed, partial and slow requests. The usual rate of slow ones is at
-    // most 1%, since slow means above the baseline's p99.
+    // Start three CUSUM tests, for failed, partial and slow requests, each with its normal rate. A
+    // request is slow if it exceeds the baseline's p99, so that rate is at most 1%.
     let fresh = [usual(baseline.failed()), usual(baseline.partial), 0.01].map(Cusum::new);
     let (mut tests, mut degraded) = (fresh, Degraded::default());
     for (index, request) in requests.iter().enumerate() {
-        // Reset the tests after enough normal requests, so that a relapse needs new evidence.
+        // Reset the CUSUM tests once enough normal requests have passed, so that a second
+        // degradation must be detected from new evidence.
         if degraded.last.is_some_and(|last| index == last + 1 + degraded.quiet_needed()) {
             tests = fresh;
         }
@@ -157,7 +163,8 @@ fn degraded(requests: &[&Request], baseline: &Stats, background: &Stats) -> Degr
     degraded
 }
 
-/// Summarises the degraded requests in a sequence, and the runs of normal requests between them.
+/// Statistics on the degraded (failed, partial or slow) requests in a sequence: how many there are,
+/// and how many normal requests lie between them.
 #[derive(Default)]
 struct Degraded {
     /// The index of the last degraded request.
@@ -175,9 +182,8 @@ impl Degraded {
         self.longest_gap = self.longest_gap.max(gap);
     }
 
-    /// Returns how many consecutive normal requests are needed to conclude that the degradation is
-    /// over: more than the longest gap between degraded requests, and more than five times the mean
-    /// gap.
+    /// Returns how many consecutive normal requests show that the degradation is over. The count
+    /// exceeds both the longest gap between degraded requests and five times the mean gap.
     fn quiet_needed(&self) -> usize {
         self.longest_gap.max(5 * self.total_gap / self.count.max(1)) + 2
     }
@@ -198,8 +204,8 @@ fn recovery(
         _ if in_fault >= quiet_needed && period.overlaps(at, period.start.max(at)) => {
             Recovery::DuringFault(at.since(period.start))
         }
-        // If another fault follows, count this one as recovered from. The last fault determines
-        // whether the requests are still degraded at the end.
+        // The requests recovered if enough normal ones followed. Also count them as recovered if
+        // another fault follows, since only the last fault decides how the run ends.
         Some(end) if has_next_period || later.len() >= quiet_needed => {
             Recovery::AfterFault(at.since(end))
         }
@@ -212,16 +218,16 @@ fn recovery(
 /// requests.
 #[derive(Clone, Copy)]
 struct Cusum {
-    /// The log-likelihood ratio added for a request that has the symptom. `without` is added for
-    /// one that does not.
+    /// The log-likelihood ratio that is added to `sum` for each request with the symptom (such as a
+    /// failure). `without` is the one for a request without the symptom.
     with: f64,
     without: f64,
     sum: f64,
 }
 
 impl Cusum {
-    /// Creates a test of whether a symptom's probability has risen from `usual` to five times those
-    /// odds, or to 5% if that is higher.
+    /// Creates a CUSUM test for a symptom whose normal probability is `usual`. The test detects a
+    /// rise to five times the normal odds, or to a probability of 5% if that is higher.
     fn new(usual: f64) -> Cusum {
         let raised = (5.0 * usual / (1.0 + 4.0 * usual)).max(0.05);
         let (with, without) =

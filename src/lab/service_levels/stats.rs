@@ -12,7 +12,8 @@ pub(crate) struct Stats {
     /// Requests that got a response, complete or partial.
     pub succeeded: u64,
     pub partial: u64,
-    /// Open requests that have waited much longer than any response took. They count as failed.
+    /// Number of unanswered requests that have waited much longer than any answered request took.
+    /// They count as failed.
     pub overdue: u64,
     /// Number of in-flight requests that may yet succeed. They are not counted in `requests`.
     pub pending: u64,
@@ -61,7 +62,8 @@ impl Stats {
     }
 }
 
-/// Returns a percentile by the nearest-rank method, and reorders the values.
+/// Returns a percentile of `values` by the nearest-rank method. The slice is reordered as a side
+/// effect.
 pub(crate) fn percentile(values: &mut [Span], percent: usize) -> Option<Span> {
     let rank = (values.len() * percent).div_ceil(100).checked_sub(1)?;
     Some(*values.select_nth_unstable(rank).1)

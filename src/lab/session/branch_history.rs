@@ -20,19 +20,19 @@ use crate::sim::{Address, EventId, EventKind, FaultId, Instant, Record, TraceLev
 /// Base number of steps between snapshots. It is scaled up for large clusters, whose snapshots are
 /// larger.
 const STRIDE: u64 = 8_192;
-/// The interval between snapshots is `STRIDE` steps for every this many nodes in the cluster,
-/// rounded up to a power of two.
+/// Scales the snapshot interval with the cluster size. The interval is `STRIDE` steps times `nodes
+/// / STRIDE_NODES`, with that factor rounded up to a power of two.
 const STRIDE_NODES: usize = 128;
 /// Number of recent snapshots that are always kept, since most rewinds are short.
 const RECENT_SNAPSHOTS: u64 = 4;
 /// Maximum number of older snapshots, beyond the few most recent. When it is exceeded, every second
 /// older snapshot is dropped.
 const SNAPSHOTS_MAX: usize = 64;
-/// Limits the memory used by older snapshots: their number times the square of the cluster size
-/// should not exceed this. A node may keep state about each peer, so a snapshot's size is quadratic
-/// in the cluster size.
+/// Limits the memory used by older snapshots: `snapshot count × nodes²` should not exceed this
+/// value. A snapshot's size is quadratic in the number of nodes, because each node may keep state
+/// about every peer.
 const PAIRS_MAX: usize = 1 << 16;
-/// Number of older snapshots that may be kept however large the cluster is.
+/// The limit on older snapshots shrinks as the cluster grows, but never below this number.
 const SNAPSHOTS_MIN: usize = 8;
 
 /// Maximum total number of scheduled events (such as in-flight messages and timers) across all
@@ -71,9 +71,9 @@ pub(crate) struct Timeline {
     pub snapshots: BTreeMap<u64, Arc<Snapshot>>,
     /// The state at the furthest position simulated so far.
     pub frontier: Arc<Snapshot>,
-    /// Number of steps between recent snapshots.
+    /// Number of simulation steps between the most recent snapshots.
     stride: u64,
-    /// Number of steps between older snapshots.
+    /// Number of simulation steps between older snapshots, which are thinned out as the run grows.
     spacing: u64,
     /// Maximum number of older snapshots.
     older_snapshots_max: usize,
@@ -117,8 +117,8 @@ impl Snapshot {
         while self.position().moves < moves && self.step(Instant(u64::MAX), &mut sink) {}
     }
 
-    /// Records when each fault goes from latent to active: at the first trace record that lists one
-    /// of the fault's primitives (such as a link cut) as a cause.
+    /// Marks a latent fault as activated if `record` is the first trace record caused by one of the
+    /// fault's primitives (its low-level effects, such as a link cut).
     fn track_activation(&mut self, record: &Record) {
         match &record.what {
             EventKind::Pulled { fault, .. } => {
@@ -140,7 +140,8 @@ impl Snapshot {
 }
 
 impl Timeline {
-    /// Starts a timeline. `sink` must contain the records of time zero.
+    /// Starts the history of a new run. `sink` must hold the trace records that building the world
+    /// produced at time zero.
     pub fn begin(
         name: String,
         driver: Driver,
@@ -199,7 +200,8 @@ impl Timeline {
             (self.spacing, moves.saturating_sub(RECENT_SNAPSHOTS * self.stride));
         self.snapshots.retain(|moves, _| *moves > newest || moves.is_multiple_of(spacing));
         while self.snapshots.values().map(|snapshot| snapshot.size()).sum::<usize>() > PENDING_MAX {
-            // Drop the snapshot whose neighbours are closest together.
+            // The snapshots use too much memory. Drop the one whose removal leaves the smallest gap
+            // between the remaining snapshots.
             let kept: Vec<u64> = self.snapshots.keys().copied().collect();
             let Some(closest) = kept.windows(3).min_by_key(|three| three[2] - three[0]) else {
                 break;
@@ -208,8 +210,9 @@ impl Timeline {
         }
     }
 
-    /// Calls `play` to extend the branch by one simulation step, then updates the oracles,
-    /// milestones and fault statuses from the new trace records. Returns whether a step was taken.
+    /// Extends this branch of the run by one simulation step, which the `play` callback performs.
+    /// Then updates the oracles, milestones and fault statuses from the new trace records. Returns
+    /// whether a step was taken.
     fn record_step(
         &mut self,
         sink: &mut TraceSink,
@@ -283,8 +286,8 @@ impl Timeline {
         branch
     }
 
-    /// Returns a copy of the newest snapshot that satisfies `fits`, set up to replay this branch's
-    /// remaining inputs.
+    /// Returns a copy of the newest snapshot that satisfies `fits`. The copy has this branch's
+    /// later inputs scheduled, so advancing it repeats the branch.
     pub fn restore_snapshot(&self, fits: impl Fn(&Snapshot) -> bool) -> Snapshot {
         let newest_first = self.snapshots.values().rev();
         let found = std::iter::once(&self.frontier).chain(newest_first).find(|s| fits(s));

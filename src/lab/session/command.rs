@@ -36,20 +36,20 @@ pub enum RunCommand {
 /// The source of a fault.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Origin {
-    /// The scenario scheduled it under this id.
+    /// The scenario scheduled the fault, under this id.
     Scenario(String),
-    /// The user injected it.
+    /// The user injected the fault.
     Hand,
 }
 
 /// A scheduled or injected fault.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Fault {
-    /// Sequence number within the run.
+    /// The fault's sequence number within the run.
     pub id: FaultId,
     /// The fault's class and parameters.
     pub spec: FaultSpec,
-    /// Whether it came from the scenario or the user.
+    /// Whether the fault was scheduled by the scenario or injected by the user.
     pub origin: Origin,
     /// Injection time.
     pub at: Instant,
@@ -58,7 +58,7 @@ pub struct Fault {
 /// The stage of a fault's lifecycle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum FaultStatus {
-    /// Injected, but without any effect so far (latent).
+    /// The fault is latent: it has been injected, but has had no effect yet.
     Dormant,
     /// The fault has affected at least one event.
     Active,
@@ -93,8 +93,8 @@ impl FaultStatus {
     }
 }
 
-/// Returns "membership change requested" or "membership change reverted" if `switch` is the one
-/// that changes the cluster's membership, and `None` for any other switch.
+/// Describes a change to the cluster membership toggle: "membership change requested" if `on`,
+/// otherwise "membership change reverted". Returns `None` if `switch` names another toggle.
 pub fn asked_for(switch: &str, on: bool) -> Option<&'static str> {
     let wish = if on { "membership change requested" } else { "membership change reverted" };
     (switch == NEXT_MEMBERS).then_some(wish)

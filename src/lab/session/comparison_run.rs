@@ -1,7 +1,7 @@
 //! Advances two runs in lockstep and finds where they diverge.
 //!
-//! The caller can hide some participants, and only the events that the remaining ones observe are
-//! compared. Until those events differ, the remaining participants cannot tell the two runs apart.
+//! Some nodes or clients can be hidden from the comparison, so that only the events seen by the
+//! others are compared. Until those events differ, the others cannot tell the two runs apart.
 
 use super::{Seek, Session};
 #[doc(hidden)]
@@ -15,19 +15,20 @@ pub struct ComparisonRun {
     pub session: Session,
     /// How far the two runs are identical, and where they first diverge.
     pub shared: Shared,
-    /// A replay of the primary run from its start. It is needed only if the primary run has already
-    /// dropped its earliest records from memory.
+    /// A replay of the primary run from its start. It is needed only if that run's oldest trace
+    /// records have been evicted from memory.
     primary_replay: Option<Box<Session>>,
 }
 
-/// The common prefix of two runs.
+/// The result of comparing two runs so far: how many events were identical, and where they first
+/// differ.
 #[derive(Clone, Debug)]
 pub struct Shared {
     hidden: Vec<Address>,
     since: Instant,
-    /// Id of the next record to compare in each run.
+    /// For each of the two runs, the id of the next trace record to compare.
     next: [EventId; 2],
-    /// Number of identical events at or after `since`.
+    /// Number of events that were identical in both runs, counted from the time `since`.
     pub events: u32,
     /// The first divergence, once it is found.
     pub parting: Option<Divergence>,
@@ -36,14 +37,15 @@ pub struct Shared {
 /// The point at which two runs first differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Divergence {
-    /// Time of the divergence.
+    /// The simulated time at which the two runs first differ.
     pub at: Instant,
-    /// Each run's differing record, or `None` for a run that has no event at that time.
+    /// For each of the two runs, the id of the first trace record that differs, or `None` if that
+    /// run has no event at that time.
     pub records: [Option<EventId>; 2],
 }
 
-/// Returns whether a record takes part in the comparison: it is a message delivery, timer, protocol
-/// event or client report at a participant that is not in `hidden`.
+/// Returns whether a trace record counts when two runs are compared. Only message deliveries,
+/// timers, protocol events and client reports count, and not at the addresses in `hidden`.
 pub fn is_lived(record: &Record, hidden: &[Address]) -> bool {
     let is_observable = matches!(
         record.what,
@@ -56,16 +58,16 @@ pub fn is_lived(record: &Record, hidden: &[Address]) -> bool {
 }
 
 impl ComparisonRun {
-    /// Creates a comparison that ignores the events of `hidden`, and counts identical events from
-    /// `since` onward.
+    /// Creates a comparison run from `session`. Events at the addresses in `hidden` are ignored,
+    /// and identical events are counted from the time `since`.
     pub fn new(session: Session, hidden: Vec<Address>, since: Instant) -> ComparisonRun {
         let next = [EventId(0); 2];
         let shared = Shared { hidden, since, next, events: 0, parting: None };
         ComparisonRun { session, shared, primary_replay: None }
     }
 
-    /// Prepares for comparison with the primary run `run`. If `run` has dropped its earliest
-    /// records from memory, a replay of it is started to regenerate them.
+    /// Prepares to compare this run with `run`, the primary run. If the oldest trace records of
+    /// `run` have been evicted from memory, starts a replay of `run` to regenerate them.
     #[must_use]
     pub fn beside(self, run: &Session) -> ComparisonRun {
         let forgets = run.memory_begins() > EventId(0);
@@ -118,7 +120,8 @@ impl Shared {
         }
     }
 
-    /// Returns the next record to compare in one of the two runs, if there is one before `until`.
+    /// Returns the next trace record of a run that takes part in the comparison, if there is one
+    /// before `until`.
     fn next_observed<'a>(
         &mut self,
         run: usize,

@@ -33,9 +33,9 @@ pub enum Kind {
     Input,
     /// A node's process state changed.
     Life,
-    /// An error: a transient anomaly or an invariant violation.
+    /// An oracle found an error: a transient anomaly or an invariant violation.
     Error,
-    /// A failure or a stall.
+    /// An oracle found a failure or a stall.
     Failure,
 }
 
@@ -62,7 +62,7 @@ pub enum MilestoneEvent {
     Leads {
         /// The new leader.
         who: Address,
-        /// Its role, such as leader or primary.
+        /// The new leader's role in its protocol, such as leader or primary.
         role: Role,
         /// The protocol's name for an epoch, such as `term`.
         word: &'static str,
@@ -77,9 +77,9 @@ pub enum MilestoneEvent {
     Judged {
         /// The reporting monitor.
         monitor: Address,
-        /// The node reported on.
+        /// The node that the monitor's report is about.
         node: Address,
-        /// The reported status.
+        /// Whether the monitor now reports the node as healthy.
         healthy: bool,
         /// The kind of health probe that the monitor used, such as `ping`.
         by: &'static str,
@@ -88,11 +88,11 @@ pub enum MilestoneEvent {
     Gray {
         /// The affected node.
         node: Address,
-        /// The monitors whose reports are compared with what clients see, each with its kind of
-        /// health probe.
+        /// The monitors that were compared with what the clients see, each with its kind of health
+        /// probe, such as `ping`.
         monitors: Vec<(Address, &'static str)>,
-        /// The node's new state, which combines whether clients see failures and whether monitors
-        /// report them.
+        /// The node's new state as seen from outside: whether its clients see failures, and whether
+        /// the monitors report it as unhealthy.
         is: Cell,
         /// Counts of failed and total client requests to the node.
         users: Users,
@@ -114,7 +114,7 @@ pub enum MilestoneEvent {
 pub struct Milestone {
     /// Number of simulation steps from the start of the run to the event.
     pub moves: u64,
-    /// Simulated time.
+    /// Simulated time of the event.
     pub at: Instant,
     /// The trace record of the event.
     pub record: EventId,
@@ -122,8 +122,8 @@ pub struct Milestone {
     pub what: MilestoneEvent,
 }
 
-/// Repeated suspicions or anomalies about one node that are at most this far apart are marked only
-/// once on the timeline.
+/// A repeated suspicion or anomaly about a node gets no new timeline marker if it comes within this
+/// time of the previous one.
 const DEDUP_WINDOW: Span = Span::secs(1);
 
 /// Deduplication state, so that many nodes reporting the same event produce one milestone.
@@ -133,12 +133,14 @@ pub(crate) struct Reported {
     decided: u64,
     /// The latest epoch that had a leader.
     leader_epoch: u64,
-    /// Time of the last report about each node, keyed by property (empty for a suspicion) and node.
+    /// When each node was last reported. The key is the name of the violated property (or an empty
+    /// string if the node was suspected of having failed) and the node.
     last_reports: OrdMap<(&'static str, Address), Instant>,
 }
 
 impl Reported {
-    /// Records a report about a node, and returns whether there was no similar one recently.
+    /// Records that `what` was reported about the node `of`. Returns `false` if the same report was
+    /// already made within the last `DEDUP_WINDOW`.
     fn is_first(&mut self, what: &'static str, of: Address, now: Instant) -> bool {
         let before = self.last_reports.insert((what, of), now);
         before.is_none_or(|before| now.since(before) > DEDUP_WINDOW)
@@ -178,8 +180,8 @@ impl Milestone {
     ) -> Option<Milestone> {
         let who = record.who;
         let what = match &record.what {
-            // A restarted node may still claim to be the leader of an old epoch. That is not an
-            // election, so claims for old epochs are ignored.
+            // Report a new leader only if its epoch is not outdated. A restarted node may still
+            // claim to lead an old epoch, and that is not an election.
             EventKind::Noted(ProtocolEvent::Role { role, epoch })
                 if role.is_alone() && *epoch >= reported.leader_epoch =>
             {
@@ -215,8 +217,8 @@ impl Milestone {
     /// began or ended with this record.
     pub(super) fn of_views(record: &Record, moves: u64, truth: &GroundTruth) -> Vec<Milestone> {
         let mut found: Vec<Milestone> = Vec::new();
-        // Only these records update what clients and monitors have observed. For any other record,
-        // `views.changes()` still lists the previous change, which would be reported twice.
+        // Handle only client and monitor reports, since no other record updates `views`. After any
+        // other record, `views.changes()` is stale and would give a duplicate milestone.
         if !matches!(
             record.what,
             EventKind::Client(ClientReport::Saw(_) | ClientReport::Judged { .. })
@@ -309,8 +311,8 @@ impl fmt::Display for Milestone {
     }
 }
 
-/// Writes the name of a violation and its subject. If the violation is visible to clients, its
-/// failure class comes first.
+/// Writes the name of a violation and what it is about, such as a node. A violation that clients
+/// can see is prefixed with its failure class.
 fn write_finding(
     f: &mut fmt::Formatter<'_>,
     property: &'static str,
@@ -328,8 +330,9 @@ fn write_finding(
     }
 }
 
-/// Describes the start or end of a disagreement between clients and monitors about a node. It does
-/// not call the node gray, because a crash looks the same until it is detected.
+/// Describes the start or end of a period in which clients see failures at a node but monitors
+/// report it as healthy. The text avoids the word "gray", because an undetected crash looks the
+/// same.
 fn write_gray_transition(
     f: &mut fmt::Formatter<'_>,
     node: Address,

@@ -59,8 +59,7 @@ pub enum Seek {
 /// records have been evicted from memory.
 const REPLAY_STEPS_MIN: u64 = 256;
 
-/// An alternative history of the run that the user is not currently viewing, with its faults and
-/// user commands.
+/// A branch of the run other than the one being viewed, with its faults and user commands.
 #[derive(Clone, Debug)]
 struct InactiveBranch {
     timeline: Timeline,
@@ -82,8 +81,8 @@ pub struct Session {
     acts: Vec<(Instant, RunCommand)>,
     current: Timeline,
     inactive_branches: Vec<InactiveBranch>,
-    /// The state at the current position after a rewind. `None` if the position is at the frontier,
-    /// the furthest point simulated so far.
+    /// The simulation state that the user is viewing after a rewind. `None` if the user is at the
+    /// furthest point simulated so far.
     past: Option<Snapshot>,
     /// The simulated time shown to the user, at or after the last step.
     clock: Instant,
@@ -116,8 +115,8 @@ impl Session {
         Session::with_schedule(Arc::new(scenario), custom, seed, plan, faults)
     }
 
-    /// Restarts the run with a different input schedule. Faults keep their ids, even if some are
-    /// omitted.
+    /// Returns a new run of the same scenario and seed, with `plan` as its input schedule. Faults
+    /// keep their ids, even if `plan` omits some of them.
     #[must_use]
     pub fn replanned(&self, plan: Vec<TimedInput>) -> Session {
         let (scenario, custom) = (self.scenario.clone(), self.custom.clone());
@@ -238,7 +237,7 @@ impl Session {
         (moves as u64) < moves_max
     }
 
-    /// Takes the next step, whatever its time. Returns whether there was one.
+    /// Takes one simulation step, however far in the future it is. Returns `false` if none is left.
     pub fn step(&mut self) -> bool {
         self.step_until(Instant(u64::MAX), &mut TraceSink::new(TraceLevel::Everything))
     }
@@ -353,13 +352,13 @@ impl Session {
     }
 
     /// Applies a user command at the current time. If the session has been rewound, this starts a
-    /// new branch and keeps the old one. Returns the id of the injected fault, if any.
+    /// new branch and keeps the old one. Returns the fault's id if the command injects one.
     pub fn apply(&mut self, command: RunCommand) -> Option<FaultId> {
         if self.past.is_some() {
             self.branch_here();
         }
-        // Schedule the command one clock tick later. At the current instant, it would be ordered
-        // before the other events of that instant.
+        // Schedule the command one microsecond from now. If it had the current time, a replay would
+        // apply it before the events that have already happened at that time.
         let at = self.clock + Span(1);
         while self.step_until(self.clock, &mut TraceSink::new(TraceLevel::Everything)) {}
         let (input, fault) = self.input(&command, at);

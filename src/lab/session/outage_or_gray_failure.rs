@@ -11,8 +11,9 @@ use crate::oracles::state::observed_health::LATELY;
 use crate::oracles::{Finding, Subject};
 use crate::sim::{Address, EventId, FaultId, Instant, ProcessState, Span};
 
-/// How long after an outage ends clients and monitors may still report it: the period over which
-/// recent client requests are counted, plus one second for the last attempts to time out.
+/// The time for which clients and monitors may keep reporting an outage after it has ended. It is
+/// the window for counting recent requests (`LATELY`), plus one second for the last attempts to
+/// time out.
 const RECOVERY_PERIOD: Span = Span(LATELY.0 + 1_000_000);
 
 /// The reason why a node cannot serve.
@@ -30,14 +31,14 @@ pub(crate) fn of(session: &Session, node: Address) -> Option<Outage> {
     at(session, node, session.clock())
 }
 
-/// Returns whether an active gray-failure or false-alarm finding is explained by an outage of its
-/// node.
+/// Returns whether an active gray-failure or false-alarm finding is really a plain outage: its node
+/// is crashed, paused, partitioned or just recovering.
 pub(crate) fn explains(session: &Session, finding: &Finding) -> bool {
     explains_at(session, finding.property, finding.subject, session.clock())
 }
 
-/// Returns whether a gray-failure or false-alarm finding is explained by an outage of its node at
-/// `instant`.
+/// Returns whether a gray-failure or false-alarm finding was really a plain outage at `instant`:
+/// its node was crashed, paused, partitioned or just recovering.
 pub(crate) fn explains_at(
     session: &Session,
     property: &str,
@@ -50,8 +51,9 @@ pub(crate) fn explains_at(
         || property == gray_failure::KIND.property && is_bystander(session, node)
 }
 
-/// Returns whether a node is a service instance that no fault has targeted. If its requests fail,
-/// it is passing on the failure of a dependency or is overloaded, and is not gray itself.
+/// Returns whether a node is a service instance that no fault has targeted. Failed requests at such
+/// an instance come from a failing dependency or from overload, so they are not reported as a gray
+/// failure.
 pub(crate) fn is_bystander(session: &Session, node: Address) -> bool {
     let is_target = |fault| session.targets_of(fault).is_some_and(|nodes| nodes.contains(&node));
     session.scenario().services().is_some() && !session.faults().iter().any(|it| is_target(it.0.id))

@@ -15,12 +15,12 @@ use crate::sim::{
 const BUCKET: Span = Span::millis(100);
 /// The period over which calls are counted.
 const WINDOW: Span = Span::secs(2);
-/// The longer period used to count infrequent calls (at most `RARE_MAX` in this period), whose
-/// statistics would otherwise flicker on and off.
+/// Replaces `WINDOW` when calls are infrequent: at most `RARE_MAX` in this period. Over the shorter
+/// window, their statistics would flicker on and off.
 const RARE_WINDOW: Span = Span::secs(10);
 const RARE_MAX: u32 = 30;
-/// Calls to a service count as stalled once one has been unanswered, and none has succeeded, for
-/// this long.
+/// Calls to a service count as stalled if one of them has been waiting this long, and no call has
+/// succeeded in that time.
 const STALL: Span = Span::secs(1);
 
 /// Counts of call attempts by outcome.
@@ -28,7 +28,7 @@ const STALL: Span = Span::secs(1);
 pub(crate) struct Counts {
     pub sent: u32,
     pub succeeded: u32,
-    /// Responses that arrived after the caller had timed out.
+    /// Number of responses that arrived after the caller had timed out.
     pub late: u32,
     pub failed: BTreeMap<CallFailure, u32>,
 }
@@ -69,7 +69,8 @@ pub(crate) struct Calls {
     pub counts: Counts,
     /// The period that the counts cover.
     pub period: Span,
-    /// Number of attempts that await a response, if none has succeeded lately. Otherwise 0.
+    /// Number of call attempts that await a response, if the calls are stalled (see `STALL`).
+    /// Otherwise 0.
     pub stalled: usize,
 }
 
@@ -111,8 +112,8 @@ impl History {
         *self.bucket(now).failed.entry(why).or_default() += 1;
     }
 
-    /// Removes the attempt from `caller` to `callee` that just timed out. They all have the same
-    /// timeout, so it is the oldest.
+    /// Removes the attempt from `caller` to `callee` that just timed out. All attempts between the
+    /// two have the same timeout, so this is the oldest open one.
     fn expire(&mut self, caller: Address, callee: Address) {
         let oldest = self.open.range((caller, callee, 0)..=(caller, callee, u64::MAX)).next();
         if let Some((&attempt, _)) = oldest {
@@ -142,7 +143,7 @@ impl History {
     }
 }
 
-/// The part of its life cycle that an instance's process is in.
+/// The life cycle phase of a service instance's process.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Phase {
     #[default]
@@ -257,7 +258,8 @@ impl CallMeter {
         self.edges.get(&edge).map(|history| history.recent(now, timeout)).unwrap_or_default()
     }
 
-    /// Returns the recent requests of a traffic source. All their failures count as errors.
+    /// Returns statistics on the recent requests of a traffic source (a group of clients). Every
+    /// failed request counts as an error, whatever the cause.
     pub(crate) fn source(&self, source: usize, now: Instant) -> Calls {
         self.sources.get(&source).map(|it| it.recent(now, Span::LONGEST)).unwrap_or_default()
     }

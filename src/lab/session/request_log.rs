@@ -14,11 +14,11 @@ use crate::sim::{EventId, Instant, Outcome, Record, Span};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Status {
     Ok,
-    /// Succeeded, but later than the SLO allows.
+    /// The request succeeded, but took longer than the SLO allows.
     Slow,
-    /// The service refused or aborted it.
+    /// The service refused or aborted the request.
     Rejected,
-    /// The client timed out without receiving a response.
+    /// The request timed out without a response.
     Failed,
 }
 
@@ -53,7 +53,8 @@ pub(crate) struct Finished {
     pub at: Instant,
     pub latency: Span,
     pub status: Status,
-    /// Running totals including this request, so that counting any period needs no scan.
+    /// The counts of all requests up to and including this one. The counts for any period are the
+    /// difference of two such totals, so no scan is needed.
     totals: Counts,
 }
 

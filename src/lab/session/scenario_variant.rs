@@ -33,7 +33,7 @@ pub enum Change {
     },
     /// Uses majority quorums, so that any two quorums intersect.
     Majorities,
-    /// Spreads the nodes over three zones.
+    /// Spreads the nodes over at least three zones.
     Spread,
     /// Sets the number of nodes.
     Nodes(u16),
@@ -67,8 +67,8 @@ impl Change {
                     spec.disjoint_quorums = false;
                 }
                 ProtocolSpec::QuorumStore(spec) => {
-                    // Turn sloppy quorums off as well: they use substitute nodes, so even
-                    // majorities need not intersect.
+                    // Reset the quorum sizes to majorities, and disable sloppy quorums. A sloppy
+                    // quorum may use substitute nodes, so two of them need not intersect.
                     (spec.read, spec.write, spec.sloppy) = (None, None, false);
                 }
                 _ => return None,
@@ -84,8 +84,9 @@ impl Change {
         (changed != written && changed.check().is_ok()).then_some(changed)
     }
 
-    /// Starts a run of the scenario with this change applied, or returns `None` if it does not
-    /// apply. The `custom` protocol is kept unless the change selects another protocol.
+    /// Starts a run of the scenario with this change applied. Returns `None` if the change does not
+    /// apply to the scenario. `custom`, a protocol from another crate, is kept unless the change
+    /// selects a different protocol.
     pub(crate) fn start(
         &self,
         scenario: &Scenario,
@@ -96,8 +97,8 @@ impl Change {
         Some(Session::start(self.apply(scenario)?, custom.cloned(), seed))
     }
 
-    /// Returns whether the change can affect a session. A custom protocol ignores the quorum
-    /// settings of the scenario's protocol.
+    /// Returns whether the change can affect the session's run. Quorum changes cannot if the
+    /// session runs a custom protocol, which ignores the scenario's quorum settings.
     pub(crate) fn affects(&self, session: &Session) -> bool {
         *self != Change::Majorities || session.custom_protocol().is_none()
     }
@@ -105,8 +106,8 @@ impl Change {
     /// Lists the changes that might prevent a failure: flipping each feature toggle in `switches`,
     /// majority quorums, spreading over zones, and more nodes.
     pub fn all(scenario: &Scenario, switches: &[(&'static str, bool)]) -> Vec<Change> {
-        // A service graph's mechanisms are configured by settings rather than feature toggles, so
-        // try changing those.
+        // For a service graph, try setting overrides instead. Its mechanisms are configured by
+        // settings, not by feature toggles.
         if let ProtocolSpec::Mesh(spec) = &scenario.protocol {
             let settings = services::candidate_mitigations(spec).into_iter().map(Change::Setting);
             return settings.filter(|change| change.apply(scenario).is_some()).collect();
@@ -184,7 +185,8 @@ impl Change {
         }
     }
 
-    /// Returns the stable name in JSON output of the condition that [`Change::lack`] describes.
+    /// Like [`Change::lack`], describes the weakness that this change would remove, but in the
+    /// stable wording used in JSON output.
     pub(crate) fn lack_id(&self, scenario: &Scenario) -> String {
         match self {
             Change::Switch { switch, on: true } => format!("no {}", name_of(switch)),
@@ -263,13 +265,15 @@ fn has_majorities(scenario: &Scenario) -> bool {
         ProtocolSpec::MultiPaxos(spec) => {
             are([spec.prepare_quorum, spec.accept_quorum]) && !spec.disjoint_quorums
         }
-        // Ignore `sloppy` here, because turning it off is tried as a separate change.
+        // Check only the quorum sizes, and not `spec.sloppy`. Disabling sloppy quorums is tried as
+        // a separate change.
         ProtocolSpec::QuorumStore(spec) => are([spec.read, spec.write]),
         _ => false,
     }
 }
 
-/// Returns whether any two of the scenario's configurable quorums share a node.
+/// Returns whether the scenario's two kinds of quorum (read and write, or prepare and accept)
+/// always share at least one node.
 pub(crate) fn has_overlap(scenario: &Scenario) -> bool {
     let overlap = |sizes: [Option<u16>; 2]| {
         sizes.map(|size| size.unwrap_or(scenario.nodes / 2 + 1)).iter().sum::<u16>()
@@ -292,8 +296,8 @@ fn largest_zone(scenario: &Scenario) -> (String, u16) {
     zones.into_iter().max_by_key(|(_, count)| *count).unwrap_or_default()
 }
 
-/// Describes how many nodes are in the largest zone: `3 of 5 nodes in zone a`. `unnamed` stands for
-/// the zone if it has no name.
+/// Describes how many nodes are in the largest zone: `3 of 5 nodes in zone a`. If the zone has no
+/// name, the text `unnamed` replaces `zone a`.
 fn describe_largest_zone(scenario: &Scenario, unnamed: &str) -> String {
     let (zone, count) = largest_zone(scenario);
     let place = if zone.is_empty() { unnamed.to_owned() } else { format!("zone {zone}") };
@@ -341,8 +345,8 @@ pub fn as_written(session: &Session) -> Scenario {
         })
     };
     let names = Names::of(&scenario);
-    // Collect the durations from the user's inject commands, because a fault that heals by itself
-    // has no `Heal` input.
+    // Take each injected fault's duration from the user's command. A fault that heals by itself
+    // leaves no `Input::Heal` from which to read its end time.
     let mut durations = session.acts().iter().filter_map(|(_, command)| match command {
         RunCommand::Inject { heal_after, .. } => Some(*heal_after),
         _ => None,
@@ -356,8 +360,8 @@ pub fn as_written(session: &Session) -> Scenario {
             let expires = durations.next().flatten().map(|duration| at + duration);
             let until = healed(fault.id).into_iter().chain(expires).min();
             let id = format!("by-hand-{}", fault.id);
-            // Refer to the fault's target by name, because its address would shift if the number of
-            // instances changed.
+            // Name the fault's target (such as `db`) instead of using its address, because
+            // addresses shift when the number of instances changes.
             let fault = fault.spec.aimed(|target| match target {
                 Target::Node(node) => Some(Target::Named(vec![names.name(*node)?.to_owned()])),
                 _ => None,

@@ -32,7 +32,7 @@ pub type Samples = Vector<Arc<Sample>>;
 /// A state of a service instance. An instance can be in several states at once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 pub enum State {
-    /// The instance has not crashed, and no pause or command has stopped it.
+    /// The instance is up: it has not crashed, and has not been paused or stopped by a command.
     Running,
     /// The instance is running and its network links are up.
     Connected,
@@ -42,13 +42,14 @@ pub enum State {
     ColdCache,
     /// The instance is recovering from an outage and admits only some users.
     Ramping,
-    /// Operators have lost the remote access that they need for a repair.
+    /// The operators have lost the remote access that they need to repair the instance.
     LockedOut,
     /// The instance was promoted in a failover and is still the primary.
     Promoted,
-    /// The instance was the primary, and refuses requests because another was promoted.
+    /// The instance is a former primary. It refuses requests, because another instance was
+    /// promoted.
     Demoted,
-    /// The instance has writes that the new primary lacks.
+    /// The instance holds writes that were not replicated to the new primary before a failover.
     Diverged,
     /// The instance is a replica whose replication lag exceeds its `max_lag` setting.
     Lagging,
@@ -58,9 +59,10 @@ pub enum State {
     Paused,
     /// The instance's lease has expired.
     NoLease,
-    /// The instance crashes at every start, because of an update on its disk.
+    /// The instance crashes every time it starts, because of a faulty software update on its disk.
     CrashLoop,
-    /// The instance has published a software update, even if the update has since been withdrawn.
+    /// The instance has published a software update. This state remains even if the update is later
+    /// withdrawn.
     Published,
 }
 
@@ -94,16 +96,17 @@ pub struct Sample {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Service {
     instances: [u16; STATES.len()],
-    /// Requests that this client started.
+    /// Number of requests that this client started in the sampling period.
     pub started: u32,
-    /// Requests of this client that succeeded without a retry.
+    /// Number of this client's requests that succeeded without a retry in the sampling period.
     pub succeeded: u32,
-    /// Number of this client's requests whose first failed attempt occurred in this sampling
-    /// period. Each request is counted once.
+    /// Number of this client's requests that had their first failed attempt in this sampling
+    /// period. Later failed attempts of the same request are not counted.
     pub failed: u32,
-    /// Successful responses to this client, and how many of them were stale.
+    /// The number of successful responses to this client, and the number of those that had stale
+    /// data.
     pub responses: (u32, u32),
-    /// This client's attempts that were answered within the latency SLO.
+    /// Number of this client's attempts that were answered within the latency SLO.
     pub timely: u32,
     pub totals: Totals,
     /// Statistics for each service that this one calls, in the order in which it lists its
@@ -116,8 +119,8 @@ pub struct Dependency {
     /// Number of the dependency's instances that at least one calling instance still sends requests
     /// to.
     pub in_rotation: u16,
-    /// Number of finished request attempts at this dependency. Only attempts by clients are
-    /// counted, not calls between services.
+    /// Number of finished attempts that an external client sent to this dependency. Calls between
+    /// services are not counted.
     pub attempts: u32,
     pub answered: u32,
 }
@@ -131,13 +134,13 @@ impl Service {
 /// Counters of a service that are not reset between samples.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Totals {
-    /// Messages that a queue holds.
+    /// Number of messages that the service holds, if it is a message queue.
     pub backlog: u32,
-    /// Messages that a queue has dead-lettered.
+    /// Number of messages that the service has dead-lettered, if it is a message queue.
     pub dropped: u32,
-    /// Writes that the old primary had not replicated at the time of a failover.
+    /// Number of writes that the old primary had not yet replicated when a failover occurred.
     pub stranded: u32,
-    /// Actions that operators have carried out.
+    /// Number of scripted operator actions that have been carried out.
     pub actions: u32,
 }
 
@@ -221,7 +224,8 @@ pub struct Meter {
     /// The traffic since the last sample.
     current: Sample,
     members: BTreeMap<Address, Member>,
-    /// Unfinished requests that were already counted as failed.
+    /// Requests that are being retried, keyed by client and request number. They were counted as
+    /// failed at their first retry, and must not be counted again.
     retried: BTreeSet<(Address, u32)>,
     pub(super) calls: CallMeter,
 }
@@ -346,8 +350,9 @@ impl Meter {
                 let callee = &self.layout.parts[*callee];
                 let is_used = |node: &Address| members.iter().any(|m| !m.ejected.contains(node));
                 let (used, all) = (callee.copies().filter(is_used).count(), callee.spec.copies);
-                // If the share of healthy instances is below the panic threshold, callers ignore
-                // the health checks and use all instances.
+                // If the fraction of healthy instances is below the load balancer's panic
+                // threshold, callers ignore the health checks, so count every instance as in
+                // rotation.
                 let threshold = u64::from(callee.spec.check.keep.as_ppm()) * u64::from(all);
                 let panics = (used as u64) * 1_000_000 < threshold;
                 dependency.in_rotation = if panics { all } else { used as u16 };

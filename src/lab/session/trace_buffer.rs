@@ -64,7 +64,8 @@ impl TraceBuffer {
         }
     }
 
-    /// Returns a record that was kept as evidence.
+    /// Returns the saved copy of a trace record that an oracle's finding cites as evidence. The
+    /// copy outlives the eviction of the original.
     pub(crate) fn evidence(&self, id: EventId) -> Option<&Record> {
         self.evidence.get(&id)
     }
@@ -73,7 +74,8 @@ impl TraceBuffer {
     pub fn truncate(&mut self, from: EventId) {
         self.evidence = self.evidence.split(&from).0;
         if from.0 < self.first {
-            // All retained records are later than `from`, so the buffer restarts there.
+            // Every record in the buffer is later than `from`, so empty the buffer and make `from`
+            // its next id.
             self.chunks.clear();
             self.first = from.0;
             return;

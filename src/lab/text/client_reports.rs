@@ -5,8 +5,8 @@ use crate::mechanisms::title;
 use crate::sim::client::breaker_state::Circuit;
 use crate::sim::{Address, CallId, ClientReport, Op, Outcome};
 
-/// Describes a client's or monitor's report in the terse style of an event list. For a monitor, the
-/// caller must prepend the monitor's name.
+/// Describes a client's or monitor's report in the terse style of an event list. The text omits a
+/// monitor's name, so the calling code must prepend it.
 pub(super) fn terse(note: &ClientReport) -> String {
     match note {
         ClientReport::Called { call, op } => format!("{} {op}", call.client),

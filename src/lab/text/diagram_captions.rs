@@ -8,7 +8,7 @@ use crate::sim::{
     Address, ClientReport, EventKind, MessageSummary, ProtocolEvent, Record, Role, Terminology,
 };
 
-/// Describes the effect of the reply that completes a quorum.
+/// Returns the caption for a reply that completes a quorum, such as `quorum: elected` for a vote.
 pub(crate) fn quorum(reply: &MessageSummary) -> &'static str {
     match reply.kind.name {
         "Vote" => "quorum: elected",

@@ -1,4 +1,5 @@
-//! Formats durations and instants. A time over a bound is never shown as equal to it.
+//! Formats durations and instants. Rounding never makes a time that exceeds a limit look equal to
+//! that limit.
 
 use crate::oracles::finding::{against_slo, exact};
 use crate::sim::{Instant, Span};

@@ -55,8 +55,8 @@ pub(crate) fn with_status(session: &Session, fault: &Fault, stage: FaultStatus) 
     let (is, has) = if targets.len() > 1 { ("are", "have") } else { ("is", "has") };
     let who = names(targets, 3);
     match fault.spec.inner() {
-        // Ask for the plural verb (`drop`, not `drops`), because it is also the infinitive that
-        // must follow "is set to".
+        // Describe these faults as "n1 is set to drop …". That needs the infinitive, so request the
+        // plural form of the verb (`drop`, not `drops`).
         spec @ (F::SendOmission { .. }
         | F::ReceiveOmission { .. }
         | F::Slow { .. }
@@ -76,8 +76,8 @@ pub(crate) fn with_status(session: &Session, fault: &Fault, stage: FaultStatus) 
         F::FlipBit { .. } if !is_sudden(&fault.spec) => format!("{who} {is} set to flip bits"),
         F::WrongCore { .. } => format!("{who} {has} a faulty CPU core"),
         F::Surge { factor } => format!("the load is set to rise {factor}-fold"),
-        // The descriptions of all other faults are true from the moment of injection, so they also
-        // fit a latent fault.
+        // The other faults need no "is set to" wording, because their usual description is true
+        // even while they are latent.
         _ => broke(session, fault),
     }
 }
@@ -86,7 +86,8 @@ pub(crate) fn with_status(session: &Session, fault: &Fault, stage: FaultStatus) 
 pub(crate) fn fault_name(spec: &FaultSpec) -> String {
     let variant = faults::variant(spec).title();
     match spec.inner() {
-        // The names of these variants already include their fault class, so it is not repeated.
+        // Show only the variant's name, because for these faults it already includes the class, as
+        // in `receive omission`.
         FaultSpec::CrashStop { .. }
         | FaultSpec::SendOmission { .. }
         | FaultSpec::ReceiveOmission { .. }
@@ -153,12 +154,12 @@ pub const fn is_sudden(spec: &FaultSpec) -> bool {
     }
 }
 
-/// Builds a sentence such as `the link from n1 to n2 is slow`. It ends with `one` for a single link
-/// and with `many` for several.
+/// Builds a sentence such as `the link from n1 to n2 is slow`. `one` is the ending for a single
+/// link (`is slow`), and `many` is the ending for several (`are slow`).
 fn links((from, several): (&str, bool), to: &Target, [one, many]: [&str; 2]) -> String {
     let (to, to_several) = match to {
         Target::Nodes(nodes) => {
-            // A node has no link to itself.
+            // Leave `from` out of the recipients, because a node has no link to itself.
             let others: Vec<Address> =
                 nodes.iter().copied().filter(|it| it.to_string() != from).collect();
             (names(&others, 3), others.len() > 1)
@@ -265,7 +266,8 @@ fn correlated((domain, name): (&str, Option<&str>), effect: Effect, targets: &[A
     format!("{which} {did}")
 }
 
-/// Describes an error that the mechanism `by` contained at `who`. `verb` is `stops` or `stopped`.
+/// Describes how the fault-tolerance mechanism `by` stopped an error at the node `who`. The error
+/// originated at `from`. `verb` selects the tense: `stops` or `stopped`.
 pub fn contained(who: impl Display, by: &str, from: Address, verb: &str) -> String {
     let (who, from, by) = (who.to_string(), from.to_string(), mechanisms::title(by));
     if who == from {
@@ -371,8 +373,8 @@ pub const fn mark(spec: &FaultSpec) -> &'static str {
     }
 }
 
-/// Formats a protocol-specific event whose name is a template, replacing `#` with its first number:
-/// `n1 makes n4 a member`. Returns `None` if the name has no `#`.
+/// Formats a protocol-specific event from the template `name`, replacing `#` with the first of
+/// `numbers`: `n1 makes n4 a member`. Returns `None` if `name` has no `#`.
 pub fn remark(who: &str, name: &str, numbers: [u64; 2]) -> Option<String> {
     let (does, rest) = name.split_once('#')?;
     Some(format!("{who} {does}{}{rest}", numbers[0]))

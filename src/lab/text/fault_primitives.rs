@@ -7,7 +7,8 @@ use crate::sim::{
     Rejection, Setting, Span,
 };
 
-/// Describes the effect of a fault primitive, as a phrase that follows the fault's id.
+/// Describes what a fault primitive (one low-level effect of a fault) does, as a phrase to put
+/// after the fault's id: `blocks the link n1 → n2`.
 pub(super) fn effect(primitive: &FaultPrimitive) -> String {
     match primitive {
         FaultPrimitive::Link { from, to, fate } => {

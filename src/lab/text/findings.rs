@@ -76,8 +76,8 @@ pub(crate) fn headline(evidence: &Evidence<'_>) -> String {
 pub(crate) fn for_lesson(session: &Session, finding: &Finding) -> String {
     let evidence = session.evidence(finding);
     let special = match (finding.property, finding.subject, &evidence.records[..]) {
-        // The oracle cites exactly two trace records only if the node restarted, so mention the
-        // restart.
+        // Two evidence records mean that the node restarted: the oracle cites exactly two in no
+        // other case.
         ("lacks acknowledged data", Subject::Node(who), [acknowledged, _]) => {
             let entry = slot_of(session, acknowledged.id);
             entry.map(|entry| {
@@ -92,7 +92,8 @@ pub(crate) fn for_lesson(session: &Session, finding: &Finding) -> String {
             }
             _ => None,
         },
-        // Describe only the symptom, because the lesson has already named the fault that caused it.
+        // For a stall, describe only the symptom. The lesson has already named the fault that
+        // caused it.
         ("progress", _, [since]) => Some(format!(
             "requests are pending, but nothing has been committed since {}",
             instant(since.at)

@@ -1,8 +1,8 @@
 //! Display names of messages, in a full and a short form.
 //!
-//! A message is shown by the name that its protocol's paper gives it, which is the name of its
-//! `MessageKind` unless the protocol's `label` function has a better one. A new kind whose name is
-//! longer than `SHORT_MAX` needs a short form there.
+//! Messages are named as in their protocol's paper. The default is the name of the `MessageKind`,
+//! which the protocol's `label` function can override. If you add a message kind whose name is
+//! longer than `SHORT_MAX`, give it a short form in that function.
 
 use crate::protocols::message_labels::{self, Label};
 use crate::sim::client::{ANSWER, DELETED};
@@ -80,8 +80,8 @@ fn names(summary: &MessageSummary, cause: Option<&MessageSummary>) -> (String, S
 
 fn request(op: Op) -> (String, String) {
     let (full, short) = match op {
-        // The first block of reserved keys is for monitors' test reads. Higher keys encode service
-        // requests that carry a deadline.
+        // Monitors send their test reads to keys in `RESERVED_KEYS..2 * RESERVED_KEYS`. A read of a
+        // higher key is a service request that carries a deadline.
         Op::Read { key } if key / RESERVED_KEYS == 1 => ("test read".to_owned(), "read"),
         Op::Write { key: RESERVED_KEYS.., .. } => ("test write".to_owned(), "write"),
         Op::Read { .. } => (asked(op), "read"),
@@ -100,14 +100,15 @@ pub fn asked(op: Op) -> String {
     }
 }
 
-/// Abbreviates a written value, which identifies the request that wrote it. The fifth request of
-/// the first client writes `5`, that of the second `5b`, that of the third `5c`, and the fifth
-/// request of a surge `+5`. A value that matches no request was forged or corrupted, and is shown
-/// as `junk`.
+/// Abbreviates a written value, which identifies the request that wrote it.
+///
+/// Request 5 is shown as `5` for the first client, `5b` for the second and `5c` for the third.
+/// Request 5 of a load surge is `+5`. A value that matches no request was forged or corrupted, and
+/// is shown as `junk`.
 pub fn value(value: u64) -> String {
     let (round, client, serial) =
         (value / 1_000_000_000, value / 1_000_000 % 1_000, value % 1_000_000);
-    // No client in an interactive run sends this many requests, so the value must be forged or
+    // A request number this high cannot occur in an interactive run, so the value must be forged or
     // corrupted.
     if serial > 99_999 {
         return "junk".to_owned();
@@ -117,8 +118,8 @@ pub fn value(value: u64) -> String {
         _ => char::from(b'a' + ((client - 1) % 26) as u8).to_string(),
     };
     match round {
-        // A value is the sender's number times a million, plus a serial number. Monitors are
-        // numbered from 10,000, so `round` is 10 for their writes.
+        // Written by an ordinary client (`round` 0) or by a monitor (`round` 10). A value is the
+        // sender's number times a million plus a serial, and monitors are numbered from 10,000.
         0 | 10 => format!("{serial}{client}"),
         100..200 => format!("+{serial}{client}"),
         _ => "junk".to_owned(),

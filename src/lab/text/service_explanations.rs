@@ -81,7 +81,8 @@ impl<'a> Edge<'a> {
         Some(format!(". Each request keeps its connection {meanwhile}{second}"))
     }
 
-    /// Describes the caller skipping an optional dependency, or using its fallback, `count` times.
+    /// Describes how the caller coped without the callee `count` times: it either used a fallback
+    /// service or responded without the callee.
     pub fn describe_fallback(self, count: u64) -> String {
         let (caller, callee, times) = (&self.caller.name, &self.callee.name, times(count));
         match &self.caller.need(self.need).fallback {
@@ -90,8 +91,9 @@ impl<'a> Edge<'a> {
         }
     }
 
-    /// Returns a sentence on the cause or consequence of these calls timing out after `timeout`, if
-    /// the scenario's settings explain it.
+    /// Returns a sentence that explains why the calls from the caller to the callee time out after
+    /// `timeout`, or what follows from that. Returns `None` if the scenario's settings do not
+    /// explain it.
     pub fn about_timeouts(self, timeout: Span) -> Option<String> {
         if let Some(ttl) = self.caller.strict_cache_ttl() {
             return Some(format!(
@@ -117,8 +119,9 @@ impl<'a> Edge<'a> {
         })
     }
 
-    /// Explains why the caller is still waiting for the callee when the upstream request times out.
-    /// `outer` is the upstream timeout, and `inner` is that of this call.
+    /// Explains why the caller is still waiting for the callee when the request that it is serving
+    /// times out. `outer` is that request's timeout, and `inner` is the timeout of the call to the
+    /// callee.
     pub fn about_waiting(self, outer: Span, inner: Span) -> Option<String> {
         let (how, callee) = (self.caller.need(self.need), &self.callee.name);
         Some(match how.times.split().0 {
@@ -133,8 +136,8 @@ impl<'a> Edge<'a> {
         })
     }
 
-    /// Returns a sentence that explains the deadlock if the callee calls back into the caller,
-    /// whose workers are all waiting.
+    /// If the callee calls back into the caller, returns a sentence that describes the deadlock:
+    /// the calls that come back need a worker, but all of the caller's workers are blocked.
     pub fn about_blocked_workers(self) -> Option<String> {
         let (first, caller) = (Address::Node(self.caller.first), &self.caller.name);
         self.layout.reaches(Address::Node(self.callee.first), first).then(|| {

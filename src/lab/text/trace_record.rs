@@ -82,7 +82,8 @@ pub(crate) fn sentence(record: &Record, terms: &Terminology, tense: Tense) -> St
         EventKind::Client(report) => match (report, report.call()) {
             (_, Some(_)) => client_reports::terse(report),
             (ClientReport::Saw(_), None) => format!("{who}: {}", client_reports::terse(report)),
-            // The remaining reports come from monitors.
+            // Any other report comes from a monitor. `terse` omits the monitor's name, so prepend
+            // it.
             (_, None) => format!("{who} {}", client_reports::terse(report)),
         },
         EventKind::Life(ProcessState::Up) => format!("{who} {is} running again"),
@@ -233,8 +234,8 @@ pub(crate) fn describe_delivery(
     format!("{who} received \"{}\" from {from}", message_label::word(summary, None))
 }
 
-/// Describes a message by its name and first few fields. For a vote, shows whether it was granted
-/// instead.
+/// Describes a message by its name and first few fields. For a vote, shows the name and whether the
+/// vote was granted.
 pub fn message(summary: &MessageSummary) -> String {
     match (summary.kind.name, summary.values) {
         ("judgement", [node, 1, ..]) => return format!("n{node} is unhealthy"),
@@ -286,7 +287,7 @@ fn transaction_name(transaction: CallId) -> String {
 }
 
 /// Formats the two numeric arguments of a protocol-specific event. A number that encodes a request
-/// is shown as its id, such as `c2#7`, and trailing zeros are omitted.
+/// is shown as its id, such as `c2#7`. Trailing arguments that are zero are omitted.
 fn format_arguments(numbers: [u64; 2]) -> String {
     let number = |number: u64| {
         let call = CallId::of_key(number).filter(|_| number > u64::from(u32::MAX));

@@ -234,7 +234,7 @@ fn an_exercise_can_forbid_a_fault_class() {
 #[test]
 fn the_wrong_scenario_fails_without_being_replayed() {
     let mut replay = play("leader-crash", 1, &[], 1_100);
-    // Corrupt the digest, so that the test would fail if grading replayed the run.
+    // Corrupt the replay's digest. If grading replayed the run, the mismatch would fail this test.
     replay.digest.0 ^= 1;
     assert_eq!(
         reason(&replay, "silence").unwrap(),

@@ -84,8 +84,8 @@ fn facebook_meets_its_sources_and_each_figure_has_one_value() {
     let report = unwrapped(&ends(&["run", "facebook-2021"], 0));
     assert!(report.contains("Seed 2, chosen") && report.contains("Meta; time: Kentik"), "{report}");
     assert!(report.contains("DNS outage 5 h 30 min") && report.contains("resolver load 30×"));
-    // Check that `run` and `experiment` report the same figures, although one computes them from a
-    // session and the other from a rerun.
+    // `faultlab run` and `faultlab experiment` must report the same figures, although the first
+    // computes them from a `Session` and the second from a `Rerun`.
     let figures = ["user-minutes lost: ", "service outage: "].map(|label| {
         let value = report.split_once(label).expect("the summary has it").1;
         value.split([';', 'F']).next().unwrap_or_default().trim()

@@ -291,8 +291,8 @@ fn a_queue_reports_the_backlog_that_its_rates_imply() {
     "#;
     let path = scenario("queue", services, r#"Kill(node: Node("worker"))"#, "");
     let queue = &run_json(&path, &[])["queues"]["jobs"];
-    // The backlog grows by 40 messages per second for 10 s, to about 400. The restarted consumer
-    // then drains over 100 per second.
+    // While the consumer is down for 10 s, the backlog grows by 40 messages per second, to about
+    // 400. After its restart, the consumer drains over 100 messages per second.
     assert!((340..520).contains(&number(&queue["peak_backlog"])), "{queue}");
     assert!((21_000_000..30_000_000).contains(&number(&queue["drained_at_us"])), "{queue}");
     assert!((9_000_000..13_000_000).contains(&number(&queue["age_p99_us"])), "{queue}");

@@ -317,7 +317,8 @@ fn killed_talk_resumes_at_the_same_step() {
         if number > 0 {
             pty.send(PAGE_DOWN);
             if talk.at(stop) > talk.at(TalkPosition::begins(stop.beat)) {
-                // Press the key again to skip the playback and jump to the end of the step.
+                // This step plays part of the run. Press Page Down a second time to skip to its
+                // end.
                 pty.send(PAGE_DOWN);
             }
         }

@@ -43,7 +43,8 @@ fn first_steps_match_the_home_screen_instructions() {
     pty.wait_text("Crash the leader.");
     pty.send("1");
     pty.wait_text("Crash-stop");
-    // Wait for the crash to be detected; the simulation keeps running without further input.
+    // Wait until the screen reports that the crash was detected. No key is needed, because the
+    // simulation keeps running.
     pty.wait_text(" after ");
     pty.send(",");
     pty.wait_text("PAST");
@@ -104,7 +105,7 @@ fn help_and_palette_overlays_open_and_close() {
     pty.wait_text("This works only in the lab");
     pty.send("\x1b[200~q\x1b[201~");
     pty.wait_text("Pasted text is ignored");
-    // Ctrl-C also quits while the palette is open.
+    // Open the command palette with `:` and press Ctrl-C, which must quit even there.
     pty.send(":\x03");
     assert_eq!(pty.exit_code(), 0);
     pty.assert_restored();
@@ -142,7 +143,8 @@ fn mouse_selects_and_capture_is_released_on_exit() {
     pty.send(" ");
     pty.wait_text("paused");
     click(&mut pty, "n3");
-    // The fault menu must target the clicked node instead of its default, the leader.
+    // Open the fault menu. Its target must be n3, which was just clicked, and not the default
+    // target, the leader.
     pty.send("8");
     pty.wait_text("target: n3");
     pty.send("\x1b");
@@ -186,8 +188,8 @@ fn ctrl_z_suspends_and_fg_resumes() {
     for key in ["\x1a", ":\x1a"] {
         pty.send(key);
         pty.wait_text("Stopped");
-        // Do not check bracketed paste mode here, because the shell's line editor enables it
-        // itself.
+        // Check the terminal modes after suspending the program. Bracketed paste is not checked,
+        // because the shell's line editor turns it on again.
         pty.assert_screen_restored();
         pty.send("clear; fg\n");
         pty.wait("the lab again", |screen| {
@@ -247,10 +249,11 @@ fn unterminated_escape_sequence_does_not_block_input() {
     pty.send("\x1b:");
     pty.wait_gone("Inject and heal");
     pty.wait_text(" Search ");
-    // Start a bracketed paste and never terminate it. The next key must flush it and be handled
-    // too.
+    // Start a bracketed paste but never send its end marker. The next key must end the paste, and
+    // must itself be handled.
     pty.send("\x1b[200~home");
-    // Wait, because input that follows immediately would still count as part of the paste.
+    // Pause before the next key. A key that arrived immediately would count as part of the
+    // unterminated paste.
     std::thread::sleep(Duration::from_millis(300));
     pty.send(" ");
     pty.wait_text("home screen");
@@ -343,8 +346,8 @@ fn screen_is_redrawn_after_an_external_sigstop() {
     });
     pty.send("\x1a");
     pty.wait_text("Stopped");
-    // Kill the suspended job. The shell sends it SIGCONT so that it can exit, and it must not take
-    // over the terminal again.
+    // Kill the suspended program. The shell resumes it with SIGCONT so that it can exit, and the
+    // program must not take over the terminal again meanwhile.
     pty.send("clear; kill %1; sleep 1\n");
     pty.wait_text("Exit 143");
     pty.assert_screen_restored();

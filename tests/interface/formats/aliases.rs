@@ -1,5 +1,5 @@
-//! Tests that a protocol option can be given by its standard name as well as by the name under
-//! which it was released.
+//! Tests that a protocol option is accepted under both its standard name and its legacy name from
+//! an earlier release.
 
 use faultlab::lab::scenario::overrides;
 use faultlab::lab::{Scenario, Session, read_scenario};

@@ -109,15 +109,16 @@ fn stored_progress_loads_and_lessons_resume() {
             let lesson = read_lesson(&name, text).expect("it is a lesson");
             let left = kept.place.as_ref().map_or(0, |place| place.starts.len() - 1);
             let (tutor, run) = Tutor::resume(lesson, kept.clone());
-            // Allow resuming at a nearby step, because the built-in lessons have been edited since
-            // this progress was saved.
+            // A built-in lesson may resume a few steps away from the saved step, because those
+            // lessons have been edited since the progress was saved.
             let is_near =
                 file != "own-lesson" && (name == "facebook" || tutor.at().abs_diff(left) <= 6);
             assert!(tutor.at() == left || is_near, "{file}: {name} at {}", tutor.at());
             let now = tutor.progress(&run);
             assert_eq!((&now.answers, now.finished), (&kept.answers, kept.finished), "{file}");
             assert!(now.reached >= kept.reached, "{file}");
-            // The `own-lesson` sample is never edited, so its hash must still match the stored one.
+            // The saved progress holds a hash of its lesson. The `own-lesson` fixture is never
+            // edited, so its hash must be unchanged.
             assert!(
                 file != "own-lesson" || now.lesson == kept.lesson,
                 "every lesson looks changed: let a new optional field of lessons or scenarios be \

@@ -243,8 +243,8 @@ fn misplaced_mechanism_error_shows_the_right_setting() {
     }
 }
 
-/// If a file has a type name where only a parenthesised list of fields is allowed, the error shows
-/// the right syntax.
+/// If a file writes a type name before a list of fields that takes none, the error shows the
+/// correct syntax.
 #[test]
 fn unexpected_type_name_error_shows_the_right_syntax() {
     let shown = |new| parse_error(&GOOD.replace("nodes: 5,", new)).to_string();
@@ -292,7 +292,8 @@ fn parser_accepts_unambiguous_variations() {
         }
         let read = read_scenario("good.ron", &text).unwrap_or_else(|report| panic!("{report}"));
         assert_eq!(read, good, "{new}");
-        // Check that an error further down is still reported at its position in the original text.
+        // Add an error below the edit. It must be reported at its position in the file, even though
+        // the lenient parser rewrote the earlier text.
         let (line, column) = (19, 12);
         let report = parse_error(&text.replace("until: \"20s\"", "until: \"20\""));
         assert_eq!((report.line, report.column), (line, column), "{new}");

@@ -16,8 +16,8 @@ fn built_in(name: &str) -> Lesson {
     find(name).expect("it is built in").expect("it is valid")
 }
 
-/// Inserts `step` into the small test lesson, marks it as format version 2, and returns the
-/// linter's errors.
+/// Inserts `step` into the small test lesson, sets the lesson's format version to 2, and returns
+/// the linter's errors.
 fn errors_with(step: &str) -> Vec<String> {
     let text = SMALL.replacen("Lesson(", "Lesson(version: 2,", 1);
     let text = text.replacen("Predict(", &format!("{step}, Predict("), 1);

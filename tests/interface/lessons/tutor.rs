@@ -152,7 +152,8 @@ fn failure_in_the_first_lesson_is_caused_by_the_learner() {
         tutor.show(&mut session, solution).expect("each solution brings it about");
         let lost = session.verdicts().into_iter().find(|verdict| verdict.property == "durable");
         assert!(lost.is_some_and(|verdict| verdict.count > 0), "solution {solution}");
-        // Without the learner's commands, no write is lost.
+        // As a control, run the same scenario without the solution's commands. No write may be
+        // lost.
         let mut honest = Session::new(lesson.scenario().clone(), lesson.seed);
         honest.advance_to(session.clock(), u64::MAX);
         let verdicts = honest.verdicts();
@@ -211,8 +212,8 @@ fn task_accepts_any_solution_and_ignores_harmless_faults() {
             FaultSpec::ForgetfulDisk { node: n1, disk: CrashDurability::Wiped },
             FaultSpec::CrashStop { node: Target::Node(Address::Node(3)) },
         ],
-        // A crash-recovery also solves the task of stopping a follower, because the node is down
-        // for a while.
+        // The lesson's task is to stop a follower. A crash-recovery fault must count too, because
+        // the node is down for a while.
         &[FaultSpec::CrashRecovery {
             node: Target::Node(Address::Node(3)),
             disk: CrashDurability::Durable,
@@ -367,7 +368,8 @@ fn only_the_first_answer_is_stored() {
     assert_eq!(kept.misconception.as_deref(), Some("more nodes help no more"));
 }
 
-/// Opens the small lesson from a user's file and advances to the task of stopping a follower.
+/// Writes the `SMALL` lesson to `file`, opens it as a user's own lesson, and advances to its task
+/// "Stop a follower".
 fn author(file: &Path) -> State {
     let read = |files: &[PathBuf]| {
         let name = files[0].display().to_string();
@@ -393,7 +395,8 @@ fn live_reload_shows_edits_and_errors() {
     let file = folder.path().join("mine.ron");
     let mut state = author(&file);
     let edits = [
-        // Each edit is the old text, the new text, and what the lesson must show after reloading.
+        // Each tuple holds a text in the lesson file, its replacement, and the text that the screen
+        // must show after the lesson reloads.
         ("Stop a follower.", "Stop one, any one.", "Stop one, any one."),
         ("minutes: 2", "minutez: 2", "line 5, column 5: `minutez` isn't a field"),
         ("minutes: 2", "minutes: 3", "Stop a follower."),
@@ -416,8 +419,8 @@ fn live_reload_shows_edits_and_errors() {
     assert!(state.lab.is_some_and(|lab| lab.guide.is_some()), "what was read stays open");
 }
 
-/// Invalid edits of the small lesson: the old text, the new text with the error position marked by
-/// `▶`, and a substring of the error.
+/// Invalid edits of the `SMALL` lesson. Each has the text to replace, its replacement with `▶` at
+/// the expected error position, and a substring of the expected error.
 const BAD: &[(&str, &str, &str)] = &[
     ("minutes: 2", "minutes: ▶0", "out of range"),
     ("sources: [\"D. Ongaro, J. Ousterhout, 2014\"]", "sources: ▶[]", "no source"),

@@ -87,13 +87,14 @@ const CATALOGUES: &[(&str, &str, &str)] = &[
 
 /// Modules that are deliberately missing from their folder's registration list (see `CATALOGUES`).
 const UNLISTED: &[&str] = &[
-    // Listed in `INCIDENTS`, because it takes much longer than the other experiments.
+    // This experiment is registered separately, in `INCIDENTS`, because it takes much longer than
+    // the others.
     "src/experiments/studies/incident_what_ifs",
-    // This class has no key binding, so it is not in the public `FAULTS` array.
+    // This fault class has no key binding, so it is not registered in the public `FAULTS` array.
     "src/faults/classes/software_bug",
-    // Defines only extra variants of other fault classes, for service graphs.
+    // This module is not a fault class. It only adds service graph variants to other classes.
     "src/faults/classes/fail_fast",
-    // Helper modules, which define nothing to register.
+    // The remaining entries are helper modules, which define nothing to register.
     "src/oracles/progress/partition_sides",
     "src/protocols/common",
     "src/protocols/descriptions",
@@ -434,7 +435,8 @@ fn read_tree<'a>(
     found.push(Mention { path, binds });
 }
 
-/// The paths that each module of the library mentions outside its tests.
+/// For each module of the library, the Rust paths (such as `crate::sim::Span`) that its non-test
+/// code mentions.
 struct Modules<'a>(BTreeMap<Segments<'a>, Vec<Mention<'a>>>);
 
 impl<'a> Modules<'a> {
@@ -465,8 +467,8 @@ impl<'a> Modules<'a> {
                         name != "*" && import.binds == Some(name) && import.path[0] != name
                     };
                     let import = self.0[&module].iter().find(imports_name);
-                    // Limit the recursion with `hops`, because a function and a module of the same
-                    // name would otherwise resolve to each other forever.
+                    // Follow the import only while `hops` remain. Without a limit, a function and a
+                    // module with the same name would resolve to each other forever.
                     let Some(import) = import.filter(|_| hops > 0) else { break };
                     return self.resolve(
                         &module,
@@ -550,7 +552,7 @@ fn a_cycle_is_found_however_its_import_is_written() {
 fn no_unfinished_code_or_ignored_tests() {
     // Each banned marker is split in two, so that this file does not match its own search.
     let banned = [["to", "do!("], ["unimple", "mented!("], ["#[ign", "ore"], ["FIX", "ME"]];
-    // Allow tests that are ignored only for being slow, because CI still runs them.
+    // Allow `ignore` with the reason "a long sweep". It marks slow tests, which CI still runs.
     let sweep = ["#[ign", "ore = \"a long sweep\"]"].concat();
     let ci = std::fs::read_to_string(".ci/run").expect("the CI script is text");
     assert!(ci.contains("--tests -- --ignored"), "CI does not run the long sweeps");

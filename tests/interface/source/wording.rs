@@ -86,8 +86,8 @@ fn banned_phrase_error(text: &str) -> Option<String> {
     Some(format!("`{phrase}` (better: {better}) in: {text}"))
 }
 
-/// Returns whether a trace record is among the first `RECORDS_PER_KIND` of its kind. The rest are
-/// skipped, since their descriptions differ only in names and numbers.
+/// Returns whether fewer than `RECORDS_PER_KIND` trace records of this kind have been seen so far.
+/// Later ones need no check, since their descriptions differ only in names and numbers.
 fn is_new(what: &EventKind, kinds: &mut BTreeMap<String, usize>) -> bool {
     let kind = match what {
         EventKind::Sent { detail, .. } | EventKind::Delivered { detail, .. } => {
@@ -184,8 +184,8 @@ fn string_literals_have_no_banned_phrases() {
             if path.is_dir() {
                 folders.push(path);
             } else if !path.ends_with("tests.rs") && !path.ends_with("lint/text_style.rs") {
-                // `lint/text_style.rs` is excluded above, because it contains a list of banned
-                // phrases itself.
+                // Check every file except unit tests and `lint/text_style.rs`, which has its own
+                // list of banned phrases.
                 let texts = string_literals(&std::fs::read_to_string(&path).expect("it is text"));
                 read += texts.len();
                 // Exempt questions, because they may legitimately begin with the banned word `Who`.

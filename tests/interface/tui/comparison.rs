@@ -67,7 +67,7 @@ fn run_without_a_fault_is_identical_until_its_injection() {
     let comparison = beside(&run, &offered[0]);
     assert!(comparison.session.faults().is_empty());
     assert!(comparison.shared.parting.is_some_and(|parting| parting.at >= at(1_500)));
-    // Both runs are identical before the fault.
+    // Rewind both runs to before the fault, where they must be identical.
     let (mut here, mut there) = (run, comparison.session);
     here.seek(Seek::Time(at(1_400)));
     there.seek(Seek::Time(at(1_400)));
@@ -163,7 +163,7 @@ fn compare_key_opens_a_synchronised_run_without_the_fault() {
         assert!(screen.contains("this run") && screen.contains("without F1"), "{screen}");
         assert!(screen.contains("The runs diverge at"), "{screen}");
     }
-    // From here on, user commands apply to both runs.
+    // Inject a fault while the comparison is open. It must apply to both runs.
     app::update(&mut state, Action::Inject('1', 's'));
     app::tick(&mut state, 0, &mut || false);
     let lab = state.lab.as_ref().unwrap();

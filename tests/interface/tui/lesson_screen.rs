@@ -51,15 +51,16 @@ fn offered_keys_are_enough_to_finish_every_lesson() {
     for (name, _) in LESSONS {
         let mut state = begin(name);
         let mut pressed = 0;
-        // Stop at the last step, whose first action opens the next lesson.
+        // Stop on reaching the lesson's last step, because pressing the key offered there would
+        // open the next lesson.
         while guide(&state).page.beat < guide(&state).page.of {
             let key = next_key(&state).expect("there is a way on");
             pressed += 1;
             assert!(pressed < 300, "{name} does not end:\n{}", text(&mut state, 120, 36));
             press(&mut state, key);
             if guide(&state).runs() && pressed % 2 == 0 {
-                // After every second key, let the simulation play for a frame, to cover watching as
-                // well as skipping.
+                // Let the simulation play for one frame after every second key press, so that the
+                // test covers normal playback as well as skipping ahead.
                 app::tick(&mut state, 30_000, &mut || false);
             }
             text(&mut state, 80, 24);
@@ -88,8 +89,8 @@ fn the_experiment_is_locked_until_the_prediction_is_made() {
     assert!(message.contains("make a prediction"), "{message}");
     assert!(text(&mut state, 120, 36).contains("make a prediction"));
     assert!(state.lab.as_ref().is_some_and(|lab| lab.session.faults().is_empty()));
-    // Digits first select the answer and then the confidence. Only after that do they inject
-    // faults.
+    // The first digit key picks an answer, and the second picks a confidence level. Only after that
+    // do digit keys inject faults.
     press(&mut state, KeyCode::Char('1'));
     press(&mut state, KeyCode::Char('3'));
     assert_eq!(guide(&state).page.kind, "do");

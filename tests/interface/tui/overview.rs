@@ -299,8 +299,8 @@ fn check_overview(frame: &Frame, state: &State) {
     }
 }
 
-/// Asserts rules common to all views: no number is clipped, no latency is ambiguous, and nothing is
-/// labelled gray unless `may_be_gray` is set.
+/// Asserts the rules that hold for every view: no number is clipped, no latency is ambiguous, and
+/// nothing is labelled as a gray failure unless `may_be_gray` is set.
 fn check_any(frame: &Frame, may_be_gray: bool) {
     let text = &frame.text;
     let is_number = |word: &str| word.trim_end_matches('.').parse::<f64>().is_ok();
@@ -339,8 +339,8 @@ fn no_frame_of_a_random_run_contradicts_itself() {
     for seed in 0..66_u64 {
         let mut random = Xoshiro256PlusPlus::seed_from_u64(seed);
         let name = scenarios[(seed % scenarios.len() as u64) as usize];
-        // Inject only crashes and partitions in some runs, so that any "gray" label in them is a
-        // mistake.
+        // A "clean" run gets only crashes and partitions. Neither is a gray failure, so any "gray"
+        // label in such a run is a bug.
         let is_clean = name == "steady" && seed % 3 != 2;
         let mut state = open(name, seed);
         for _ in 0..16 {

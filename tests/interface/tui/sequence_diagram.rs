@@ -53,8 +53,8 @@ fn scrolling_reaches_the_first_and_latest_events() {
         if here == last {
             break;
         }
-        // Moving up must reach earlier events. In-flight messages (the highest ids) are exempt,
-        // since they are listed last whenever they were sent.
+        // Each press of Up must select an earlier event. In-flight messages (ids above 9,000) are
+        // exempt, because they are listed last regardless of their send time.
         assert!(here < last || here.0 > 9_000, "{here} lies above {last}");
         last = here;
     }

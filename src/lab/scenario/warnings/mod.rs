@@ -13,8 +13,8 @@ use crate::workloads::Probe;
 /// How a protocol treats a retried request.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Deduplication {
-    /// The protocol detects duplicates only if its `idempotency` setting is on. Holds the value of
-    /// that setting.
+    /// The protocol detects duplicate requests only if its `idempotency` setting is on. The `bool`
+    /// is that setting's value.
     Setting(bool),
     Always,
     Unsupported,
@@ -48,8 +48,8 @@ pub(crate) fn warnings(scenario: &Scenario, text: &str) -> Vec<Problem> {
         let path = [Field("network"), Field("loss")];
         Problem::at(&path, "this loss rate drops every message", expected)
     });
-    // Do not warn if `mechanisms` has its default value. The default is shared by all scenarios, so
-    // it includes mechanisms that some of them cannot use.
+    // Look for ineffective mechanisms only if `mechanisms` differs from its default. All scenarios
+    // share that default, so it lists mechanisms that some of them cannot use.
     let listed =
         if scenario.mechanisms == default_mechanisms() { &[][..] } else { &scenario.mechanisms };
     let unused = listed.iter().enumerate().filter_map(|(index, mechanism)| {
@@ -107,8 +107,8 @@ fn why_unused(scenario: &Scenario, mechanism: Mechanism) -> Option<(String, Stri
     }
 }
 
-/// Returns a warning if `mechanisms` omits `Idempotency` and this either overrides an explicit
-/// `idempotency: true` in the protocol or has no effect.
+/// Returns a warning if leaving `Idempotency` out of `mechanisms` is misleading. That is so if the
+/// protocol explicitly sets `idempotency: true`, or if it detects duplicates regardless.
 fn omitted_idempotency(scenario: &Scenario, text: &str) -> Option<Problem> {
     if scenario.mechanisms.contains(&Mechanism::Idempotency) {
         return None;

@@ -47,8 +47,8 @@ pub(super) fn of_mechanism(scenario: &Scenario, mechanism: Mechanism) -> Option<
         Mechanism::CircuitBreaker => (per_dependency, "`circuit_breaker: ()` in `depends_on`"),
         Mechanism::Checksum | Mechanism::Scrub => NO_DATA,
         Mechanism::DiskWatchdog if !has_queue => NO_DISK,
-        // If the scenario sets `service`, each instance gets a queue, so deadlines, bulkheads and
-        // load shedding do have an effect.
+        // Do not warn if the scenario sets `service`. Each instance then has a queue, so deadlines,
+        // bulkheads and load shedding do have an effect.
         _ if scenario.service.is_some() => return None,
         Mechanism::Deadlines => (per_dependency, "`deadline: \"3s\"` in `depends_on`"),
         Mechanism::Bulkhead => (per_dependency, "a small `pool` in `depends_on`"),
@@ -121,8 +121,8 @@ fn of_fault(layout: &Layout, fault: &FaultSpec) -> Option<Advice> {
     }
 }
 
-/// Lists the settings given to a traffic source that have no effect, because they apply only to
-/// services.
+/// Lists the settings of a traffic source (a group of clients) that have no effect on it, such as
+/// `workers`, which applies only to services.
 fn of_source(part: &ResolvedService) -> impl Iterator<Item = (&'static str, Advice)> {
     let (spec, default) = (&part.spec, PartSpec::default());
     let changed = [
