@@ -8,7 +8,7 @@ use std::ops::ControlFlow;
 use std::time::{Duration, Instant as Wall};
 
 use faultlab::lab::Trial;
-use faultlab::lab::scenario::{Scenario, build};
+use faultlab::lab::scenario::{Scenario, build_simulation};
 use faultlab::protocols::{self, Entry, PROTOCOLS};
 use faultlab::sim::{Instant, TraceLevel, TraceSink};
 
@@ -28,7 +28,7 @@ fn scenario(entry: &Entry, nodes: u16) -> Scenario {
 /// Runs a world without oracles and returns the number of events.
 fn world(scenario: &Scenario) -> u64 {
     let mut sink = TraceSink::new(TraceLevel::Nothing);
-    let mut world = build::world(scenario, 7, &mut sink);
+    let mut world = build_simulation::world(scenario, 7, &mut sink);
     while world.next_at().is_some_and(|at| at <= RUNS_FOR) && world.advance(&mut sink) {
         sink.records.clear();
     }

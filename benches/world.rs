@@ -11,7 +11,7 @@ use std::hint::black_box;
 use std::ops::ControlFlow;
 use std::time::{Duration, Instant as Wall};
 
-use faultlab::lab::scenario::{build, builtin};
+use faultlab::lab::scenario::{build_simulation, builtin};
 use faultlab::lab::{Scenario, Seek, Session, Trial, read_scenario};
 use faultlab::oracles::state::client_history::History;
 use faultlab::protocols::ProtocolSpec;
@@ -56,7 +56,7 @@ fn bare_loop() -> u64 {
 /// Simulates five Raft nodes with clients but no oracles, and returns the digest of the trace.
 fn world(trace_level: TraceLevel) -> u64 {
     let mut sink = TraceSink::new(trace_level);
-    let mut world = build::world(&scenario(), 7, &mut sink);
+    let mut world = build_simulation::world(&scenario(), 7, &mut sink);
     while world.events() < EVENTS && world.advance(&mut sink) {
         if sink.records.len() > 4_096 {
             sink.records.clear();

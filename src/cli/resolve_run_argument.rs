@@ -13,7 +13,7 @@ use crate::lab::replay::token;
 pub use crate::lab::run_source::{SEED, stem};
 use crate::lab::run_source::{is_incident, is_lesson, is_talk};
 use crate::lab::scenario::overrides::OverrideError;
-use crate::lab::scenario::{PlannedSwitch, build, builtin, overrides, read_scenario};
+use crate::lab::scenario::{PlannedSwitch, build_simulation, builtin, overrides, read_scenario};
 use crate::lab::{Replay, Scenario, ScenarioFile, decode, incidents};
 use crate::mechanisms::switch_id;
 use crate::protocols;
@@ -86,7 +86,7 @@ pub fn with_settings(
     settings: &str,
 ) -> std::result::Result<Scenario, OverrideError> {
     overrides::set(scenario, settings).or_else(|error| {
-        let switches = build::switches(scenario);
+        let switches = build_simulation::switches(scenario);
         let (mut fields, mut toggles) = (Vec::new(), Vec::new());
         for one in overrides::settings(settings) {
             let toggle = overrides::parts(one).ok().and_then(|(name, value)| {

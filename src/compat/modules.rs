@@ -4,24 +4,26 @@ pub mod sim {
     pub use crate::sim::client::breaker_state as circuit;
     pub use crate::sim::injection::{fault_primitive as lever, trigger as occasion};
     pub use crate::sim::kernel::faults::{
-        corruption as corrupt, disk_stall as writes, gray_reads as content,
+        corruption as corrupt, disk_writes as writes, gray_reads as content,
         misconfiguration as rollout,
     };
-    pub use crate::sim::model::{clock, disk, network, node, topology, work_queue as service};
+    pub use crate::sim::model::{
+        clock, disk, network, node_state as node, topology, work_queue as service,
+    };
     pub use crate::sim::protocol::{events as note, outbox, signatures as signed};
     pub use crate::sim::{dyn_world as seam, rng as chance, snapshot as scene, trace as record};
 }
 
 pub mod protocols {
     pub use crate::protocols::common::{
-        bft_block as block, deferred_events as unsaid, fault_bounds as bounds, kv_store as kv,
-        transactions as atomic, vote_set as voters,
+        blocks_and_mempool as block, deferred_events as unsaid, fault_bounds as bounds,
+        kv_store as kv, transaction_participant as atomic, vote_set as voters,
     };
 }
 
 pub mod protocols_mesh {
     pub use crate::protocols::mesh::{
-        human_operators as repairs, service_graph as layout, validate as check,
+        human_operators as repairs, resolved_graph as layout, validate as check,
         value_types as named,
     };
 }
@@ -44,10 +46,10 @@ pub mod faults {
 pub mod mechanisms {
     pub use crate::mechanisms::catalogue::{
         bft_agreement as agreements, byzantine_detection as liars, clients,
-        data_integrity as integrity, elections, failure_detectors as detectors,
-        gossip as epidemics, leases, log_replication as logs, membership as members,
-        monitoring as observers, overload as load, paxos_ballots as ballots, placement,
-        quorum_stores as replicas, quorums as promises,
+        correlated_failures as placement, data_integrity as integrity, elections,
+        failure_detectors as detectors, gossip as epidemics, log_replication as logs,
+        membership as members, monitoring as observers, overload as load, paxos_ballots as ballots,
+        primary_backup as leases, quorum_stores as replicas, quorums as promises,
     };
     pub use crate::mechanisms::{circuit_breaker as breaker, load_balancer as copies};
 }
@@ -73,9 +75,9 @@ pub mod oracles_errors {
     pub use crate::oracles::errors::{
         deleted_item_reappears as resurrection, generals_ic1 as obeys_alike,
         generals_ic2 as obeys_commander, impaired_service as impaired,
-        membership_accuracy as accuracy, one_vote_per_term as one_vote_a_term,
-        operators_locked_out as locked_out, proven_misbehaviour as proven_culprit,
-        unique_certificate as one_certificate,
+        lagging_replica as lacks_acknowledged_data, membership_accuracy as accuracy,
+        one_vote_per_term as one_vote_a_term, operators_locked_out as locked_out,
+        proven_misbehaviour as proven_culprit, unique_certificate as one_certificate,
     };
 }
 
@@ -86,7 +88,7 @@ pub mod oracles_errors_transactions {
 pub mod oracles_failures {
     pub use crate::oracles::failures::{
         latency_slo as on_time, no_lost_update as keeps_updates, no_lost_write as handed_over,
-        regular_register as regular, success_rate as served,
+        regular_register as regular, windowed_slos as served,
     };
 }
 
@@ -109,7 +111,8 @@ pub mod lab {
     };
     pub use crate::lab::replay::token;
     pub use crate::lab::scenario::{
-        build, builtin as embedded, overrides as setting, services as system,
+        build_simulation as build, builtin as embedded, overrides as setting,
+        service_graph_support as system,
     };
     pub use crate::lab::session::{
         command as act, comparison_run as twin, milestone, scenario_variant as change,
@@ -124,15 +127,18 @@ pub mod causes {
     }
     pub use crate::causes::counterfactual::{
         comparison_variants as otherwise, failure_probability as decided,
-        necessary_faults as minimise, pin_fault_targets as pin, remedies, rerun as but_for,
+        necessary_faults as minimise, pin_fault_targets as pin, remedy_search as remedies,
+        rerun as but_for,
     };
-    pub use crate::causes::pending_request as open_call;
+    pub use crate::causes::explain_pending_request as open_call;
     pub use crate::causes::trace::{backward_slice as slice, index as memory};
 }
 
 pub mod experiments {
     pub use crate::experiments::failure_lattice as lattice;
-    pub use crate::experiments::harness::{parameter, statistics, table, value_range as values};
+    pub use crate::experiments::harness::{
+        parameter, parse_sweep_values as values, statistics, table,
+    };
     pub use crate::experiments::studies::{
         commit_blocking, common_cause, flp, incident_what_ifs as outage, message_cost as messages,
         partition_divergence as divergence, phi_threshold as phi, raft_election,
@@ -141,7 +147,9 @@ pub mod experiments {
 }
 
 pub mod experiments_matrix {
-    pub use crate::experiments::matrix::{results as table, seed_sweep as sweep, verdict as judge};
+    pub use crate::experiments::matrix::{
+        format_results as table, seed_sweep as sweep, verdict as judge,
+    };
 }
 
 pub mod experiments_studies_raft_random_faults {
@@ -168,9 +176,11 @@ pub mod lessons {
         pub use crate::lessons::tutor::spaced_review::*;
     }
     pub use crate::lessons::format::{
-        accessors as asked, comparison as compare, diagrams_and_metrics as shown, template as slots,
+        accessors as asked, diagrams_and_metrics as shown, side_runs as compare,
+        text_placeholders as slots,
     };
     pub use crate::lessons::lint::{autoplay as play, text_style as style};
+    pub use crate::lessons::page_content as page;
     pub use crate::lessons::progress::checkpoint;
     pub use crate::lessons::tutor::comparison as beside;
 }
@@ -234,7 +244,7 @@ pub mod tui {
     #[cfg(feature = "terminal")]
     pub use crate::tui::terminal::signals;
     pub use crate::tui::views::{pane_layout as layout, view_inputs as moment};
-    pub use crate::tui::widgets::{event_text as words, text, theme};
+    pub use crate::tui::widgets::{event_glyphs as words, styled_row as text, theme};
 }
 pub mod tui_home {
     pub use crate::tui::app::screens::home::{choices, list};

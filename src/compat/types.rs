@@ -132,7 +132,7 @@ pub mod sim_injection_trigger {
 }
 
 pub mod sim_model_node {
-    pub use crate::sim::model::node::{CrashDurability as Mood, ProcessState as Life};
+    pub use crate::sim::model::node_state::{CrashDurability as Mood, ProcessState as Life};
 }
 
 pub mod sim_protocol {
@@ -231,7 +231,9 @@ pub mod experiments_matrix {
 }
 
 pub mod experiments_matrix_results {
-    pub use crate::experiments::matrix::results::{CellResult as Line, SweepSummary as Swept};
+    pub use crate::experiments::matrix::format_results::{
+        CellResult as Line, SweepSummary as Swept,
+    };
 }
 
 pub mod experiments_matrix_seed_sweep {
@@ -288,7 +290,7 @@ pub mod lessons_lint_autoplay {
 }
 
 pub mod lessons_page {
-    pub use crate::lessons::page::OptionState as Mark;
+    pub use crate::lessons::page_content::OptionState as Mark;
 }
 
 pub mod lessons_progress {
@@ -304,7 +306,7 @@ pub mod protocols_common_deferred_events {
 }
 
 pub mod protocols_common_transactions {
-    pub use crate::protocols::common::transactions::KnownOutcome as Known;
+    pub use crate::protocols::common::transaction_participant::KnownOutcome as Known;
 }
 
 pub mod protocols_generals {
@@ -326,7 +328,7 @@ pub mod protocols_mesh {
 }
 
 pub mod protocols_mesh_service_graph {
-    pub use crate::protocols::mesh::service_graph::ResolvedService as Part;
+    pub use crate::protocols::mesh::resolved_graph::ResolvedService as Part;
 }
 
 pub mod protocols_mesh_validate {

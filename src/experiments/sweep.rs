@@ -11,8 +11,8 @@ use std::ops::ControlFlow;
 use serde::Serialize;
 
 use super::Trials;
+use super::harness::parse_sweep_values::{Tried, Value, values};
 use super::harness::trials::parallel_map;
-use super::harness::value_range::{Tried, Value, values};
 #[doc(hidden)]
 pub use crate::compat::types::experiments_sweep::*;
 use crate::lab::parse::diagnostics::Wording;

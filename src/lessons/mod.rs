@@ -2,8 +2,9 @@
 //! explanation.
 //!
 //! `format` defines the lesson file, `validate` checks it, and `conditions` evaluates its
-//! predicates against a run. `tutor` leads the learner through the steps and produces a `page` for
-//! display. `progress` stores answers, and `lint` plays each lesson to find mistakes.
+//! predicates against a run. `tutor` leads the learner through the steps and produces a
+//! `page_content` for display. `progress` stores answers, and `lint` plays each lesson to find
+//! mistakes.
 //!
 //! Non-goals: scripted outcomes. A lesson names a scenario and asks questions, and the simulation
 //! determines what happens. A step is graded on the events of the run, never on the keys pressed.
@@ -19,7 +20,7 @@ pub mod conditions;
 pub mod format;
 pub(crate) mod glossary;
 pub mod lint;
-pub mod page;
+pub mod page_content;
 pub mod progress;
 mod read;
 #[cfg(test)]
@@ -34,8 +35,8 @@ pub use conditions::{Match, PredicateContext};
 pub use format::{Lesson, LessonStep};
 pub use lint::autoplay::{Choices, Transcript, play};
 pub use lint::lint;
-pub(crate) use page::Offer;
-pub use page::{Input, Page};
+pub(crate) use page_content::Offer;
+pub use page_content::{Input, Page};
 pub use progress::{Damage, LessonProgress, Progress};
 pub use read::read_lesson;
 pub use tutor::Tutor;

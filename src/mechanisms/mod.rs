@@ -19,10 +19,10 @@ pub mod circuit_breaker;
 mod display_names;
 pub mod load_balancer;
 pub mod retry;
-mod safety_role;
+mod setting_safety_impact;
 
 pub(crate) use display_names::{deserialize_switch, switch_id, switch_title, title};
-pub(crate) use safety_role::{SafetyRole, safety_role};
+pub(crate) use setting_safety_impact::{SafetyRole, safety_role};
 
 #[doc(hidden)]
 pub use crate::compat::modules::mechanisms::*;
@@ -60,8 +60,8 @@ pub static MECHANISMS: &[&[Mechanism]] = &[
     &catalogue::byzantine_detection::LIARS,
     &catalogue::gossip::EPIDEMICS,
     &catalogue::bft_agreement::AGREEMENTS,
-    &catalogue::leases::LEASES,
-    &catalogue::placement::PLACEMENT,
+    &catalogue::primary_backup::LEASES,
+    &catalogue::correlated_failures::PLACEMENT,
     &catalogue::monitoring::OBSERVERS,
 ];
 

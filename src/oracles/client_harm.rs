@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::failures::success_rate::{FAST, SERVED, UsualLatency, WHOLE, WINDOW};
+use super::failures::windowed_slos::{FAST, SERVED, UsualLatency, WHOLE, WINDOW};
 use super::failures::{available, latency_slo};
 use super::finding_facts::Request;
 use super::progress::consensus_progress;

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::failures::success_rate::FAST;
+use super::failures::windowed_slos::FAST;
 use super::failures::{available, latency_slo};
 #[doc(hidden)]
 pub use crate::compat::types::oracles_finding::*;

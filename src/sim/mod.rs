@@ -36,7 +36,7 @@ pub use injection::fault_primitive::{
 pub use injection::trigger::{Choice, Trigger, TriggerEvent};
 pub use kernel::faults::misconfiguration::Setting;
 pub use model::network::{Latency, LinkImpairment, Network};
-pub use model::node::{CrashDurability, ProcessState};
+pub use model::node_state::{CrashDurability, ProcessState};
 pub use model::topology::{Domain, NodeLocation, Topology};
 pub use model::work_queue::Service;
 pub use protocol::events::{ProtocolEvent, Role, Slot, StoredVersion};

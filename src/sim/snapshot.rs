@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::address::Address;
 use super::injection::fault_primitive::FaultId;
-use super::model::node::{CrashDurability, ProcessState};
+use super::model::node_state::{CrashDurability, ProcessState};
 use super::model::topology::NodeLocation;
 use super::protocol::{MessageSummary, NodeStatus, Report};
 use super::time::{Instant, Span};

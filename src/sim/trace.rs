@@ -11,7 +11,7 @@ use smallvec::SmallVec;
 use super::address::Address;
 use super::client::ClientReport;
 use super::injection::fault_primitive::{CorruptionSite, FaultId, FaultPrimitive};
-use super::model::node::ProcessState;
+use super::model::node_state::ProcessState;
 use super::protocol::MessageSummary;
 use super::protocol::events::ProtocolEvent;
 use super::protocol::service_events::CallEvent;

@@ -5,7 +5,7 @@ use super::format::{Answer, Question, Run, Talk, TalkStep, View};
 use crate::lab::replay::{Replay, ReplayError};
 use crate::lab::{RunCommand, Scenario, Session};
 use crate::lessons::format::World;
-use crate::lessons::format::template::Filling;
+use crate::lessons::format::text_placeholders::Filling;
 use crate::lessons::{Input, Lesson, LessonProgress, LessonStep as Step, Tutor, format};
 use crate::sim::{Instant, Span};
 

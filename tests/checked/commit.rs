@@ -1,6 +1,6 @@
 //! Model checks of atomic commitment: two-phase and three-phase commit.
 
-use faultlab::protocols::common::transactions::{Phase, Prepared};
+use faultlab::protocols::common::transaction_participant::{Phase, Prepared};
 use faultlab::protocols::three_phase_commit::{self, ThreePhaseCommit, ThreePhaseCommitSpec};
 use faultlab::protocols::two_phase_commit::{self, TwoPhaseCommit, TwoPhaseCommitSpec};
 

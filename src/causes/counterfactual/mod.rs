@@ -2,14 +2,14 @@
 //! causes and test fixes.
 
 pub mod comparison_variants;
+pub(crate) mod confirm_remedy;
+pub(crate) mod describe_harmless_faults;
 pub mod failure_probability;
-pub(crate) mod harmless_faults;
 pub(crate) mod incremental_run;
 pub mod necessary_faults;
 pub mod pin_fault_targets;
-pub mod remedies;
 mod remedy_candidates;
-pub(crate) mod remedy_evidence;
+pub mod remedy_search;
 pub mod rerun;
 
 #[doc(hidden)]

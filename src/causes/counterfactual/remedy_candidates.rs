@@ -1,13 +1,13 @@
 //! Lists the configuration changes to try as remedies, and classifies their effect on the
 //! protocol's guarantees.
 
-use crate::lab::scenario::build::hampers_disks;
-use crate::lab::scenario::tunables;
+use crate::lab::scenario::build_simulation::hampers_disks;
+use crate::lab::scenario::suggested_overrides;
 use crate::lab::session::scenario_variant::has_overlap;
 use crate::lab::{Change, Scenario, Session};
 use crate::mechanisms::{self, SafetyRole};
 use crate::sim::TraceLevel;
-use crate::sim::kernel::faults::disk_stall::WATCHDOG;
+use crate::sim::kernel::faults::disk_writes::WATCHDOG;
 use crate::sim::model::work_queue::INBOX_FIRST;
 
 /// The effect of a configuration change on the protocol's guarantees.
@@ -58,7 +58,7 @@ pub(super) fn changes(session: &Session, written: &Scenario) -> Vec<Change> {
     if session.custom_protocol().is_none() {
         let faults = session.faults().into_iter();
         let faulty = faults.flat_map(|(it, _)| session.targets_of(it.id).unwrap_or_default());
-        let settings = tunables::settings(written, &faulty.copied().collect::<Vec<_>>());
+        let settings = suggested_overrides::settings(written, &faulty.copied().collect::<Vec<_>>());
         for change in settings.into_iter().map(Change::Setting) {
             if !changes.contains(&change) {
                 changes.push(change);

@@ -1,7 +1,7 @@
 //! Describes a fix: how good it is, and its measured effect.
 
-use crate::causes::counterfactual::remedies::{Outcome, Remedy, SENTENCES_MAX};
-use crate::causes::counterfactual::remedy_evidence::{Effect, Fix, Grade};
+use crate::causes::counterfactual::confirm_remedy::{Effect, Fix, Grade};
+use crate::causes::counterfactual::remedy_search::{Outcome, Remedy, SENTENCES_MAX};
 use crate::lab::Scenario;
 use crate::lab::scenario::overrides;
 use crate::oracles::client_harm::Harm;

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use conditions::error_name;
 
 use super::chain::{Chain, Confirmed, Containment};
-use super::pending_request;
+use super::explain_pending_request;
 use crate::lab::Session;
 use crate::mechanisms;
 use crate::oracles::client_harm::Harm;
@@ -109,7 +109,7 @@ impl Chain {
         let again = "rerun with the same seed";
         if self.faults.is_empty() {
             return match session.scenario().network.loss {
-                _ if pending_request::is_of_one(self) => {
+                _ if explain_pending_request::is_of_one(self) => {
                     "The trace points to no fault, and no rerun has checked this yet.".to_owned()
                 }
                 Rate::NEVER => format!("This happens without any injected fault ({again})."),

@@ -68,7 +68,7 @@ fn of_incident(incident: &'static Incident, args: &Args) -> Result<ExitCode> {
     if args.json {
         print_json_line(&outcome)?;
     } else {
-        print(crate::cli::output::incident::experiment(incident, &outcome))?;
+        print(crate::cli::output::incident_report::experiment(incident, &outcome))?;
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -10,7 +10,7 @@ use crate::cli::output::progress_line::progress;
 use crate::cli::output::text_layout::{count, fit};
 use crate::cli::{NOT_AS_EXPECTED, Result, print, print_json_line, resolve_run_argument};
 use crate::experiments::Trials;
-use crate::experiments::matrix::results::{CellResult, in_words};
+use crate::experiments::matrix::format_results::{CellResult, in_words};
 use crate::experiments::matrix::{Cell, ExpectedOutcome, cells, compute};
 use crate::faults::{CATALOGUE_CAPTION, FAULTS};
 use crate::lab::parse::name_lookup;

@@ -10,7 +10,7 @@ use crate::cli::{CliError, Result, print, print_json_line};
 use crate::lab::parse::diagnostics::same_name;
 use crate::lab::parse::name_lookup;
 use crate::lab::read_scenario;
-use crate::lab::scenario::{build, builtin};
+use crate::lab::scenario::{build_simulation, builtin};
 use crate::mechanisms as catalogue;
 use crate::mechanisms::Mechanism;
 use crate::protocols::PROTOCOLS;
@@ -21,14 +21,14 @@ static GROUPS: [(&str, &[Mechanism]); 16] = [
     ("Overload protection", &crate::mechanisms::catalogue::overload::LOAD),
     ("Monitoring", &crate::mechanisms::catalogue::monitoring::OBSERVERS),
     ("Failure detection", &crate::mechanisms::catalogue::failure_detectors::DETECTORS),
-    ("Placement and rollout", &crate::mechanisms::catalogue::placement::PLACEMENT),
+    ("Placement and rollout", &crate::mechanisms::catalogue::correlated_failures::PLACEMENT),
     ("Data integrity", &crate::mechanisms::catalogue::data_integrity::INTEGRITY),
     ("Quorums and durability", &crate::mechanisms::catalogue::quorums::PROMISES),
     ("Leader election", &crate::mechanisms::catalogue::elections::ELECTIONS),
     ("Log replication", &crate::mechanisms::catalogue::log_replication::LOGS),
     ("Membership changes", &crate::mechanisms::catalogue::membership::MEMBERS),
     ("Paxos ballots", &crate::mechanisms::catalogue::paxos_ballots::BALLOTS),
-    ("Leases and failover", &crate::mechanisms::catalogue::leases::LEASES),
+    ("Leases and failover", &crate::mechanisms::catalogue::primary_backup::LEASES),
     ("Leaderless replication", &crate::mechanisms::catalogue::quorum_stores::REPLICAS),
     ("Gossip and membership", &crate::mechanisms::catalogue::gossip::EPIDEMICS),
     ("Byzantine fault tolerance", &crate::mechanisms::catalogue::byzantine_detection::LIARS),
@@ -102,7 +102,7 @@ impl Switches {
         for entry in PROTOCOLS {
             let name = builtin::steady(entry);
             let scenario = read_scenario(&name, builtin::find(&name).unwrap_or_default())?;
-            all.push((entry.name, build::switches(&scenario)));
+            all.push((entry.name, build_simulation::switches(&scenario)));
         }
         Ok(Switches(all))
     }

@@ -245,7 +245,7 @@ fn print_json(
         names: names.iter().map(|(who, name)| (who.to_string(), name.to_owned())).collect(),
         internals: Internals::of(session),
         levels: Levels::of(&recorder.levels(session.clock()), &session.scenario().slo),
-        incident: incident.map(|it| crate::cli::output::incident::Json::of(it, session)),
+        incident: incident.map(|it| crate::cli::output::incident_report::Json::of(it, session)),
     })
 }
 
@@ -268,7 +268,7 @@ fn print_report(args: &Args, unexplained: &Source) -> Result<()> {
 }
 
 fn print_incident(incident: &'static Incident, session: &Session, share: bool) -> Result<ExitCode> {
-    let report = crate::cli::output::incident::report(incident, session);
+    let report = crate::cli::output::incident_report::report(incident, session);
     let verdicts = session.panel().verdicts(session.clock());
     let unmet = session.scenario().expect.iter().filter(|one| !one.is_met(&verdicts));
     let unmet = unmet.map(|one| format!("Expectation not met: {}\n", one.standard_form()));
@@ -333,7 +333,7 @@ struct ServiceGraphJson<'a> {
     #[serde(flatten)]
     levels: Levels,
     #[serde(skip_serializing_if = "Option::is_none")]
-    incident: Option<crate::cli::output::incident::Json>,
+    incident: Option<crate::cli::output::incident_report::Json>,
 }
 
 /// A completed run, with the `what_if` expectations from its file.

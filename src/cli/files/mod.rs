@@ -1,13 +1,13 @@
 //! File I/O, and the locations of the data and configuration folders.
 //!
-//! `output` writes to paths that the user names, in place, like any other program. `app_data`
+//! `write_output` writes to paths that the user names, in place, like any other program. `app_data`
 //! writes faultlab's own files atomically, so that the previous contents are never lost. Every read
 //! has a size limit, and all text is decoded by `lab::parse::encoding`.
 //!
 //! Non-goals: interpreting file contents.
 
 mod app_data;
-mod output;
+mod write_output;
 
 use std::fmt;
 use std::fs::{self, File};
@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 
 pub use app_data::{ReadResult, lock, read_kept, remove, set_aside, write, write_new};
 use etcetera::{BaseStrategy, choose_base_strategy};
-pub use output::write_out;
+pub use write_output::write_out;
 
 #[doc(hidden)]
 pub use crate::compat::types::cli_files::*;

@@ -3,7 +3,7 @@
 
 use serde::Serialize;
 
-use crate::causes::counterfactual::remedies;
+use crate::causes::counterfactual::remedy_search;
 use crate::causes::{Chain, Confirmed, Containment, FailureProbability, Remedies, Remedy};
 use crate::cli::explain_run::Explained;
 use crate::faults;
@@ -179,7 +179,7 @@ impl ChainJson {
             confirmed: !chain.faults.is_empty() && chain.faults.iter().all(|f| sure(f.confirmed)),
             told: chain.tell(session),
             dormant: latent.iter().map(|change| change.lack_id(&as_written(session))).collect(),
-            helps: remedies::tell(&tried),
+            helps: remedy_search::tell(&tried),
             decided: explained
                 .probability
                 .as_ref()

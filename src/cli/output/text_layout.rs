@@ -6,7 +6,7 @@ use unicode_width::UnicodeWidthStr;
 
 pub(crate) use crate::sim::display_names::{list, thousands};
 use crate::tui::widgets::split_long_words::fragments;
-pub(crate) use crate::tui::widgets::text::padded;
+pub(crate) use crate::tui::widgets::styled_row::padded;
 
 /// The maximum width of a line of output, in columns.
 pub const WIDTH: usize = 100;

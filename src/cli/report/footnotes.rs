@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::Note;
-use super::faults::Injected;
+use super::count_impact::unsuccessful;
+use super::describe_faults::Injected;
 use super::group_violations::Incident;
-use super::impact::unsuccessful;
 use super::incident_section::{Context, limiting_mechanisms};
 use crate::causes::{Chain, pinned, spared};
 use crate::cli::output::text_layout::{count, list};

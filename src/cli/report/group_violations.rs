@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::collect_run_data::Measured;
-use super::impact::{Impact, impacts};
-use crate::causes::{Chain, Confirmed, pending_request};
+use super::count_impact::{Impact, impacts};
+use crate::causes::{Chain, Confirmed, explain_pending_request};
 use crate::oracles::display_names::Category;
 use crate::oracles::{Finding, Severity, Subject, display_names};
 use crate::sim::{FaultId, Instant};
@@ -116,7 +116,7 @@ fn assign<'a>(run: &'a Measured, groups: &mut Vec<Group<'a>>) {
                 finding.grade == Severity::Stall && !run.is_signalled(finding)
                     || group.chains.is_empty()
                     || finding.grade == Severity::Breach && group.chains.iter().any(is_like)
-                    || group.chains.iter().any(|chain| pending_request::is_of_one(chain))
+                    || group.chains.iter().any(|chain| explain_pending_request::is_of_one(chain))
                     || run
                         .overdue()
                         .any(|it| finding.subject == Subject::Call(it.call.0, it.call.1))

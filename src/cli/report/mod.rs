@@ -4,30 +4,30 @@
 //! `render` lays it out.
 
 mod collect_run_data;
-mod faults;
-mod fixes;
+mod count_impact;
+mod describe_faults;
 mod footnotes;
+mod format_times_and_ids;
 mod group_violations;
-mod impact;
 mod incident_section;
 mod incorrect_reads;
-mod notation;
 mod passed_checks;
 mod render;
 mod service_summary;
+mod suggest_fixes;
 mod summary_line;
 
 use std::collections::BTreeSet;
 
 use collect_run_data::Measured;
-use faults::Injected;
-use fixes::FixSelector;
+use describe_faults::Injected;
 use incident_section::Context;
 use service_summary::Services;
+use suggest_fixes::FixSelector;
 use summary_line::Status;
 
 use super::output::text_layout::count;
-use crate::causes::{Chain, Remedies, pending_request};
+use crate::causes::{Chain, Remedies, explain_pending_request};
 use crate::experiments::harness::request_counts::RequestOutcome;
 use crate::lab::replay::Digest;
 use crate::lab::scenario::Expectation;
@@ -190,7 +190,7 @@ fn pending_chain(source: &Source, run: &Measured) -> Option<Chain> {
         chain.finding.grade != Severity::Deviation && !group_violations::is_safety(&chain.finding)
     };
     run.overdue().next().filter(|_| !source.chains.iter().any(is_liveness))?;
-    pending_request::waiting(source.session).filter(|chain| !chain.faults.is_empty())
+    explain_pending_request::waiting(source.session).filter(|chain| !chain.faults.is_empty())
 }
 
 fn heading(Source { name, session, .. }: &Source) -> String {

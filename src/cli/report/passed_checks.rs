@@ -9,7 +9,7 @@ use crate::experiments::harness::request_counts::RequestOutcome;
 use crate::lab::service_levels::Recovery;
 use crate::oracles::errors::{agreement, leader_completeness, state_machine_safety, validity};
 use crate::oracles::failures::{
-    available, latency_slo, linearizable, regular_register, success_rate,
+    available, latency_slo, linearizable, regular_register, windowed_slos,
 };
 use crate::oracles::progress::{
     consensus_progress, membership_completeness, metastable, strong_completeness,
@@ -55,7 +55,7 @@ impl Context<'_> {
     /// contradict the summary. For example, the lenient built-in success rate check can pass even
     /// though the service graph missed its SLO.
     fn is_superseded(&self, verdict: &Verdict) -> bool {
-        let loose = [&success_rate::SERVED, &success_rate::WHOLE, &success_rate::FAST];
+        let loose = [&windowed_slos::SERVED, &windowed_slos::WHOLE, &windowed_slos::FAST];
         let is_lasting = |it: &Services| it.levels.overall().recovery == Recovery::NotRecovered;
         self.is_degraded_graph() && loose.iter().any(|kind| kind.property == verdict.property)
             || verdict.property == metastable::KIND.property
@@ -78,7 +78,7 @@ impl Context<'_> {
             run.has_crash
         } else if is(&[&metastable::KIND]) {
             self.has_recovered()
-        } else if is(&[&available::KIND, &success_rate::SERVED, &consensus_progress::KIND]) {
+        } else if is(&[&available::KIND, &windowed_slos::SERVED, &consensus_progress::KIND]) {
             !run.requests.is_empty()
         } else if is(&[&linearizable::KIND, &regular_register::KIND]) {
             run.requests.iter().any(|request| is_ok(request) && request.written().is_none())

@@ -4,7 +4,7 @@ use std::fmt::{self, Display, Formatter};
 
 use unicode_width::UnicodeWidthStr;
 
-use super::notation::typeset;
+use super::format_times_and_ids::typeset;
 use super::service_summary::Services;
 use super::{Expectations, IncidentSection, Report, Requests, Stage, Step};
 use crate::cli::output::service_graph::{levels_chart, levels_table};

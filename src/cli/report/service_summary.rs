@@ -2,7 +2,7 @@
 //!
 //! Totals over the whole run would understate a short fault, and hide a rare kind of request.
 
-use super::impact::Unit;
+use super::count_impact::Unit;
 use crate::cli::output::text_layout::{capitalised, count, percent, thousands};
 use crate::lab::service_levels::{Group, Judgement, Level, Recovery, ServiceLevels, Stats, Status};
 use crate::lab::text::service_levels as text;

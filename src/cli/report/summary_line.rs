@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use unicode_width::UnicodeWidthStr;
 
+use super::count_impact::{Impact, Unit, impacts, unsuccessful};
 use super::group_violations::Incident;
-use super::impact::{Impact, Unit, impacts, unsuccessful};
 use super::incident_section::Context;
 use crate::cli::output::text_layout::{WIDTH, count, percent, thousands};
 use crate::experiments::harness::request_counts::RequestOutcome;

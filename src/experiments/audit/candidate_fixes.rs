@@ -3,9 +3,9 @@
 //! A remedy is applied everywhere that it could matter, for example to all callers of the faulty
 //! service. The search then removes the settings that turn out to be unnecessary.
 
-use super::call_latency::{Latencies, Latency};
 use super::faults::{Fault, FaultKind};
 use super::fix_settings::{CallValue, Edge, ServiceValue, Setting};
+use super::measure_call_latency::{Latencies, Latency};
 use super::round_up;
 use crate::protocols::mesh::{Kind, Layout, NeedSpec, ResolvedService};
 use crate::sim::{Rate, Span};

@@ -3,7 +3,7 @@
 use super::objectives::DEFAULT_RECOVERY;
 use super::request_rates::time_for;
 use crate::lab::Scenario;
-use crate::lab::scenario::build;
+use crate::lab::scenario::build_simulation;
 use crate::lab::scenario::validate::RUN_MAX;
 use crate::lab::service_levels::Group;
 use crate::protocols::mesh::{Layout, PartSpec};
@@ -42,7 +42,7 @@ impl Schedule {
         chosen: Option<Span>,
         events_per_second: u64,
     ) -> Schedule {
-        let timeout = build::bounds(scenario).deadline;
+        let timeout = build_simulation::bounds(scenario).deadline;
         let longest = |time: fn(&PartSpec) -> Span| {
             let services = layout.parts.iter().filter(|part| !part.is_outside());
             services.map(|part| time(&part.spec)).max().unwrap_or_default()

@@ -3,7 +3,7 @@
 use super::candidate_fixes::{Candidates, Change};
 use super::faults::Fault;
 use super::fix_settings::changed;
-use super::harm::is_regression;
+use super::harm_score::is_regression;
 use super::objectives::{has_spent_budget, missed};
 use super::service_level_run::Simulation;
 use super::{Audit, Setting};

@@ -4,14 +4,14 @@
 //! [`Audit::new`] measures the healthy system, [`Audit::rank`] runs the faults, and
 //! [`Audit::find_fixes`] searches for changes. The results do not depend on the number of threads.
 
-mod call_latency;
 mod candidate_fixes;
 mod fault_timing;
 mod faults;
 mod find_optional_edges;
 mod fix_search;
 mod fix_settings;
-mod harm;
+mod harm_score;
+mod measure_call_latency;
 mod objectives;
 mod request_rates;
 mod service_level_run;
@@ -21,12 +21,12 @@ mod tests;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use call_latency::{CallTimer, Latencies};
 pub(crate) use fault_timing::{DURATION_MAX, Schedule};
 pub(crate) use faults::{Fault, FaultKind, Severity};
 pub(crate) use fix_search::{Fix, SEEDS, Search};
 pub(crate) use fix_settings::{Edge, Setting};
-use harm::{Harm, loses_requests};
+use harm_score::{Harm, loses_requests};
+use measure_call_latency::{CallTimer, Latencies};
 use service_level_run::Simulation;
 
 use super::harness::trials::parallel_map;

@@ -1,7 +1,7 @@
 //! A simulation that records only service levels. It skips the oracles (property checkers), which
 //! would take much of the running time.
 
-use crate::lab::scenario::build;
+use crate::lab::scenario::build_simulation;
 use crate::lab::service_levels::{Recorder, ServiceLevels};
 use crate::lab::{Driver, Scenario};
 use crate::sim::{Instant, Record, Span, TraceLevel, TraceSink};
@@ -16,7 +16,10 @@ pub(super) struct Simulation {
 impl Simulation {
     pub fn new(scenario: &Scenario, seed: u64, level: TraceLevel) -> Simulation {
         let mut sink = TraceSink::new(level);
-        let driver = Driver::new(build::world(scenario, seed, &mut sink), build::journal(scenario));
+        let driver = Driver::new(
+            build_simulation::world(scenario, seed, &mut sink),
+            build_simulation::journal(scenario),
+        );
         let recorder = Recorder::new(scenario).expect("only service graphs are audited");
         Simulation { driver, sink, recorder, clock: Instant::ZERO }
     }

@@ -2,8 +2,8 @@
 
 pub(crate) mod idle_client;
 pub mod parameter;
+pub mod parse_sweep_values;
 pub(crate) mod request_counts;
 pub mod statistics;
 pub mod table;
 pub(crate) mod trials;
-pub mod value_range;

@@ -7,13 +7,13 @@
 //!
 //! Non-goals: stored results. A cell shows the scenario's expectation next to the measured outcome.
 
-pub mod results;
+pub mod format_results;
 pub mod seed_sweep;
 mod shrink;
 mod variations;
 pub mod verdict;
 
-use results::CellResult;
+use format_results::CellResult;
 use seed_sweep::variation;
 pub use seed_sweep::{Sweep, sweep};
 use serde::Serialize;

@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 
 use serde::Deserialize;
 
-use super::clock::Time;
+use super::utc_conversion::Time;
 #[doc(hidden)]
 pub use crate::compat::types::lab_incidents_builtin_summaries::*;
 use crate::lab::incidents;

@@ -4,8 +4,8 @@ use std::sync::OnceLock;
 
 use serde::Deserialize;
 
-use super::clock::{Clock, Time};
 use super::scenario_reference::World;
+use super::utc_conversion::{Clock, Time};
 use crate::lab::Scenario;
 use crate::lab::session::service_samples::{Samples, State};
 use crate::protocols::mesh::value_types::Named;

@@ -8,7 +8,6 @@
 //! To add a built-in incident, put its file in `assets/incidents` and list it in `INCIDENTS`.
 
 pub mod builtin_summaries;
-mod clock;
 mod compare_with_sources;
 mod display_text;
 mod format;
@@ -16,6 +15,7 @@ mod measure_run;
 #[cfg(test)]
 mod outcome_tests;
 pub(crate) mod scenario_reference;
+mod utc_conversion;
 mod validate;
 mod what_if_run;
 

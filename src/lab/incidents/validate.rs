@@ -1,10 +1,10 @@
 //! Checks that every name in an incident file refers to something, and that values are in range.
 
-use super::clock::{Clock, Time};
 use super::display_text::{Piece, pieces};
 use super::format::{Case, Condition, Element, Incident, Measure, Statistic, Test};
 use super::measure_run::actions;
 use super::scenario_reference::unknown;
+use super::utc_conversion::{Clock, Time};
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Entry, Field, Item};
 use crate::lab::{Problem, Scenario};

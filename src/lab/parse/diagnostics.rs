@@ -2,7 +2,7 @@
 
 use ron::Error;
 
-use crate::protocols::mesh::field_names;
+use crate::protocols::mesh::renamed_fields;
 use crate::sim::Address;
 use crate::sim::display_names::list;
 
@@ -146,12 +146,12 @@ fn no_such(what: &str, found: &str, outer: Option<&str>, known: &[&str]) -> Word
     // of `Scenario`.
     let beside: &[&str] = if outer == Some("Scenario") { &["what_if"] } else { &[] };
     let mut known = [known, beside].concat();
-    known.retain(|field| !outer.is_some_and(|outer| field_names::is_former(outer, field)));
+    known.retain(|field| !outer.is_some_and(|outer| renamed_fields::is_former(outer, field)));
     let known = &known[..];
     let mut wording = Wording::new(format!("`{found}` isn't {}{place}", a(what)), one_of(known));
     let elsewhere = outer.filter(|outer| *outer == "Mechanism");
     let elsewhere = elsewhere.and_then(|_| mechanism_hint(found));
-    let elsewhere = elsewhere.or_else(|| field_names::hint(outer?, found)).map(str::to_owned);
+    let elsewhere = elsewhere.or_else(|| renamed_fields::hint(outer?, found)).map(str::to_owned);
     let node = outer.filter(|outer| *outer == "Target" && found.parse::<Address>().is_ok());
     let node = node.map(|_| format!("write `Node(\"{found}\")`"));
     wording.help = elsewhere.or(node).or_else(|| did_you_mean(found, known));
@@ -168,7 +168,7 @@ pub fn a(noun: &str) -> String {
 /// `RaftSpec`.
 pub(super) fn type_name(of_type: &str) -> &str {
     let plain = of_type.strip_suffix("Spec").unwrap_or(of_type);
-    if plain == "PlannedFault" { "Fault" } else { field_names::display_name(plain) }
+    if plain == "PlannedFault" { "Fault" } else { renamed_fields::display_name(plain) }
 }
 
 fn name(of_type: &str) -> String {

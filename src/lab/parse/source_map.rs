@@ -10,7 +10,7 @@
 use std::ops::Range;
 
 use super::diagnostics::same_name;
-use crate::protocols::mesh::field_names;
+use crate::protocols::mesh::renamed_fields;
 
 /// Maximum nesting depth. The parser rejects deeper values.
 pub const DEPTH_MAX: usize = 64;
@@ -191,7 +191,7 @@ impl Finder<'_> {
                 Step::Field(name) => {
                     let found = &self.text[self.tokens[at].range.clone()];
                     let is_it = |name| same_name(found.trim_start_matches(RAW_PREFIX), name);
-                    named && (is_it(name) || field_names::current(name).any(is_it))
+                    named && (is_it(name) || renamed_fields::current(name).any(is_it))
                 }
                 Step::Item(wanted) => !named && number == wanted,
                 // Match a map entry by its index, without requiring a key. A file may write a map

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use super::{Scenario, build};
+use super::{Scenario, build_simulation};
 use crate::oracles::failures::{available, latency_slo};
 use crate::oracles::{self, Kind, OF_LOAD, OF_MONITORS, OracleSet, Severity};
 use crate::sim::{Protocol, Sim, TraceSink};
@@ -40,7 +40,7 @@ impl CustomProtocol {
         make: impl Fn(&Scenario) -> P + Send + Sync + 'static,
     ) -> CustomProtocol {
         let world = move |scenario: &Scenario, seed, sink: &mut TraceSink| {
-            build::world_with_workload(make(scenario), scenario, seed, sink)
+            build_simulation::world_with_workload(make(scenario), scenario, seed, sink)
         };
         CustomProtocol { name, description, oracles: Vec::new(), world: Arc::new(world) }
     }
@@ -85,7 +85,7 @@ impl CustomProtocol {
     fn kinds(&self, scenario: &Scenario) -> Vec<&'static Kind> {
         let of_clients = [available::KIND.property, latency_slo::KIND.property];
         let general = [&of_clients[..], OF_LOAD, &OF_MONITORS].concat();
-        let inherited = build::judged(scenario)
+        let inherited = build_simulation::judged(scenario)
             .into_iter()
             .filter(|property| general.contains(property) && self.oracle(property).is_none());
         self.oracles.iter().copied().chain(inherited.filter_map(oracles::find)).collect()
@@ -107,9 +107,9 @@ pub(crate) fn world_and_oracles(
     sink: &mut TraceSink,
 ) -> (Box<dyn Sim>, OracleSet) {
     let Some(custom) = custom else {
-        return (build::world(scenario, seed, sink), build::panel(scenario));
+        return (build_simulation::world(scenario, seed, sink), build_simulation::panel(scenario));
     };
     let kinds = custom.kinds(scenario);
-    let oracles = OracleSet::of_kinds(&build::bounds(scenario), scenario.nodes, &kinds);
+    let oracles = OracleSet::of_kinds(&build_simulation::bounds(scenario), scenario.nodes, &kinds);
     ((custom.world)(scenario, seed, sink), oracles.tolerating(scenario.bound().down))
 }

@@ -4,7 +4,7 @@
 use std::ops::ControlFlow;
 
 use super::custom_protocol::{CustomProtocol, world_and_oracles};
-use super::{Scenario, build};
+use super::{Scenario, build_simulation};
 use crate::lab::simulation_driver::{Driver, Position};
 use crate::oracles::{OracleSet, Signal};
 use crate::sim::{Instant, Record, Sim, TimedInput, TraceLevel, TraceSink};
@@ -22,7 +22,7 @@ pub struct Trial {
 impl Trial {
     /// Starts a run with the scenario's own input schedule.
     pub fn new(scenario: &Scenario, seed: u64, keep: TraceLevel) -> Trial {
-        Trial::with(scenario, seed, build::journal(scenario), keep)
+        Trial::with(scenario, seed, build_simulation::journal(scenario), keep)
     }
 
     /// Starts a run with a custom input schedule.

@@ -1,15 +1,15 @@
 //! The scenario file format, which defines everything about a run except its seed.
 
-pub mod build;
+pub mod build_simulation;
 pub mod builtin;
 pub(crate) mod custom_protocol;
 pub(crate) mod expectations;
-pub(crate) mod file;
+pub(crate) mod file_with_what_ifs;
 pub(crate) mod headless_run;
 pub mod overrides;
-pub mod services;
+pub mod service_graph_support;
 pub mod slo;
-pub(crate) mod tunables;
+pub(crate) mod suggested_overrides;
 pub(crate) mod validate;
 mod validate_topology;
 pub(crate) mod voting_members;
@@ -24,11 +24,11 @@ use crate::faults::FaultSpec;
 use crate::oracles::Severity;
 use crate::oracles::client_harm::HarmLog;
 use crate::protocols::ProtocolSpec;
-pub(crate) use crate::protocols::common::explanation_facts::{
-    Characteristics, Detection, OnSilence, QuorumRule, Rotation,
-};
 use crate::protocols::common::fault_bounds;
 use crate::protocols::common::fault_bounds::Bound;
+pub(crate) use crate::protocols::common::protocol_characteristics::{
+    Characteristics, Detection, OnSilence, QuorumRule, Rotation,
+};
 pub(crate) use crate::protocols::mesh::Layout;
 use crate::sim::{Address, CrashDurability, Rate, Span, SpanRange};
 use crate::workloads::{MonitorSpec, WorkloadSpec};
@@ -429,7 +429,7 @@ impl Default for BoundsSpec {
 /// Fails if the text is not a valid scenario, reporting the file, line, column, offending text and
 /// what was expected.
 pub fn read_scenario(name: &str, text: &str) -> Result<Scenario, Report> {
-    file::read_described(name, text).map(|described| described.scenario)
+    file_with_what_ifs::read_described(name, text).map(|described| described.scenario)
 }
 
 impl Scenario {

@@ -17,7 +17,7 @@ use crate::lab::parse::source_map;
 use crate::lab::parse::source_map::{Kind, Token};
 use crate::mechanisms::switch_id;
 use crate::protocols::ProtocolSpec;
-use crate::protocols::mesh::field_names;
+use crate::protocols::mesh::renamed_fields;
 
 /// Fields that a path may omit: `api.db` is `protocol.api.needs.db`, and `slow.by` is
 /// `faults.slow.fault.by`.
@@ -247,7 +247,7 @@ impl TokenizedScenario<'_> {
         // Try the name as written first, and only then as a field's new name. For example, `cache`
         // selects a dependency called `cache` if there is one, and otherwise the `keeps` field.
         let found = find(&|known| same_name(known, name) || known == switch_id(name));
-        let renamed = |known: &str| field_names::current(known).any(|it| same_name(it, name));
+        let renamed = |known: &str| renamed_fields::current(known).any(|it| same_name(it, name));
         if let Some(value) = found.or_else(|| find(&renamed).filter(|_| at > 0)) {
             return Ok(value);
         }
@@ -255,7 +255,7 @@ impl TokenizedScenario<'_> {
         let mut all: Vec<&str> = known.iter().map(|(name, _)| name.as_str()).collect();
         let omitted: Vec<&str> = accepted.iter().copied().filter(|it| !all.contains(it)).collect();
         all.extend(omitted);
-        all.retain(|name| !field_names::is_former(&owner, name));
+        all.retain(|name| !renamed_fields::is_former(&owner, name));
         let first: Vec<&str> = first.iter().map(|(name, _)| name.as_str()).collect();
         let expected = match (&first[..], &all[..]) {
             ([], []) => "a value: this setting has no fields".to_owned(),
@@ -263,7 +263,7 @@ impl TokenizedScenario<'_> {
             (first, _) => format!("{}, or a field of the scenario", one_of(first)),
         };
         let mut wording = Wording::new(format!("there is no setting `{name}`"), expected);
-        let hint = field_names::hint(&owner, name).map(str::to_owned);
+        let hint = renamed_fields::hint(&owner, name).map(str::to_owned);
         wording.help = hint.or_else(|| did_you_mean(name, &all));
         Err(wording)
     }

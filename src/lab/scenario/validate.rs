@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::{Expectation, LatencySpec, PlannedFault, Scenario, services, validate_topology};
+use super::{
+    Expectation, LatencySpec, PlannedFault, Scenario, service_graph_support, validate_topology,
+};
 use crate::faults::FaultSpec;
 use crate::lab::parse::Problem;
 use crate::lab::parse::diagnostics::{did_you_mean, one_of};
@@ -183,7 +185,7 @@ fn cell_expectations(scenario: &Scenario) -> Checked {
 
 fn protocol(protocol: &ProtocolSpec, nodes: u16) -> Checked {
     if let ProtocolSpec::Mesh(spec) = protocol {
-        services::validate_graph(spec)?;
+        service_graph_support::validate_graph(spec)?;
     }
     protocol.check(nodes).map_err(|wrong| {
         // Report the error at `protocol.<field>`. The exception is `nodes`, which is a top-level
@@ -326,7 +328,7 @@ pub(crate) fn injectable(planned: &PlannedFault, scenario: &Scenario) -> Checked
     let message = "this fault applies only to a service graph (`Mesh`)";
     let expected = "`CrashStop`, `CrashRecovery` or `Gray`";
     require(!fails_fast || scenario.services().is_some(), &[Field("fault")], message, expected)?;
-    let aimed = services::resolve_targets(scenario, &planned.fault);
+    let aimed = service_graph_support::resolve_targets(scenario, &planned.fault);
     faults::check(&aimed, scenario.nodes).map_err(|wrong| {
         let mut path = vec![Field("fault"), Field(wrong.field)];
         if let Some(member) = wrong.member {
@@ -334,7 +336,7 @@ pub(crate) fn injectable(planned: &PlannedFault, scenario: &Scenario) -> Checked
         } else if wrong.names_a_node {
             path.push(Item(0));
         }
-        let misnamed = services::unknown_target(scenario, &aimed, &path);
+        let misnamed = service_graph_support::unknown_target(scenario, &aimed, &path);
         misnamed.unwrap_or_else(|| Problem::at(&path, wrong.message, wrong.expected))
     })?;
     validate_topology::ends(planned, scenario)?;
@@ -352,7 +354,7 @@ fn switches(scenario: &Scenario) -> Checked {
     let message = format!("too many switches: {}", scenario.switches.len());
     let expected = format!("at most {SWITCHES_MAX} switches");
     require(scenario.switches.len() <= SWITCHES_MAX, &path, message, expected)?;
-    let known = super::build::switches(scenario);
+    let known = super::build_simulation::switches(scenario);
     for (k, planned) in scenario.switches.iter().enumerate() {
         let path = |field| [path[0], Item(k), Field(field)];
         before_the_end(&path("at"), planned.at, scenario.until)?;
@@ -390,7 +392,7 @@ fn expectations(scenario: &Scenario) -> Checked {
 /// Checks that the expected property has an oracle in this scenario, and that the expectation's
 /// variant suits the property's severity.
 fn expectation_of(expectation: &Expectation, scenario: &Scenario) -> Checked {
-    let judged = super::build::judged(scenario);
+    let judged = super::build_simulation::judged(scenario);
     let (found, what) = (expectation.property(), expectation.word());
     let suits = |grade| {
         let interrupted = what == "Deviation" && grade == Severity::Stall;

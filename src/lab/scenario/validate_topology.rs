@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::validate::{Checked, ZONES_MAX, name, number, require};
-use super::{PlannedFault, Scenario, TopologySpec, VersionsSpec, build};
+use super::{PlannedFault, Scenario, TopologySpec, VersionsSpec, build_simulation};
 use crate::faults::{FaultSpec, Target};
 use crate::lab::parse::Problem;
 use crate::lab::parse::diagnostics::{did_you_mean, one_of};
@@ -18,7 +18,9 @@ impl Scenario {
     /// Returns whether all nodes share one failure domain of the given kind, such as one zone or
     /// one rack.
     pub fn is_one(&self, domain: Domain) -> bool {
-        build::places(self).windows(2).all(|two| two[0].name(domain) == two[1].name(domain))
+        build_simulation::places(self)
+            .windows(2)
+            .all(|two| two[0].name(domain) == two[1].name(domain))
     }
 }
 
@@ -128,7 +130,7 @@ pub(crate) fn domain(planned: &PlannedFault, scenario: &Scenario) -> Checked {
     let FaultSpec::Correlated { domain, name: Some(name), .. } = planned.fault.inner() else {
         return Ok(());
     };
-    let places = build::places(scenario);
+    let places = build_simulation::places(scenario);
     let whole: BTreeSet<String> = places.iter().map(|place| place.name(*domain)).collect();
     let known: Vec<&str> =
         whole.iter().map(String::as_str).filter(|name| !name.is_empty()).collect();
@@ -161,7 +163,7 @@ pub(super) fn own_setting(planned: &PlannedFault, scenario: &Scenario) -> Checke
     let FaultSpec::OwnSetting { switch: Some(switch), .. } = planned.fault.inner() else {
         return Ok(());
     };
-    let known = build::own_switches(scenario);
+    let known = build_simulation::own_switches(scenario);
     if known.contains(&crate::mechanisms::switch_id(switch)) {
         return Ok(());
     }

@@ -25,7 +25,7 @@ use milestone::{Kind, Milestone};
 
 use super::scenario::custom_protocol::{CustomProtocol, world_and_oracles};
 use super::scenario::headless_run::Trial;
-use super::scenario::{Scenario, build};
+use super::scenario::{Scenario, build_simulation};
 use super::simulation_driver::{Driver, Position};
 #[doc(hidden)]
 pub use crate::compat::modules::lab_session::*;
@@ -105,7 +105,7 @@ impl Session {
     }
 
     pub(crate) fn start(scenario: Scenario, custom: Option<CustomProtocol>, seed: u64) -> Session {
-        let plan = build::journal(&scenario);
+        let plan = build_simulation::journal(&scenario);
         let planned = scenario.faults.iter().zip(1..).map(|(planned, id)| {
             let origin = Origin::Scenario(planned.id.clone());
             let spec = planned.fault.clone();
@@ -379,7 +379,7 @@ impl Session {
         match command {
             RunCommand::Inject { fault, heal_after } => {
                 let id = FaultId(self.faults.len() as u32 + 1);
-                let plan = build::plan(&self.scenario, fault, *heal_after);
+                let plan = build_simulation::plan(&self.scenario, fault, *heal_after);
                 let entry = Fault { id, spec: fault.clone(), origin: Origin::Hand, at };
                 self.faults.insert(id, entry);
                 (Input::Inject(id, plan), Some(id))

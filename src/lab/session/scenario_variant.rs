@@ -6,7 +6,8 @@ use std::fmt;
 
 use crate::faults::{FaultSpec, Target};
 use crate::lab::scenario::{
-    PlannedFault, PlannedSwitch, Scenario, TopologySpec, build, overrides, services,
+    PlannedFault, PlannedSwitch, Scenario, TopologySpec, build_simulation, overrides,
+    service_graph_support,
 };
 use crate::lab::{CustomProtocol, Names, RunCommand, Session};
 use crate::mechanisms::catalogue::{clients, data_integrity, monitoring, overload};
@@ -109,7 +110,8 @@ impl Change {
         // For a service graph, try setting overrides instead. Its mechanisms are configured by
         // settings, not by feature toggles.
         if let ProtocolSpec::Mesh(spec) = &scenario.protocol {
-            let settings = services::candidate_mitigations(spec).into_iter().map(Change::Setting);
+            let settings =
+                service_graph_support::candidate_mitigations(spec).into_iter().map(Change::Setting);
             return settings.filter(|change| change.apply(scenario).is_some()).collect();
         }
         let toggled = switches.iter().map(|(switch, on)| Change::Switch { switch, on: !on });
@@ -290,7 +292,7 @@ pub(crate) fn has_overlap(scenario: &Scenario) -> bool {
 /// Returns the zone with the most nodes, and its node count.
 fn largest_zone(scenario: &Scenario) -> (String, u16) {
     let mut zones: BTreeMap<String, u16> = BTreeMap::new();
-    for place in build::places(scenario) {
+    for place in build_simulation::places(scenario) {
         *zones.entry(place.zone).or_default() += 1;
     }
     zones.into_iter().max_by_key(|(_, count)| *count).unwrap_or_default()

@@ -1,6 +1,6 @@
 //! Accessors for lessons and their steps, independent of the kind of step.
 
-use super::comparison::{Compare, Scene};
+use super::side_runs::{Compare, Scene};
 use super::{Choice, Key, Lesson, LessonStep, Question};
 #[doc(hidden)]
 pub use crate::compat::types::lessons_format_accessors::*;

@@ -1,6 +1,6 @@
 //! Lists the texts of a lesson and splits them into words.
 
-use super::template::{Piece, pieces};
+use super::text_placeholders::{Piece, pieces};
 use super::{Lesson, LessonStep};
 use crate::lab::parse::source_map::Step;
 use crate::lab::parse::source_map::Step::{Field, Item};

@@ -1,19 +1,19 @@
 //! The lesson file format: a scenario and a sequence of steps.
 
 pub mod accessors;
-pub mod comparison;
 pub mod diagrams_and_metrics;
 pub(crate) mod extract_text;
 pub mod incident_steps;
 pub mod learner_experiment;
+pub mod side_runs;
 pub(crate) mod step_start_state;
-pub mod template;
+pub mod text_placeholders;
 
-use comparison::{Compare, Scene};
 use diagrams_and_metrics::{LiveData, Measure, Picture};
 use incident_steps::{Choose, Classify};
 use learner_experiment::Probe;
 use serde::{Deserialize, Serialize};
+use side_runs::{Compare, Scene};
 
 use super::conditions::predicate::{Predicate, Who};
 use crate::faults::FaultSpec;

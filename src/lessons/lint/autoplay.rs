@@ -5,7 +5,7 @@ pub use crate::compat::types::lessons_lint_autoplay::*;
 use crate::lab::Session;
 use crate::lessons::format::accessors::QuestionRef;
 use crate::lessons::format::{Lesson, LessonStep, Question, Tag};
-use crate::lessons::page::{Input, Page};
+use crate::lessons::page_content::{Input, Page};
 use crate::lessons::progress::checkpoint::Start;
 use crate::lessons::progress::{Answer, LessonProgress};
 use crate::lessons::tutor::Tutor;

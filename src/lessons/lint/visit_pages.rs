@@ -4,7 +4,7 @@ use super::autoplay;
 use super::autoplay::{Answers, Choices, Transcript};
 use crate::lab::Session;
 use crate::lessons::format::{Lesson, LessonStep, Tag};
-use crate::lessons::page::Input;
+use crate::lessons::page_content::Input;
 use crate::lessons::progress::{Answer, LessonProgress};
 use crate::lessons::tutor::{CONFIDENCE_MAX, Tutor};
 

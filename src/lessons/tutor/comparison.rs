@@ -9,7 +9,7 @@ use crate::lab::session::scenario_variant::as_written;
 use crate::lab::{ComparisonRun, Session};
 use crate::lessons::conditions::predicate::{Predicate, Who};
 use crate::lessons::conditions::{Match, PredicateContext, SideRun};
-use crate::lessons::format::comparison::{Compare, Run};
+use crate::lessons::format::side_runs::{Compare, Run};
 use crate::lessons::format::{LessonStep, Move};
 use crate::sim::{Address, EventId, EventKind, Instant, ProcessState, Record};
 

@@ -31,7 +31,7 @@ impl Value {
     pub(crate) fn text(self) -> String {
         match self {
             Value::Count(count) => thousands(count),
-            Value::Duration(span) => crate::lessons::format::template::span(span),
+            Value::Duration(span) => crate::lessons::format::text_placeholders::span(span),
             Value::Pending => "–".to_owned(),
         }
     }

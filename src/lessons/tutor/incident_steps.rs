@@ -10,7 +10,7 @@ use crate::lessons::format::incident_steps::{
     CLASS_COUNT, Choose, Classify, classes, right_answer,
 };
 use crate::lessons::format::{LessonStep, Tag};
-use crate::lessons::page::{Block, Input, Reply};
+use crate::lessons::page_content::{Block, Input, Reply};
 use crate::lessons::progress::Answer;
 use crate::sim::Instant;
 
@@ -235,9 +235,9 @@ impl PageWriter<'_> {
         for (offer, what_if) in offers.into_iter().map(|k| &incident.what_ifs[k]).enumerate() {
             let is_chosen = tutor.tried.contains_key(&offer);
             let mark = if is_chosen {
-                crate::lessons::page::OptionState::Chosen
+                crate::lessons::page_content::OptionState::Chosen
             } else {
-                crate::lessons::page::OptionState::Open
+                crate::lessons::page_content::OptionState::Open
             };
             self.blocks.push(Block::Choice {
                 digit: offer as u8 + 1,

@@ -7,9 +7,9 @@ use super::page_writer::PageWriter;
 use super::{StepState, Tutor, comparison};
 use crate::lab::Session;
 use crate::lessons::conditions::{Match, PredicateContext};
-use crate::lessons::format::comparison::Run;
 use crate::lessons::format::learner_experiment::Probe;
-use crate::lessons::page::Block;
+use crate::lessons::format::side_runs::Run;
+use crate::lessons::page_content::Block;
 
 /// Returns the letter key (`a`, `b`, …) that runs the experiment with index `place`.
 pub const fn letter(place: usize) -> char {

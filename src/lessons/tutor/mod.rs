@@ -23,7 +23,7 @@ use comparison::Beside;
 use super::conditions::predicate::Predicate;
 use super::conditions::{Match, NamedEvents, PredicateContext, SideRun};
 use super::format::{Lesson, LessonStep, Tag};
-pub use super::page::Input;
+pub use super::page_content::Input;
 use super::progress::checkpoint::Step;
 use super::progress::{Answer, LessonProgress, REASON_CHARS_MAX};
 use crate::lab::{Seek, Session};

@@ -5,7 +5,7 @@ use super::run_control::GRACE;
 use super::{StepState, Tutor};
 use crate::lab::Session;
 use crate::lessons::format::{Lesson, LessonStep};
-use crate::lessons::page::Input;
+use crate::lessons::page_content::Input;
 use crate::lessons::progress::checkpoint::{Done, Start};
 use crate::lessons::progress::{LessonProgress, ResumePoint};
 use crate::sim::rng::mix;

@@ -14,7 +14,7 @@ use super::{StepState, Tutor};
 use crate::lab::Session;
 use crate::lab::parse::source_map::Step::Item;
 use crate::lessons::format::{Lesson, LessonStep, extract_text};
-use crate::lessons::page::Input;
+use crate::lessons::page_content::Input;
 use crate::lessons::progress::{Answer, LessonProgress};
 use crate::lessons::{EXAM, LESSONS};
 

@@ -1,16 +1,16 @@
 //! Semantic validation of a lesson. Each problem carries the path of the offending field.
 
-mod comparisons_and_probes;
 mod incident_steps;
 mod metrics;
 mod predicates;
+mod side_runs_and_task_keys;
 
 use std::collections::BTreeSet;
 
 use predicates::Scope;
 
 use super::format::accessors::QuestionRef;
-use super::format::template::{FIELDS, Piece, RUN, SEEN, SETTINGS, SINCE, pieces};
+use super::format::text_placeholders::{FIELDS, Piece, RUN, SEEN, SETTINGS, SINCE, pieces};
 use super::format::{Choice, Explain, Key, Label, Lesson, LessonStep, Move, Question, Task, Watch};
 use crate::faults;
 use crate::faults::FaultSpec;

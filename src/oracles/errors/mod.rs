@@ -23,7 +23,7 @@ pub mod generals_ic2;
 pub mod gray_failure;
 pub mod impaired_service;
 pub mod integrity;
-pub mod lacks_acknowledged_data;
+pub mod lagging_replica;
 pub mod leader_append_only;
 pub mod leader_completeness;
 pub mod log_matching;

@@ -2,7 +2,7 @@
 //!
 //! They cover wrong responses (`linearizable`, `regular_register`), lost writes (`durable`,
 //! `no_lost_update`, `no_lost_write`), missing responses (`available`), late responses
-//! (`latency_slo`), and aggregate service levels (`success_rate`). Only the lost-write oracles
+//! (`latency_slo`), and aggregate service levels (`windowed_slos`). Only the lost-write oracles
 //! inspect the cluster's internal state, so that they detect a loss when it happens rather than at
 //! the next read.
 //!
@@ -16,7 +16,7 @@ pub mod linearizable;
 pub mod no_lost_update;
 pub mod no_lost_write;
 pub mod regular_register;
-pub mod success_rate;
+pub mod windowed_slos;
 
 #[doc(hidden)]
 pub use crate::compat::modules::oracles_failures::*;

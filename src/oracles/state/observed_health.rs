@@ -9,7 +9,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 #[doc(hidden)]
 pub use crate::compat::types::oracles_state_observed_health::*;
-use crate::oracles::failures::success_rate::UsualLatency;
+use crate::oracles::failures::windowed_slos::UsualLatency;
 use crate::sim::{Address, ClientReport, EventId, EventKind, Instant, Record, Sample, Span};
 
 /// How long a user's request attempt counts towards the health of the node that it was sent to.

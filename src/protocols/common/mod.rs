@@ -1,10 +1,10 @@
 //! Building blocks that several protocols share.
 
-pub mod bft_block;
+pub mod blocks_and_mempool;
 pub mod deferred_events;
-pub(crate) mod explanation_facts;
 pub mod fault_bounds;
 pub mod kv_store;
 pub(crate) mod leader_rotation;
-pub mod transactions;
+pub(crate) mod protocol_characteristics;
+pub mod transaction_participant;
 pub mod vote_set;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::HotStuff;
 use super::message::{Message, Vote};
 use super::state::State;
-use crate::protocols::common::bft_block::BlockId;
+use crate::protocols::common::blocks_and_mempool::BlockId;
 use crate::sim::{ByzantineSigner, Flip, LieKind};
 
 /// Returns the message that a Byzantine replica sends instead of `msg`, if any. The forgery depends

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::protocols::common::bft_block::{Block, BlockId};
+use crate::protocols::common::blocks_and_mempool::{Block, BlockId};
 use crate::protocols::message_labels::Label;
 use crate::sim::{Address, MessageClass, MessageKind, MessageSummary, Signed};
 

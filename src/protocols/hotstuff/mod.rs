@@ -76,7 +76,7 @@ use serde::{Deserialize, Serialize};
 pub use state::{DecidedBlock, Delta, Promise, Stable, State};
 use step::Step;
 
-use super::common::bft_block::bears;
+use super::common::blocks_and_mempool::bears;
 use super::{Entry as Listed, InvalidSetting, ProtocolSpec};
 #[doc(hidden)]
 pub use crate::compat::types::protocols_hotstuff::*;

@@ -18,7 +18,7 @@ use super::message::{Certificate, Entry, Message, Phase, TimeoutVote, is_replica
 use super::state::DecidedBlock;
 use super::step::Step;
 use super::{PATIENCE_DOUBLINGS_MAX, Timer, phases};
-use crate::protocols::common::bft_block::Block;
+use crate::protocols::common::blocks_and_mempool::Block;
 use crate::sim::{Signed, Span};
 
 /// Number of decided blocks to send per catch-up message. A message may hold more, because its last

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::message::{Branch, Certificate, Entry, Message, Phase, Vote, is_replica};
 use super::state::view_of;
 use super::step::Step;
-use crate::protocols::common::bft_block::{Block, BlockId};
+use crate::protocols::common::blocks_and_mempool::{Block, BlockId};
 use crate::sim::{Address, ProtocolEvent, Signed};
 
 // Leader rules.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use imbl::Vector;
 
 use super::message::{Branch, Certificate, Entry, Message, Phase, TimeoutVote, Vote};
-use crate::protocols::common::bft_block::{Block, BlockId, Pool};
+use crate::protocols::common::blocks_and_mempool::{Block, BlockId, Pool};
 use crate::protocols::common::kv_store::Store;
 use crate::sim::{Signed, Slot};
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::HotStuff;
 use super::message::{Certificate, Phase};
 use super::state::State;
-use crate::protocols::common::bft_block::{Block, quorum};
+use crate::protocols::common::blocks_and_mempool::{Block, quorum};
 use crate::sim::{Address, LogRow, NodeStatus, Op, Report, Role};
 
 impl HotStuff {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::message::{Branch, Certificate, Message};
 use super::state::{DecidedBlock, Delta, State};
 use super::{HotStuff, Timer};
-use crate::protocols::common::bft_block::{Block, bears, is_genuine, quorum};
+use crate::protocols::common::blocks_and_mempool::{Block, bears, is_genuine, quorum};
 use crate::protocols::common::kv_store::Applied;
 use crate::sim::{Address, CallId, Event, Outbox, ProtocolEvent, Role};
 

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use super::*;
-use crate::protocols::common::bft_block::{Block, BlockId, Request};
+use crate::protocols::common::blocks_and_mempool::{Block, BlockId, Request};
 use crate::sim::rng::{Identity, KeyedRng, mix};
 use crate::sim::{CallId, Effect, Instant, LieKind, Op, Signed, WriteId};
 

@@ -10,7 +10,7 @@ use super::Timer;
 use super::instance::Step;
 use super::instance::state::WorkOrigin;
 use super::message::Message;
-use super::service_graph::ResolvedService;
+use super::resolved_graph::ResolvedService;
 use crate::sim::ProtocolEvent;
 use crate::sim::display_names::OUTAGE_NOTICED;
 use crate::sim::protocol::events::LOCKED_OUT;

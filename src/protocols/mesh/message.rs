@@ -1,7 +1,7 @@
 //! Messages between service instances: requests, responses, health reports and admin commands.
 
 use super::Control;
-use super::service_graph::Kind;
+use super::resolved_graph::Kind;
 use crate::protocols::message_labels::Label;
 use crate::sim::{CallFailure, Instant, MessageClass, MessageKind, MessageSummary, Outcome, Span};
 

@@ -30,26 +30,26 @@
 //!
 //! Non-goals: request payloads.
 
-pub(crate) mod field_names;
 pub mod human_operators;
 mod instance;
 mod long_outage_spec;
 pub(crate) mod message;
-pub mod service_graph;
+pub(crate) mod renamed_fields;
+pub mod resolved_graph;
 pub mod spec;
 pub mod validate;
 pub mod value_types;
 
 use std::sync::Arc;
 
-pub use instance::disk::{DiskContents, DiskWrite};
+pub use instance::durable_state::{DiskContents, DiskWrite};
 pub use instance::long_outage::{Control, RecoveryTimer};
 pub use instance::message_queue::Queued;
 pub use instance::state::State;
 use instance::{Step, long_outage, status_report};
 pub use long_outage_spec::{Action, ActionSpec, LeaseSpec, ReleaseSpec, ReplicaSpec, UpdatesSpec};
 pub use message::{Answer, Message};
-pub use service_graph::{Kind, Layout, ResolvedService};
+pub use resolved_graph::{Kind, Layout, ResolvedService};
 pub use spec::{
     AutoscaleSpec, CheckSpec, CommandSpec, KeepsSpec, KindSpec, LivenessSpec, MeshSpec, NeedSpec,
     PartSpec, QueueSpec, RepairsSpec, Stale,

@@ -9,8 +9,8 @@
 //! |---|---|
 //! | `message.rs` | messages and membership updates |
 //! | `state.rs` | membership view, gossip queue and probe order |
-//! | `step.rs` | protocol periods, probes and acks |
-//! | `member_status.rs` | precedence and dissemination of updates |
+//! | `probing.rs` | protocol periods, probes and acks |
+//! | `membership_updates.rs` | precedence and dissemination of updates |
 //! | `byzantine.rs` | message forgery and bit flips |
 //! | `status_report.rs` | status reports for the UI |
 //!
@@ -61,18 +61,18 @@
 //! second-hand death is treated as a suspicion.
 
 mod byzantine;
-mod member_status;
+mod membership_updates;
 pub(crate) mod message;
+mod probing;
 mod state;
 mod status_report;
-mod step;
 #[cfg(test)]
 mod tests;
 
 pub use message::{ACK, Body, Claim, Health, MembershipUpdate, Message, PING, PING_REQUEST};
+use probing::Step;
 use serde::{Deserialize, Serialize};
 pub use state::{Delta, Member, Probe, Stable, State};
-use step::Step;
 
 use super::{Entry as Listed, InvalidSetting, ProtocolSpec};
 #[doc(hidden)]

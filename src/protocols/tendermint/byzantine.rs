@@ -9,7 +9,7 @@ use std::sync::Arc;
 use super::Tendermint;
 use super::message::{Message, Proposal, Vote, VoteKind};
 use super::state::State;
-use crate::protocols::common::bft_block::{Block, BlockId};
+use crate::protocols::common::blocks_and_mempool::{Block, BlockId};
 use crate::sim::{ByzantineSigner, Flip, LieKind, Signed};
 
 /// Returns the message that a Byzantine validator sends instead of `msg`, if any. The forgery

@@ -7,7 +7,7 @@ use super::Timer;
 use super::message::{Commit, Message, Proposal, VoteKind};
 use super::state::{DecidedBlock, Delta, Phase, Promise, reached};
 use super::step::Step;
-use crate::protocols::common::bft_block::{Block, bears};
+use crate::protocols::common::blocks_and_mempool::{Block, bears};
 use crate::protocols::common::kv_store::Applied;
 use crate::sim::{Address, ProtocolEvent};
 

@@ -37,7 +37,7 @@ use std::sync::Arc;
 use super::catch_up::{DECISIONS_MAX, votes_of};
 use super::message::{Commit, Message, Vote, VoteKind, signer};
 use super::step::Step;
-use crate::protocols::common::bft_block::BlockId;
+use crate::protocols::common::blocks_and_mempool::BlockId;
 use crate::sim::{Address, ProtocolEvent, Signed};
 
 /// Returns the misbehavior that two votes from the same validator prove, if any.

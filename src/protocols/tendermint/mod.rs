@@ -91,7 +91,7 @@ pub use state::{DecidedBlock, Delta, Phase, Promise, Stable, State};
 use step::Step;
 pub use votes::{Choice, Round, Rounds};
 
-use super::common::bft_block::bears;
+use super::common::blocks_and_mempool::bears;
 use super::{Entry as Listed, InvalidSetting, ProtocolSpec, TIMER_MAX};
 #[doc(hidden)]
 pub use crate::compat::types::protocols_tendermint::*;

@@ -7,7 +7,7 @@ use imbl::Vector;
 
 use super::message::{Commit, Message, Vote};
 use super::votes::{Choice, Rounds};
-use crate::protocols::common::bft_block::{Block, BlockId, Pool};
+use crate::protocols::common::blocks_and_mempool::{Block, BlockId, Pool};
 use crate::protocols::common::kv_store::Store;
 use crate::sim::{Address, Signed, Slot};
 

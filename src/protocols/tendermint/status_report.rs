@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::message::VoteKind;
 use super::state::State;
 use super::{Phase, Tendermint};
-use crate::protocols::common::bft_block::{BlockId, quorum};
+use crate::protocols::common::blocks_and_mempool::{BlockId, quorum};
 use crate::sim::{Address, LogRow, NodeStatus, Op, Report, Role};
 
 impl Tendermint {

@@ -4,8 +4,8 @@ use super::message::{Message, Proposal, Vote, VoteKind, signer};
 use super::state::{Delta, Phase, State, reached};
 use super::votes::{Choice, PROPOSALS_MAX};
 use super::{Tendermint, Timer};
-use crate::protocols::common::bft_block;
-use crate::protocols::common::bft_block::{bears, quorum};
+use crate::protocols::common::blocks_and_mempool;
+use crate::protocols::common::blocks_and_mempool::{bears, quorum};
 use crate::protocols::common::kv_store::Applied;
 use crate::sim::{Address, CallId, Event, Outbox, ProtocolEvent, Role, Signed};
 
@@ -52,7 +52,7 @@ impl Step<'_> {
             None => {}
         }
         let request = self.out.signed_request();
-        if let Some(request) = request.filter(bft_block::is_genuine) {
+        if let Some(request) = request.filter(blocks_and_mempool::is_genuine) {
             self.s.pool.insert(request);
             self.begin();
         }

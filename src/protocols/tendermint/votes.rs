@@ -6,7 +6,7 @@ use std::sync::Arc;
 use smallvec::SmallVec;
 
 use super::message::{Proposal, Vote, VoteKind};
-use crate::protocols::common::bft_block::{Block, BlockId};
+use crate::protocols::common::blocks_and_mempool::{Block, BlockId};
 use crate::sim::Signed;
 
 /// Maximum number of proposals stored per round. An honest proposer makes one, and two prove

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use super::message::Message;
 use super::{CoordinatorState, Delta, Step, Timer};
-use crate::protocols::common::transactions::{ACTIVE_MAX, KnownOutcome, Write, is_served, turn};
+use crate::protocols::common::transaction_participant::{
+    ACTIVE_MAX, KnownOutcome, Write, is_served, turn,
+};
 use crate::sim::{Address, CallId, Op, Outcome, ProtocolEvent};
 
 impl Step<'_> {

@@ -1,6 +1,6 @@
 //! Three-phase commit messages, in protocol order.
 
-use crate::protocols::common::transactions::{Phase, Write};
+use crate::protocols::common::transaction_participant::{Phase, Write};
 use crate::protocols::message_labels::Label;
 use crate::sim::{CallId, MessageClass, MessageKind, MessageSummary};
 

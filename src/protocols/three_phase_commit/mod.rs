@@ -68,7 +68,7 @@ pub use message::{
 use serde::{Deserialize, Serialize};
 
 use super::common::deferred_events::DeferredEvents;
-use super::common::transactions::{Change, Locks, Outcomes, Phase, Records};
+use super::common::transaction_participant::{Change, Locks, Outcomes, Phase, Records};
 use super::two_phase_commit::require_cluster_node;
 use super::{Entry, InvalidSetting, ProtocolSpec};
 #[doc(hidden)]

@@ -2,7 +2,7 @@
 
 use super::message::Message;
 use super::{Ballot, Delta, Step, Timer};
-use crate::protocols::common::transactions::{
+use crate::protocols::common::transaction_participant::{
     Change, KnownOutcome, PREPARED_MAX, Phase, Write, is_served,
 };
 use crate::sim::{CallId, ProtocolEvent, Span, WriteId};

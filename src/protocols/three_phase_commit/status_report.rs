@@ -1,7 +1,7 @@
 //! Builds a node's status summary and its detailed report, for display in the UI.
 
 use super::{CoordinatorState, State, ThreePhaseCommit};
-use crate::protocols::common::transactions::{Records, name};
+use crate::protocols::common::transaction_participant::{Records, name};
 use crate::sim::{NodeStatus, Report, Role};
 
 /// Maximum number of transactions that a node's report lists individually.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::message::{Condition, Message};
 use super::{BackupCoordinator, Ballot, Step, Timer};
-use crate::protocols::common::transactions::{Change, KnownOutcome, Phase, is_served};
+use crate::protocols::common::transaction_participant::{Change, KnownOutcome, Phase, is_served};
 use crate::sim::{Address, CallId, ProtocolEvent};
 
 impl Step<'_> {

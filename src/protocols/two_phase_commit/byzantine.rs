@@ -2,7 +2,7 @@
 
 use super::message::Message;
 use super::{Stable, State, TwoPhaseCommit};
-use crate::protocols::common::transactions::{FALSE_VALUE, flip_value};
+use crate::protocols::common::transaction_participant::{FALSE_VALUE, flip_value};
 use crate::sim::{ByzantineSigner, Flip, LieKind};
 
 /// Returns the message that a Byzantine node sends instead of `msg`, if any.

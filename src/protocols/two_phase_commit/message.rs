@@ -1,6 +1,6 @@
 //! Two-phase commit messages, in protocol order.
 
-use crate::protocols::common::transactions::Write;
+use crate::protocols::common::transaction_participant::Write;
 use crate::protocols::message_labels::Label;
 use crate::sim::{CallId, MessageClass, MessageKind, MessageSummary};
 

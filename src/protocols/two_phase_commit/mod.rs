@@ -77,8 +77,8 @@ pub use message::{
 use serde::{Deserialize, Serialize};
 
 use super::common::deferred_events::DeferredEvents;
-use super::common::transactions as atomic;
-use super::common::transactions::{Change, Locks, Outcomes, Records, Write};
+use super::common::transaction_participant as atomic;
+use super::common::transaction_participant::{Change, Locks, Outcomes, Records, Write};
 use super::{Entry, InvalidSetting, ProtocolSpec};
 use crate::sim::{
     Address, ByzantineSigner, CallId, Enumerable, Event, Flip, MessageSummary, NodeStatus, Op,

@@ -12,7 +12,7 @@ pub use crate::compat::types::sim_injection_fault_primitive::*;
 use crate::sim::address::Address;
 use crate::sim::kernel::faults::misconfiguration::Setting;
 use crate::sim::model::network::LinkImpairment;
-use crate::sim::model::node::{CrashDurability, ProcessState};
+use crate::sim::model::node_state::{CrashDurability, ProcessState};
 use crate::sim::model::topology::Domain;
 use crate::sim::protocol::service_events::Rejection;
 use crate::sim::protocol::signatures::LieKind;

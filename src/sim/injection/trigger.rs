@@ -9,7 +9,7 @@ use crate::sim::address::Address;
 use crate::sim::client::{ClientReport, Outcome};
 use crate::sim::kernel::Kernel;
 use crate::sim::kernel::schedule::pending_event::Pending;
-use crate::sim::model::node::ProcessState;
+use crate::sim::model::node_state::ProcessState;
 use crate::sim::protocol::events::ProtocolEvent;
 use crate::sim::trace::EventId;
 

@@ -8,7 +8,7 @@ use super::host::{HostEffect, TimerKey};
 use super::schedule::pending_event::{Envelope, Payload, Pending};
 use crate::sim::address::Address;
 use crate::sim::client::{CallId, ClientEffect, ClientTimer, HealthMessage, Outcome};
-use crate::sim::model::node::ArmedTimer;
+use crate::sim::model::node_state::ArmedTimer;
 use crate::sim::protocol::events::ProtocolEvent;
 use crate::sim::rng::{Identity, Purpose};
 use crate::sim::time::Span;

@@ -32,7 +32,7 @@ use super::injection::fault_primitive::{FaultId, FaultPrimitive, Input};
 use super::injection::trigger::AwaitingTrigger;
 use super::model::disk::DiskSpec;
 use super::model::network::{Network, Overlays};
-use super::model::node::Node;
+use super::model::node_state::Node;
 use super::model::topology::Topology;
 use super::model::work_queue::Service;
 use super::rng::{Identity, KeyedRng, mix};

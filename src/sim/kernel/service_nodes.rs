@@ -15,7 +15,7 @@ use crate::sim::MessageClass;
 use crate::sim::address::Address;
 use crate::sim::client::{ClientReport, Outcome};
 use crate::sim::display_names::DISCONNECTED;
-use crate::sim::model::node::ArmedTimer;
+use crate::sim::model::node_state::ArmedTimer;
 use crate::sim::protocol::events::ProtocolEvent;
 use crate::sim::protocol::service_events::{CallEvent, InstanceEvent};
 use crate::sim::rng::{Identity, mix};

@@ -2,7 +2,7 @@
 
 use super::Kernel;
 use super::faults::corruption::{CHECKSUM, SCRUB};
-use super::faults::disk_stall::WATCHDOG;
+use super::faults::disk_writes::WATCHDOG;
 use super::faults::misconfiguration::STAGED_ROLLOUT;
 use super::schedule::pending_event::{Payload, Pending};
 use crate::sim::address::Address;
@@ -10,7 +10,7 @@ use crate::sim::client::{
     ANSWER, CALL, CallId, HealthMessage, JUDGEMENT, Op, Outcome, PING, PONG, REPORT,
 };
 use crate::sim::model::network::LinkImpairment;
-use crate::sim::model::node::{Node, ProcessState};
+use crate::sim::model::node_state::{Node, ProcessState};
 use crate::sim::model::work_queue::{INBOX_FIRST, Worker};
 use crate::sim::protocol::MessageSummary;
 use crate::sim::snapshot::{

@@ -3,6 +3,6 @@
 pub mod clock;
 pub mod disk;
 pub mod network;
-pub mod node;
+pub mod node_state;
 pub mod topology;
 pub mod work_queue;

@@ -8,7 +8,7 @@
 
 use std::collections::VecDeque;
 
-use super::node::{ArmedTimer, INBOX_MAX, Node, ProcessState};
+use super::node_state::{ArmedTimer, INBOX_MAX, Node, ProcessState};
 use crate::sim::address::Address;
 use crate::sim::client::Outcome;
 use crate::sim::kernel::Kernel;

@@ -19,7 +19,7 @@ use crate::tui::views::pane_layout::HEIGHT_MIN;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::{boxed, put, show, wipe};
 use crate::tui::widgets::paragraphs::{Prose, first_visible, hidden_rows, split, wrapped};
-use crate::tui::widgets::text::clip;
+use crate::tui::widgets::styled_row::clip;
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::{boards, home, incident, lesson, overview, views};
 

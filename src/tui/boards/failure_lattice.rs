@@ -12,7 +12,7 @@ use crate::tui::screen::builtin_content::capitalized;
 use crate::tui::screen::startup_options::Start;
 use crate::tui::widgets::drawing::put;
 use crate::tui::widgets::paragraphs::{Prose, split};
-use crate::tui::widgets::text::clip;
+use crate::tui::widgets::styled_row::clip;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The trial count and seed for checking each claim that one failure class can simulate another.

@@ -9,7 +9,7 @@
 mod failure_lattice;
 mod mechanism_switches;
 mod outcome_cell;
-mod remedies;
+mod remedies_table;
 mod scrolling_table;
 pub(crate) mod taxonomy;
 mod tolerance_table;
@@ -17,14 +17,14 @@ mod tolerance_table;
 pub use failure_lattice::Lattice;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-pub use remedies::Remedies;
+pub use remedies_table::Remedies;
 pub use taxonomy::Taxonomy;
 pub use tolerance_table::Table;
 
 use super::input::{Code, Key};
 use super::screen::startup_options::Start;
 use super::widgets::paragraphs::split;
-use super::widgets::text::Row;
+use super::widgets::styled_row::Row;
 use super::widgets::theme::{StyleRole, Theme};
 use crate::tui::input::action::{Action, Arrow};
 use crate::tui::screen::Context;

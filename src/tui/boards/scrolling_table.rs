@@ -8,7 +8,7 @@ use unicode_width::UnicodeWidthStr;
 
 use crate::tui::widgets::drawing::put;
 use crate::tui::widgets::paragraphs::{first_visible, hidden_rows};
-use crate::tui::widgets::text::clip;
+use crate::tui::widgets::styled_row::clip;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Minimum width of a column, so that columns rarely move while results arrive.

@@ -18,7 +18,7 @@ use crate::sim::{Instant, Span, TraceLevel};
 use crate::tui::input::action::Arrow;
 use crate::tui::screen::startup_options::Start;
 use crate::tui::widgets::paragraphs::{Prose, split};
-use crate::tui::widgets::text::first_fit;
+use crate::tui::widgets::styled_row::first_fit;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// How much virtual time to simulate before checking whether the next frame must be drawn.

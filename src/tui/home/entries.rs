@@ -11,7 +11,7 @@ use crate::tui::input::action::Action;
 use crate::tui::screen::builtin_content::Status;
 use crate::tui::screen::startup_options::{EntryKind, HomeEntry};
 use crate::tui::screen::{Context, builtin_content};
-use crate::tui::widgets::text::count;
+use crate::tui::widgets::styled_row::count;
 
 /// Name of the protocol that simulates service graphs.
 const MESH: &str = "mesh";

@@ -13,7 +13,7 @@ use crate::tui::widgets::big_text;
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::drawing::put;
 use crate::tui::widgets::paragraphs::{Prose, first_visible, hidden_rows, split};
-use crate::tui::widgets::text::{Row, clip};
+use crate::tui::widgets::styled_row::{Row, clip};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The text that the home screen's banner shows in block letters.

@@ -9,7 +9,7 @@ use crate::lab::incidents::{Day, Indicator};
 use crate::tui::widgets::big_text;
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::paragraphs::split;
-use crate::tui::widgets::text::Row;
+use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The gap between the banner's headline, status indicators and clock, in columns.
@@ -100,7 +100,7 @@ impl<'a> Banner<'a> {
     pub fn draw(&self, area: Rect, buf: &mut Buffer) {
         let (top, below) = split(area, self.letters[0].len() as u16);
         draw_rows(&self.letters[0], top, buf);
-        for (row, place) in self.letters[1].iter().zip(crate::tui::widgets::text::rows(top)) {
+        for (row, place) in self.letters[1].iter().zip(crate::tui::widgets::styled_row::rows(top)) {
             row.draw_right(place, 0, buf);
         }
         let beside = self.column.map(|x| {

@@ -8,7 +8,7 @@ use unicode_width::UnicodeWidthStr;
 use super::view::{View, rule};
 use crate::lab::incidents::{Day, Indicator, Test};
 use crate::tui::widgets::paragraphs::split;
-use crate::tui::widgets::text::{Row, glyph};
+use crate::tui::widgets::styled_row::{Row, glyph};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];

@@ -7,7 +7,7 @@ use super::view::{View, rule};
 use crate::lab::incidents::{Role, Step};
 use crate::lessons::tutor::incident_steps::Visibility;
 use crate::tui::widgets::paragraphs::{first_visible, wrapped};
-use crate::tui::widgets::text::Row;
+use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Rows to keep free for the caption and the chart below the list of the incident's events. If

@@ -12,7 +12,7 @@ use unicode_width::UnicodeWidthStr;
 use super::view::{View, draw_rows, tone_style};
 use crate::lab::incidents::{Case, Day, Element, Tone};
 use crate::tui::widgets::paragraphs::split;
-use crate::tui::widgets::text::Row;
+use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Height of one component in the diagram, in rows: its label, and a bordered box with three lines

@@ -9,7 +9,7 @@ use super::view::{View, rule};
 use crate::lab::incidents::Step;
 use crate::tui::lab::incident_player::{Page, Player};
 use crate::tui::widgets::paragraphs::wrapped;
-use crate::tui::widgets::text::{Row, padded};
+use crate::tui::widgets::styled_row::{Row, padded};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Maximum width of a paragraph.
@@ -292,8 +292,11 @@ pub(super) fn figures<'a>(view: &View<'_>, theme: &'a Theme, width: u16) -> Vec<
             row.tab(column);
             row.add(
                 style,
-                crate::tui::widgets::text::clip(&text, usize::from(width).saturating_sub(column))
-                    .into_owned(),
+                crate::tui::widgets::styled_row::clip(
+                    &text,
+                    usize::from(width).saturating_sub(column),
+                )
+                .into_owned(),
             );
         }
         row

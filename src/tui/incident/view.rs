@@ -13,8 +13,8 @@ use crate::tui::overview::Controls;
 use crate::tui::overview::slide::Page as TalkPage;
 use crate::tui::overview::slide::caption::ROWS_MAX as CARD_ROWS;
 use crate::tui::widgets::paragraphs::{hidden_rows, split, wrapped};
-use crate::tui::widgets::text;
-use crate::tui::widgets::text::Row;
+use crate::tui::widgets::styled_row;
+use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Minimum height of the incident view, in rows.
@@ -182,7 +182,7 @@ pub(in crate::tui) fn draw(
 }
 
 pub(super) fn draw_rows(rows: &[Row<'_>], area: Rect, buf: &mut Buffer) {
-    rows.iter().zip(text::rows(area)).for_each(|(row, place)| row.draw(place, buf));
+    rows.iter().zip(styled_row::rows(area)).for_each(|(row, place)| row.draw(place, buf));
 }
 
 fn scrolled(rows: &[Row<'_>], scroll: usize, theme: &Theme, area: Rect, buf: &mut Buffer) {

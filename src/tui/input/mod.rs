@@ -1,8 +1,8 @@
 //! Keyboard and mouse input.
 //!
 //! `event` defines the events shared by the terminal and web builds, and `line_editor` applies them
-//! to text fields. `crossterm` converts crossterm's events. Unix uses a custom reader, because
-//! crossterm's reader waits for the end of anything that looks like a terminal response and
+//! to text fields. `convert_crossterm` converts crossterm's events. Unix uses a custom reader,
+//! because crossterm's reader waits for the end of anything that looks like a terminal response and
 //! delivers no keys until then. `parser` turns bytes into events without a clock or I/O, and `unix`
 //! supplies both. `paste_detection` recognises pasted text that the terminal did not mark.
 //!
@@ -10,7 +10,7 @@
 
 pub mod action;
 #[cfg(feature = "terminal")]
-mod crossterm;
+mod convert_crossterm;
 #[cfg(feature = "terminal")]
 mod escape_sequence;
 mod event;

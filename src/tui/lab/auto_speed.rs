@@ -10,7 +10,7 @@ pub use crate::compat::types::tui_lab_auto_speed::*;
 use crate::lab::{Kind, MilestoneEvent};
 use crate::oracles::Severity;
 use crate::sim::{Instant, ProcessState, Role, Span};
-use crate::tui::widgets::event_text;
+use crate::tui::widgets::event_glyphs;
 
 /// The recommended playback speed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -63,7 +63,7 @@ pub fn read(lab: &Lab) -> RecommendedSpeed {
     if up().any(|node| asks(node.glance.role)) && !(silent() && up().all(|n| n.unsynced == 0)) {
         return RecommendedSpeed::Slow("an election");
     }
-    let leaderless = lab.leader().is_none() && !event_text::are_equals(&scene.nodes);
+    let leaderless = lab.leader().is_none() && !event_glyphs::are_equals(&scene.nodes);
     if leaderless && silent() { RecommendedSpeed::Hurry } else { RecommendedSpeed::Steady }
 }
 

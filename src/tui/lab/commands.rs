@@ -9,7 +9,7 @@ use crate::faults::Target;
 use crate::lab::{Fault, FaultStatus, Kind, RunCommand, Seek, Session};
 use crate::sim::{Address, EventId, FaultId, Instant};
 use crate::tui::views::view_inputs::Selection;
-use crate::tui::widgets::event_text;
+use crate::tui::widgets::event_glyphs;
 
 /// Maximum number of steps simulated when searching for the next election, fault, error or failure:
 /// a few milliseconds of work.
@@ -152,7 +152,7 @@ impl Lab {
         }
         self.running = false;
         let mut found = false;
-        let planned = event_text::planned(&self.session).is_some();
+        let planned = event_glyphs::planned(&self.session).is_some();
         for _ in 0..if planned { PLANNED_MAX } else { SEARCH_MAX } {
             let before = self.session.next_record();
             if found || !self.session.step() {

@@ -9,7 +9,7 @@ use crate::sim::model::work_queue::{CAPACITY_LIMIT, LIMITED_SERVICE_TIME, SHEDDI
 use crate::sim::{Address, Domain, EventKind, NodeSnapshot, ProcessState, Span};
 use crate::tui::views::RECORDS_READ_MAX;
 use crate::tui::views::view_inputs::Selection;
-use crate::tui::widgets::event_text;
+use crate::tui::widgets::event_glyphs;
 
 impl Lab {
     /// Returns the target of the next fault.
@@ -55,7 +55,7 @@ impl Lab {
         let down = self.scene.nodes.len() - up().count();
         let is_tolerated = down <= usize::from(self.session.scenario().bound().down);
         let will_lead =
-            is_tolerated && up().any(|node| event_text::awaits_leader(node.glance.role));
+            is_tolerated && up().any(|node| event_glyphs::awaits_leader(node.glance.role));
         if will_lead || self.leader().is_some() {
             return None;
         }

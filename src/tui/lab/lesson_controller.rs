@@ -9,7 +9,7 @@ use std::collections::VecDeque;
 use crate::lab::{RunCommand, Session};
 use crate::lessons;
 use crate::lessons::format::diagrams_and_metrics::Picture;
-use crate::lessons::page::{Block, FREE_PLAY, Offer};
+use crate::lessons::page_content::{Block, FREE_PLAY, Offer};
 use crate::lessons::tutor::comparison::Beside;
 use crate::lessons::tutor::spaced_review::Card;
 use crate::lessons::{Input, Lesson, Page, Tutor};

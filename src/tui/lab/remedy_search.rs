@@ -1,8 +1,8 @@
 //! Searches for changes that would have prevented a failure, and for the point at which it became
 //! likely. The search runs incrementally while the explanation is open.
 
-use crate::causes::counterfactual::remedies::Outcome;
-use crate::causes::counterfactual::remedy_evidence::Fix;
+use crate::causes::counterfactual::confirm_remedy::Fix;
+use crate::causes::counterfactual::remedy_search::Outcome;
 use crate::causes::{Chain, FailureProbability, Progress, Remedies};
 #[doc(hidden)]
 pub use crate::compat::types::tui_lab_remedy_search::*;

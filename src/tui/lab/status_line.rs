@@ -9,7 +9,7 @@ use crate::lab::{Kind, Milestone, MilestoneEvent};
 use crate::oracles::state::observed_health::Cell;
 use crate::oracles::{Severity, Signal, Subject, display_names};
 use crate::sim::{FaultId, ProcessState, Role};
-use crate::tui::widgets::event_text;
+use crate::tui::widgets::event_glyphs;
 use crate::tui::widgets::theme::StyleRole;
 
 /// The contents of the status line.
@@ -36,7 +36,7 @@ pub fn newest(lab: &Lab) -> StatusLine {
         return StatusLine { ink: StyleRole::Text, text: ordinary.to_owned() };
     };
     let (style, sentence) = describe_milestone(lab, milestone);
-    let hint = match event_text::next_planned(&lab.session) {
+    let hint = match event_glyphs::next_planned(&lab.session) {
         _ if !lab.faults.is_empty() => String::new(),
         Some(planned) => format!(" {planned}"),
         None => " Press 1-9 to inject a fault.".to_owned(),
@@ -103,7 +103,8 @@ fn describe_milestone(lab: &Lab, milestone: &Milestone) -> (StyleRole, String) {
 
 fn label(lab: &Lab, id: FaultId) -> String {
     let found = lab.faults.iter().find(|(fault, _)| fault.id == id);
-    found.map_or_else(|| "a fault".to_owned(), |(fault, _)| event_text::fault(&lab.session, fault))
+    found
+        .map_or_else(|| "a fault".to_owned(), |(fault, _)| event_glyphs::fault(&lab.session, fault))
 }
 
 fn injected(lab: &Lab, id: FaultId) -> String {

@@ -9,7 +9,7 @@ use crate::lessons::{Page, glossary};
 use crate::tui::input::{Code, Key, type_into};
 use crate::tui::widgets::drawing::boxed;
 use crate::tui::widgets::paragraphs::{Prose, hidden_rows, split};
-use crate::tui::widgets::text::Row;
+use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The key that opens the glossary in a lesson.
@@ -46,7 +46,7 @@ impl Lookup {
 
     pub(in crate::tui) fn of(page: &Page) -> Lookup {
         let text: Vec<String> =
-            page.blocks.iter().map(crate::lessons::page::Block::plain).collect();
+            page.blocks.iter().map(crate::lessons::page_content::Block::plain).collect();
         let mut used = glossary::used_in(&text.join(" "));
         // Sort multi-word terms such as "gray failure" first, because learners rarely need to look
         // up a single common word.

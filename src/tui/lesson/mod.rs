@@ -9,11 +9,11 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
-use super::widgets::event_text::instant;
-use super::widgets::text::{Row, rows};
+use super::widgets::event_glyphs::instant;
+use super::widgets::styled_row::{Row, rows};
 use super::widgets::theme::{StyleRole, Theme};
 use crate::lessons::Page;
-use crate::lessons::page::{Block, HOW_SURE, OptionState, Reply, WHY};
+use crate::lessons::page_content::{Block, HOW_SURE, OptionState, Reply, WHY};
 use crate::tui::widgets::paragraphs::break_rows;
 use crate::tui::widgets::split_long_words::fragments;
 
@@ -322,7 +322,7 @@ fn next_piece(text: &str) -> (&str, Option<StyleRole>, &str) {
 mod tests {
     use super::*;
     use crate::lessons::Input;
-    use crate::lessons::page::Offer;
+    use crate::lessons::page_content::Offer;
 
     fn drawn(page: &Page, width: u16, height: u16) -> Vec<String> {
         let theme = Theme::default();

@@ -4,11 +4,11 @@
 use unicode_width::UnicodeWidthStr;
 
 use super::Sheet;
-use crate::lessons::page::{Lane, NONE_SO_FAR};
+use crate::lessons::page_content::{Lane, NONE_SO_FAR};
 use crate::sim::Instant;
-use crate::tui::widgets::event_text::instant;
+use crate::tui::widgets::event_glyphs::instant;
 use crate::tui::widgets::paragraphs::wrapped;
-use crate::tui::widgets::text::Row;
+use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Width of a timeline, in columns.

@@ -13,7 +13,7 @@ use crate::tui::screen::{Context, with_run_view};
 use crate::tui::views::view_inputs::Hit;
 use crate::tui::widgets::drawing::wipe;
 use crate::tui::widgets::paragraphs::{split, wrapped};
-use crate::tui::widgets::text::{Row, rows};
+use crate::tui::widgets::styled_row::{Row, rows};
 use crate::tui::widgets::theme::StyleRole;
 use crate::tui::{boards, incident, views};
 

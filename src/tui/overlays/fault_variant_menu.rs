@@ -13,8 +13,8 @@ use crate::tui::screen::Context;
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::wipe;
 use crate::tui::widgets::paragraphs::split;
-use crate::tui::widgets::text;
-use crate::tui::widgets::text::{Row, clip, first_fit};
+use crate::tui::widgets::styled_row;
+use crate::tui::widgets::styled_row::{Row, clip, first_fit};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum number of free columns for showing each fault variant's description after its title.
@@ -73,7 +73,8 @@ pub(crate) fn draw(
     let block = Block::bordered().border_type(BorderType::Rounded);
     let block = block.title(clip(&title, width)).title_bottom(hint);
     block.border_style(theme.ink(StyleRole::Active)).render(place, buf);
-    for ((variant, row), place) in rows.iter().zip(text::rows(place.inner(Margin::new(2, 1)))) {
+    for ((variant, row), place) in rows.iter().zip(styled_row::rows(place.inner(Margin::new(2, 1))))
+    {
         row.draw(place, buf);
         drawn.rows.extend(variant.map(|index| (place, index)));
     }

@@ -8,7 +8,7 @@ use crate::tui::input::action::{ACTIONS, Entry, Group, TALK_ACTIONS};
 use crate::tui::screen::Context;
 use crate::tui::widgets::drawing::{boxed, put};
 use crate::tui::widgets::paragraphs::{hidden_rows, wrapped};
-use crate::tui::widgets::text::Row;
+use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Maximum width of the help box, in columns.

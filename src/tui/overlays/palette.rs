@@ -16,7 +16,7 @@ use crate::tui::screen::{Context, builtin_content};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::{boxed, put};
 use crate::tui::widgets::paragraphs::{Prose, first_visible, hidden_rows, split};
-use crate::tui::widgets::text::{Row, clip};
+use crate::tui::widgets::styled_row::{Row, clip};
 use crate::tui::widgets::theme::{StyleRole, THEMES};
 
 /// Maximum length of the query, in characters.

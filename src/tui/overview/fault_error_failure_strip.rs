@@ -25,8 +25,8 @@ use crate::oracles::{Finding, Severity, Subject, display_names as errors};
 use crate::sim::{Address, CrashDurability, FaultId, Instant, Span};
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_text::{exact, planned, span};
-use crate::tui::widgets::text::capitalised;
+use crate::tui::widgets::event_glyphs::{exact, planned, span};
+use crate::tui::widgets::styled_row::capitalised;
 use crate::tui::widgets::theme::StyleRole;
 
 pub(super) const HEIGHT: u16 = 3;

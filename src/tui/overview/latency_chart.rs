@@ -12,7 +12,7 @@ use crate::lab::session::request_log::{Counts, Status};
 use crate::sim::{Instant, Span};
 use crate::tui::views::view_inputs::ViewOptions;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_text::{exact, format_over_bound, span};
+use crate::tui::widgets::event_glyphs::{exact, format_over_bound, span};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum chart width for showing axis labels, which take up `GUTTER` columns.

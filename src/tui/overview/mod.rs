@@ -38,7 +38,7 @@ use super::views::sequence_diagram;
 use super::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use super::widgets::big_text::Size;
 use super::widgets::canvas::Canvas;
-use super::widgets::event_text::instant;
+use super::widgets::event_glyphs::instant;
 use super::widgets::theme::StyleRole;
 #[doc(hidden)]
 pub use crate::compat::modules::tui_overview::*;

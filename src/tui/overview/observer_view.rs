@@ -18,7 +18,7 @@ use crate::lab::{Kind, Session};
 use crate::sim::{Address, NodeSnapshot, ProcessState, Span};
 use crate::tui::views::view_inputs::{Hit, Pane, RunView, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_text::{ago, instant, span};
+use crate::tui::widgets::event_glyphs::{ago, instant, span};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum width per run for drawing runs side by side. With less width, they are stacked.

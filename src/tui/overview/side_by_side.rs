@@ -20,9 +20,9 @@ use crate::tui::views::sequence_diagram;
 use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_text::{describe, format_over_bound, instant};
+use crate::tui::widgets::event_glyphs::{describe, format_over_bound, instant};
 use crate::tui::widgets::theme::StyleRole;
-use crate::tui::widgets::{big_text, text};
+use crate::tui::widgets::{big_text, styled_row};
 
 /// Minimum width per run for showing diagrams side by side.
 const LANE_MIN: u16 = 38;
@@ -54,7 +54,7 @@ pub fn shared(run: &RunView<'_>, comparison: &ComparisonRun) -> String {
     if clock.since(there) > CATCH_UP_LAG {
         return format!("The other run is catching up: {} of {}.", instant(there), instant(clock));
     }
-    let events = text::count(comparison.shared.events as usize, "event");
+    let events = styled_row::count(comparison.shared.events as usize, "event");
     let Some(parting) = comparison.shared.parting.filter(|parting| parting.at < clock) else {
         return format!("The runs are identical so far ({events}).");
     };
@@ -294,7 +294,8 @@ pub(super) fn put_fitting<T: AsRef<str>>(
     style: StyleRole,
 ) -> u16 {
     let wordings = wordings.into_iter().map(|form| canvas.theme.tell(form.as_ref()).into_owned());
-    let fitting = text::first_fit(wordings, usize::from(canvas.area.right().saturating_sub(x)));
+    let fitting =
+        styled_row::first_fit(wordings, usize::from(canvas.area.right().saturating_sub(x)));
     canvas.put(x, y, &fitting, style)
 }
 
@@ -303,7 +304,7 @@ pub(super) fn put_fitting<T: AsRef<str>>(
 fn request_totals(summary: &RunSummary<'_>) -> (StyleRole, Vec<String>) {
     let totals = summary.moment.session.panel().truth().history().totals();
     let slowest = format_over_bound(totals.slowest, summary.calls.promised);
-    let requests = |number: u32| text::count(number as usize, "request");
+    let requests = |number: u32| styled_row::count(number as usize, "request");
     let gave_up = summary.timeout_label();
     match (totals.answered, totals.unanswered) {
         (0, 0) => (StyleRole::Muted, vec!["no requests completed yet".to_owned()]),

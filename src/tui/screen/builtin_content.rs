@@ -12,7 +12,7 @@ use crate::lab::{Reopened, Replay, RunSource, incidents};
 use crate::lessons::glossary::See;
 use crate::lessons::{LESSONS, LessonProgress};
 use crate::tui::talk::presenter::Presenter;
-use crate::tui::widgets::text::count;
+use crate::tui::widgets::styled_row::count;
 use crate::{lessons, talks};
 
 /// The name of the home screen entry that starts a review of the lesson questions that are due.

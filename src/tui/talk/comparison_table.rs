@@ -10,8 +10,8 @@ use crate::tui::overview::headline::Headline;
 use crate::tui::overview::slide::Row;
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::views::view_inputs::RunView;
-use crate::tui::widgets::event_text::{format_over_bound, span};
-use crate::tui::widgets::text::count;
+use crate::tui::widgets::event_glyphs::{format_over_bound, span};
+use crate::tui::widgets::styled_row::count;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Which columns the comparison table has. The choice depends on the kind of scenario, and must

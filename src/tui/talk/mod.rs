@@ -1,7 +1,7 @@
 //! Presenting and rehearsing talks.
 
 mod comparison_table;
-pub mod presenter;
 #[cfg(feature = "terminal")]
-pub(crate) mod presenter_commands;
+pub(crate) mod notes_window_commands;
+pub mod presenter;
 pub(crate) mod variant_runs;

@@ -6,9 +6,9 @@ use ratatui::layout::Rect;
 use super::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
 use super::{RECORDS_READ_MAX, draw_pane_border, is_selected, node_health};
 use crate::sim::{Address, CallId, ClientReport, EventKind, Instant, Op, Outcome, Record, Span};
-use crate::tui::widgets::text::{Row, rows};
+use crate::tui::widgets::styled_row::{Row, rows};
 use crate::tui::widgets::theme::StyleRole;
-use crate::tui::widgets::{event_text, text};
+use crate::tui::widgets::{event_glyphs, styled_row};
 
 /// Number of recent requests that count towards a client's success rate.
 pub(super) const RECENT: usize = 8;
@@ -94,7 +94,7 @@ impl View for Clients {
             words.draw(Rect { width: left, ..place }, buf);
             share.draw_right(place, usize::from(left), buf);
             if is_selected(options, target) {
-                text::select(place, options.theme, buf);
+                styled_row::select(place, options.theme, buf);
             }
             hits.push(Hit { area: place, pane: Pane::Clients, target });
         }
@@ -118,7 +118,7 @@ fn monitors(
         row.draw(place, buf);
         let target = Selection::Member(*monitor);
         if is_selected(options, target) {
-            text::select(place, options.theme, buf);
+            styled_row::select(place, options.theme, buf);
         }
         hits.push(Hit { area: place, pane: Pane::Clients, target });
         used += 1;
@@ -203,7 +203,7 @@ fn row<'a>(
 /// Appends the outcome and latency of a finished request to `row`.
 pub(super) fn append_outcome(row: &mut Row<'_>, call: &Call, run: &RunView<'_>) {
     let op = call.op.map_or_else(|| call.id.to_string(), |op| op.to_string());
-    let latency = call.began.map(|began| event_text::span(call.last.since(began)));
+    let latency = call.began.map(|began| event_glyphs::span(call.last.since(began)));
     match call.state {
         State::Pending => {}
         State::Completed(outcome) => {
@@ -217,7 +217,7 @@ pub(super) fn append_outcome(row: &mut Row<'_>, call: &Call, run: &RunView<'_>) 
             );
         }
         State::TimedOut => {
-            row.add(StyleRole::Failure, format!("✖ {}", event_text::gave_up(run.words())));
+            row.add(StyleRole::Failure, format!("✖ {}", event_glyphs::gave_up(run.words())));
             row.add(
                 StyleRole::Text,
                 latency.map_or_else(String::new, |latency| format!(" after {latency}")),
@@ -230,7 +230,10 @@ pub(super) fn append_outcome(row: &mut Row<'_>, call: &Call, run: &RunView<'_>) 
 /// Appends how long an open request has been pending.
 pub(super) fn append_pending(row: &mut Row<'_>, call: &Call, now: Instant) {
     let began = call.began.unwrap_or(call.last);
-    row.add(StyleRole::Candidate, format!("… pending for {}", event_text::span(now.since(began))));
+    row.add(
+        StyleRole::Candidate,
+        format!("… pending for {}", event_glyphs::span(now.since(began))),
+    );
     if call.id.attempt > 1 {
         row.add(StyleRole::Candidate, format!(", attempt {}", call.id.attempt));
     }

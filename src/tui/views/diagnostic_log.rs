@@ -8,7 +8,7 @@ use ratatui::layout::Rect;
 
 use super::draw_pane_border;
 use super::view_inputs::{Hit, Pane, RunView, View, ViewOptions};
-use crate::tui::widgets::text::Row;
+use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 
 /// The pane that shows log messages.

@@ -13,10 +13,10 @@ use crate::sim::{
     CallEvent, CausalParent, ClientReport, DropReason, EventId, EventKind, FaultId, Instant,
     MessageClass, ProtocolEvent, Record, Role, Terminology,
 };
-pub use crate::tui::widgets::event_text::describe;
-use crate::tui::widgets::text::{Row, count, rows};
+pub use crate::tui::widgets::event_glyphs::describe;
+use crate::tui::widgets::styled_row::{Row, count, rows};
 use crate::tui::widgets::theme::StyleRole;
-use crate::tui::widgets::{event_text, text};
+use crate::tui::widgets::{event_glyphs, styled_row};
 
 /// If the selected event is far in the past, the list starts this many trace records after it
 /// instead of at the newest record.
@@ -92,7 +92,7 @@ impl View for Events {
             line.row(run.words(), options).draw(place, buf);
             let target = Selection::Record(line.id());
             if is_selected(options, target) && !matches!(line, Line::Routine(_)) {
-                text::select(place, options.theme, buf);
+                styled_row::select(place, options.theme, buf);
             }
             hits.push(Hit { area: place, pane: Pane::Events, target });
         }
@@ -304,7 +304,7 @@ impl RoutineCounts {
             if self.at > self.oldest {
                 row.add(
                     StyleRole::Muted,
-                    format!(" in {}", event_text::span(self.at.since(self.oldest))),
+                    format!(" in {}", event_glyphs::span(self.at.since(self.oldest))),
                 );
             }
         } else if self.calls > 0 {
@@ -348,7 +348,7 @@ impl Line<'_> {
                     .say(style, milestone.to_string())
             }
             Line::Notable(record) => {
-                let (glyph, style) = crate::tui::widgets::event_text::mark(record);
+                let (glyph, style) = crate::tui::widgets::event_glyphs::mark(record);
                 let text = if is_caused_by_absence(record) { ": no message arrived" } else { "" };
                 let plain = matches!(style, StyleRole::Muted | StyleRole::Message);
                 row.say(StyleRole::Muted, format!("{:>9} ", record.at))

@@ -15,9 +15,9 @@ use crate::lab::{Fault, FaultStatus, MilestoneEvent};
 use crate::oracles::{Finding, Severity, Signal, Subject, display_names};
 use crate::sim::{EventId, FaultId};
 use crate::tui::widgets::paragraphs::wrapped;
-use crate::tui::widgets::text::{Row, rows};
+use crate::tui::widgets::styled_row::{Row, rows};
 use crate::tui::widgets::theme::StyleRole;
-use crate::tui::widgets::{event_text, text};
+use crate::tui::widgets::{event_glyphs, styled_row};
 use crate::{causes, faults, mechanisms};
 
 /// Minimum pane width for showing the fault, error and failure columns side by side.
@@ -112,7 +112,7 @@ impl View for Chain {
                 .say(StyleRole::Muted, " ")
                 .say(StyleRole::Text, text)
                 .draw(inner, buf);
-            let planned = event_text::next_planned(run.session);
+            let planned = event_glyphs::next_planned(run.session);
             let row = planned
                 .map(|text| Row::new(options.theme).say(StyleRole::Muted, format!(" {text}")));
             if let (Some(row), Some(place)) = (row, rows(inner).nth(1)) {
@@ -176,7 +176,7 @@ fn draw_lane(
     if lines.len() > usize::from(area.height) {
         let hidden = lines.split_off(usize::from(area.height).saturating_sub(1));
         let hidden = hidden.iter().filter(|(row, _)| !row.is_empty()).count();
-        let more = format!("  +{}", text::count(hidden, "more line"));
+        let more = format!("  +{}", styled_row::count(hidden, "more line"));
         lines.push((Row::new(options.theme).say(StyleRole::Muted, more), Selection::Nothing));
     }
     for (line, place) in lines.iter().zip(rows(area)) {
@@ -193,7 +193,7 @@ fn draw_line(
 ) {
     row.draw(place, buf);
     if is_selected(options, *target) {
-        text::select(place, options.theme, buf);
+        styled_row::select(place, options.theme, buf);
     }
     hits.push(Hit { area: place, pane: Pane::Chain, target: *target });
 }
@@ -394,7 +394,7 @@ fn variant(
 ) -> Entry {
     let session = names.run.session;
     let targets = session.targets_of(fault.id).filter(|nodes| !nodes.is_empty());
-    let nodes = targets.map(|nodes| event_text::group(nodes.iter().copied(), 2));
+    let nodes = targets.map(|nodes| event_glyphs::group(nodes.iter().copied(), 2));
     let detail = std::iter::once(with_status(session, fault, status)).chain(nodes);
     let wordings = [faults::variant(&fault.spec).title(), mark(&fault.spec)];
     Entry {

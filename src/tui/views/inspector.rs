@@ -13,9 +13,9 @@ use crate::lab::text::message_label;
 use crate::oracles::{Severity, Signal, State, Verdict, display_names};
 use crate::sim::display_names::timer_title;
 use crate::sim::{Address, CausalParent, EventId, EventKind, Inspection, ProcessState, Span};
-use crate::tui::widgets::event_text;
-use crate::tui::widgets::event_text::{life_mark, role_mark};
-use crate::tui::widgets::text::{Row, first_fit, rows};
+use crate::tui::widgets::event_glyphs;
+use crate::tui::widgets::event_glyphs::{life_mark, role_mark};
+use crate::tui::widgets::styled_row::{Row, first_fit, rows};
 use crate::tui::widgets::theme::StyleRole;
 use crate::{faults, mechanisms};
 
@@ -160,7 +160,7 @@ fn node_rows<'a>(
         let (name, left) = (timer_title(name), due.since(run.scene.now));
         let text = match scene.life {
             ProcessState::Paused => format!("{name}, paused"),
-            _ => format!("{name} in {}", event_text::span(left)),
+            _ => format!("{name} in {}", event_glyphs::span(left)),
         };
         lines.push(pair(options, "timer", StyleRole::Text, text));
     }
@@ -189,7 +189,7 @@ fn clock_row<'a>(options: &ViewOptions<'a>, node: &Inspection) -> Row<'a> {
         return pair(options, "clock", StyleRole::Text, "accurate");
     }
     let sign = if offset < 0 { "behind" } else { "ahead" };
-    let off = event_text::span(Span(offset.unsigned_abs()));
+    let off = event_glyphs::span(Span(offset.unsigned_abs()));
     let drift = if drift == 0 { String::new() } else { format!(", drifts {drift:+} ppm") };
     pair(options, "clock", StyleRole::Active, format!("{off} {sign}{drift}"))
 }
@@ -201,7 +201,7 @@ fn work_row<'a>(options: &ViewOptions<'a>, node: &Inspection) -> Option<Row<'a>>
     }
     let slow = match service {
         Span::ZERO => String::new(),
-        time => format!(", each event takes {}", event_text::span(time)),
+        time => format!(", each event takes {}", event_glyphs::span(time)),
     };
     Some(pair(options, "inbox", StyleRole::Active, format!("{inbox} queued{slow}")))
 }
@@ -270,7 +270,7 @@ fn link_rows<'a>(
     }
     let flights = run.scene.flights.iter();
     for flight in flights.filter(|flight| (flight.from, flight.to) == (from, to)).take(32) {
-        let left = event_text::span(flight.due.since(run.scene.now));
+        let left = event_glyphs::span(flight.due.since(run.scene.now));
         let text = format!("{} {}, arrives in {left}", flight.detail.kind.glyph, flight.detail);
         lines.push(pair(options, "in flight", StyleRole::Message, text));
     }
@@ -284,11 +284,11 @@ fn link_rows<'a>(
         _ => None,
     });
     for (at, detail, why) in lost.take(8) {
-        let ago = event_text::ago(run.scene.now, at);
+        let ago = event_glyphs::ago(run.scene.now, at);
         let text = format!(
             "✖ {} {ago}: {}",
             message_label::without_value(&detail, None),
-            event_text::withheld(why)
+            event_glyphs::withheld(why)
         );
         lines.push(pair(options, "dropped", StyleRole::Lost, text));
     }
@@ -302,16 +302,16 @@ fn record_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, id: EventId) ->
             Row::new(options.theme).say(StyleRole::Muted, " in the future, or no longer recorded");
         return vec![(row, Selection::Nothing)];
     };
-    let (glyph, style) = event_text::mark(record);
+    let (glyph, style) = event_glyphs::mark(record);
     let named = run.words();
-    let when = format!("{}, {}", record.at, event_text::ago(run.scene.now, record.at));
+    let when = format!("{}, {}", record.at, event_glyphs::ago(run.scene.now, record.at));
     let mut lines = vec![
         (
             pair(
                 options,
                 "event",
                 style,
-                format!("{glyph} {}", event_text::describe(record, named)),
+                format!("{glyph} {}", event_glyphs::describe(record, named)),
             ),
             Selection::Nothing,
         ),
@@ -325,7 +325,7 @@ fn record_rows<'a>(run: &RunView<'_>, options: &ViewOptions<'a>, id: EventId) ->
         let known = run.session.record(cause.id());
         let text = known.map_or_else(
             || "no longer recorded".to_owned(),
-            |cause| event_text::describe(cause, named),
+            |cause| event_glyphs::describe(cause, named),
         );
         let row = pair(options, name, StyleRole::Text, format!("{} ", cause.id()))
             .say(StyleRole::Text, text);

@@ -11,9 +11,9 @@ use crate::lab::text::message_label;
 use crate::sim::{
     Address, DropReason, EventId, EventKind, Flight, Instant, MessageClass, MessageSummary, Span,
 };
-use crate::tui::widgets::text::{Row, rows};
+use crate::tui::widgets::styled_row::{Row, rows};
 use crate::tui::widgets::theme::StyleRole;
-use crate::tui::widgets::{event_text, text};
+use crate::tui::widgets::{event_glyphs, styled_row};
 
 /// How long a dropped message stays listed, in simulated time.
 const LOST_SHOWN: Span = Span::millis(400);
@@ -77,7 +77,7 @@ pub(super) fn draw(
     if let Some(last) = left.get(fits).filter(|_| hidden > 0 || wires.is_empty()) {
         let text = match (hidden, fits) {
             (0, _) => "no messages in flight".to_owned(),
-            (hidden, 0) => format!("{} in flight", text::count(hidden, "message")),
+            (hidden, 0) => format!("{} in flight", styled_row::count(hidden, "message")),
             (hidden, _) => format!("… and {hidden} more in flight"),
         };
         Row::new(options.theme).say(StyleRole::Muted, text).draw(*last, buf);
@@ -94,7 +94,7 @@ fn register_row(
     hits: &mut Vec<Hit>,
 ) {
     if is_selected(options, link) || is_selected(options, Selection::Record(record)) {
-        text::select(area, options.theme, buf);
+        styled_row::select(area, options.theme, buf);
     }
     hits.push(Hit { area, pane: Pane::Grid, target: link });
 }
@@ -170,7 +170,7 @@ fn loss_row<'a>(loss: &Loss, options: &ViewOptions<'a>, width: usize) -> Row<'a>
         format!(
             "{}{times} dropped: {}",
             message_label::without_value(&loss.detail, None),
-            event_text::withheld(loss.why)
+            event_glyphs::withheld(loss.why)
         ),
     );
     row
@@ -198,9 +198,12 @@ fn flight_row<'a>(
         .say(StyleRole::Text, format!(" {} ", flight.to));
     row.tab(track + 12);
     if number > 1 {
-        row.add(StyleRole::Text, format!("and {}: ", text::count(number - 1, "other")));
+        row.add(StyleRole::Text, format!("and {}: ", styled_row::count(number - 1, "other")));
     }
-    row.add(StyleRole::Message, event_text::message(&flight.detail));
-    row.add(StyleRole::Muted, format!(", arrives in {}", event_text::span(flight.due.since(now))));
+    row.add(StyleRole::Message, event_glyphs::message(&flight.detail));
+    row.add(
+        StyleRole::Muted,
+        format!(", arrives in {}", event_glyphs::span(flight.due.since(now))),
+    );
     row
 }

@@ -24,7 +24,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
 
-use super::widgets::text::Row;
+use super::widgets::styled_row::Row;
 use super::widgets::theme::{StyleRole, Theme};
 #[doc(hidden)]
 pub use crate::compat::modules::tui_views::*;
@@ -33,7 +33,7 @@ use crate::lab::{Kind, Milestone, Origin, Session};
 use crate::oracles::finding::counted;
 use crate::sim::EventId;
 use crate::sim::{CrashDurability, NodeSnapshot};
-use crate::tui::widgets::text::capitalised;
+use crate::tui::widgets::styled_row::capitalised;
 
 /// All views, in the order in which the Tab key cycles through them.
 pub static VIEWS: [&dyn View; 7] = [

@@ -16,9 +16,9 @@ use crate::oracles::state::observed_health::{
     Cell, LATELY, MonitorConfig, NodeHealth, ObservedHealth,
 };
 use crate::sim::{Address, Instant, Span};
-use crate::tui::widgets::event_text;
-use crate::tui::widgets::event_text::group;
-use crate::tui::widgets::text::{Row, count, first_fit};
+use crate::tui::widgets::event_glyphs;
+use crate::tui::widgets::event_glyphs::group;
+use crate::tui::widgets::styled_row::{Row, count, first_fit};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum width at which the health table includes the columns of durations.
@@ -172,7 +172,7 @@ pub(super) fn node_rows<'a>(
     }
     let users = views.users(node);
     let style = if users.find_ill() { StyleRole::Failure } else { StyleRole::Text };
-    let lately = event_text::exact(LATELY);
+    let lately = event_glyphs::exact(LATELY);
     let text = match users.all {
         0 => format!("no attempts in the last {lately}"),
         all => format!("{} of {} failed ({lately})", users.bad, count(all as usize, "attempt")),
@@ -204,7 +204,7 @@ pub(super) fn monitor_rows<'a>(
     let Some(spec) = run.session.scenario().monitors.get(monitor.index()) else {
         return Vec::new();
     };
-    let (every, timeout) = (event_text::span(spec.every), event_text::span(spec.timeout));
+    let (every, timeout) = (event_glyphs::span(spec.every), event_glyphs::span(spec.timeout));
     let mut lines = vec![pair("probe", format!("{}: {}", spec.probe.word(), spec.probe.says()))];
     let is_off = |(switch, on): &&(&str, bool)| spec.probe.switch() == Some(*switch) && !on;
     if let Some((switch, _)) = run.scene.switches.iter().find(is_off) {
@@ -226,7 +226,7 @@ pub(super) fn monitor_rows<'a>(
         lines.push(entry(options, &name, (active, status), run.scene.now, size));
     }
     lines.push(pair("interval", format!("{every}, timeout {timeout}")));
-    let (misses, within) = (spec.misses, event_text::span(spec.within()));
+    let (misses, within) = (spec.misses, event_glyphs::span(spec.within()));
     lines.push(pair(
         "unhealthy",
         format!("after {} in a row ({within})", count(misses as usize, "failed probe")),

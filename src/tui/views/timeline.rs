@@ -7,9 +7,9 @@ use super::view_inputs::{Hit, Pane, RunView, View, ViewOptions};
 use super::{MILESTONES_READ_MAX, milestones_so_far};
 use crate::lab::{Kind, Session};
 use crate::sim::{Instant, Span};
-use crate::tui::widgets::text::{Row, virtual_time};
+use crate::tui::widgets::styled_row::{Row, virtual_time};
 use crate::tui::widgets::theme::StyleRole;
-use crate::tui::widgets::{event_text, text};
+use crate::tui::widgets::{event_glyphs, styled_row};
 
 /// The shortest period that the axis shows.
 const SHOWN_MIN: Span = Span::secs(10);
@@ -144,7 +144,7 @@ fn draw_axis(
             (true, true) => ('┄', StyleRole::Future),
             (true, false) => (' ', StyleRole::Future),
         };
-        text::glyph((area.x + column, area.y), glyph, style, options.theme, buf);
+        styled_row::glyph((area.x + column, area.y), glyph, style, options.theme, buf);
     }
     let mut heaviest = vec![0_u8; usize::from(axis.width)];
     let newest_first = session.milestones().rev().take(MILESTONES_READ_MAX);
@@ -158,11 +158,11 @@ fn draw_axis(
         *place = weight(kind);
         let ahead = milestone.record >= session.next_record();
         let style = if ahead { StyleRole::Future } else { marker_style(kind) };
-        text::glyph((area.x + column, area.y), kind.glyph(), style, options.theme, buf);
+        styled_row::glyph((area.x + column, area.y), kind.glyph(), style, options.theme, buf);
     }
     mark_selected(run, options, axis, area, buf);
     if let Some(now) = now {
-        text::glyph((area.x + now, area.y), '▼', StyleRole::Accent, options.theme, buf);
+        styled_row::glyph((area.x + now, area.y), '▼', StyleRole::Accent, options.theme, buf);
     }
 }
 
@@ -190,7 +190,7 @@ fn label(run: &RunView<'_>, options: &ViewOptions<'_>, area: Rect, buf: &mut Buf
     if session.in_past() {
         let behind = session.frontier().at.since(session.clock());
         row.add(StyleRole::Text, "  ");
-        row.add(StyleRole::Past, format!(" PAST: {} behind ", event_text::span(behind)));
+        row.add(StyleRole::Past, format!(" PAST: {} behind ", event_glyphs::span(behind)));
     }
     let mut speed = Row::new(options.theme);
     if !options.pace.speed.is_empty() {
@@ -201,7 +201,7 @@ fn label(run: &RunView<'_>, options: &ViewOptions<'_>, area: Rect, buf: &mut Buf
     if let Some(last) = notable.next() {
         row.add(StyleRole::Muted, "  last: ");
         row.add(marker_style(last.kind()), format!("{} {last}", last.kind().glyph()));
-        row.add(StyleRole::Muted, format!(", {}", event_text::ago(session.clock(), last.at)));
+        row.add(StyleRole::Muted, format!(", {}", event_glyphs::ago(session.clock(), last.at)));
     }
     let beside =
         if row.width() + speed.width() < usize::from(area.width) { row.width() } else { 0 };

@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use unicode_width::UnicodeWidthStr;
 
-use super::text::clip;
+use super::styled_row::clip;
 use super::theme::{StyleRole, Theme};
 
 /// The border style of a box.

@@ -3,8 +3,8 @@
 pub mod big_text;
 pub(crate) mod canvas;
 pub(crate) mod drawing;
-pub mod event_text;
+pub mod event_glyphs;
 pub(crate) mod paragraphs;
 pub(crate) mod split_long_words;
-pub mod text;
+pub mod styled_row;
 pub mod theme;

@@ -5,8 +5,8 @@ use ratatui::layout::Rect;
 use unicode_width::UnicodeWidthStr;
 
 use super::split_long_words::fragments;
-use super::text;
-use super::text::Row;
+use super::styled_row;
+use super::styled_row::Row;
 use super::theme::{StyleRole, Theme};
 
 /// Paragraphs wrapped to the same width. Each has a rank, and if they do not all fit, those with
@@ -41,7 +41,7 @@ impl<'a> Prose<'a> {
         text: (StyleRole, &str),
     ) {
         let lines = wrapped(text.1, self.width.saturating_sub(indent));
-        let mut margin = text::padded(label.1, indent);
+        let mut margin = styled_row::padded(label.1, indent);
         let rows = lines.into_iter().map(|line| {
             let margin = std::mem::replace(&mut margin, " ".repeat(indent));
             Row::new(self.theme).say(label.0, margin).say(text.0, line)
@@ -68,7 +68,7 @@ impl<'a> Prose<'a> {
             self.paragraphs.remove(index);
         }
         let rows = self.paragraphs.iter().flat_map(|(_, rows)| rows);
-        for (row, place) in rows.zip(text::rows(area)) {
+        for (row, place) in rows.zip(styled_row::rows(area)) {
             row.draw(place, buf);
         }
     }

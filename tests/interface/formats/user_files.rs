@@ -5,8 +5,8 @@ use std::process::Command;
 
 use faultlab::lab::run_source::{is_lesson, is_talk};
 use faultlab::lab::{Replay, RunSource, Session, read_described, read_scenario};
-use faultlab::lessons::format::template::{Piece, pieces};
-use faultlab::lessons::page::{Block, Page};
+use faultlab::lessons::format::text_placeholders::{Piece, pieces};
+use faultlab::lessons::page_content::{Block, Page};
 use faultlab::lessons::read_lesson;
 use faultlab::tui::input::keymap::Keymap;
 use faultlab::tui::lesson;

@@ -5,7 +5,7 @@ use faultlab::faults::{FaultSpec, Target};
 use faultlab::lab::{RunCommand, Session};
 use faultlab::lessons::format::Choice;
 use faultlab::lessons::lint::text_style;
-use faultlab::lessons::page::{Block, Reply};
+use faultlab::lessons::page_content::{Block, Reply};
 use faultlab::lessons::{
     Input, LESSONS, Lesson, LessonProgress, LessonStep, Progress, Tutor, lint, read_lesson,
 };

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use faultlab::lessons::format::Choice;
-use faultlab::lessons::page::Block;
+use faultlab::lessons::page_content::Block;
 use faultlab::lessons::tutor::spaced_review::due;
 use faultlab::lessons::{
     COURSE, Input, LESSONS, Lesson, LessonProgress, LessonStep, Progress, Tutor, find, lint,

@@ -10,7 +10,7 @@ use faultlab::lab::{RunCommand, Session};
 use faultlab::lessons::format::Choice;
 use faultlab::lessons::lint::autoplay::Answers;
 use faultlab::lessons::lint::every_way;
-use faultlab::lessons::page::{Block, Reply};
+use faultlab::lessons::page_content::{Block, Reply};
 use faultlab::lessons::{
     Choices, Input, LESSONS, Lesson, LessonProgress, LessonStep, Progress, Tutor, lint, play,
     read_lesson,

@@ -12,7 +12,7 @@ use faultlab::mechanisms;
 use faultlab::oracles::ORACLES;
 use faultlab::protocols::PROTOCOLS;
 use faultlab::sim::{EventId, EventKind, Instant};
-use faultlab::tui::widgets::event_text::describe;
+use faultlab::tui::widgets::event_glyphs::describe;
 
 /// Maximum simulated time and number of steps for each scenario.
 const RUN_LIMIT: (Instant, u64) = (Instant(5_000_000), 5_000);

@@ -1,7 +1,7 @@
 //! Tests of cause analysis on scenarios with a known cause: the errors that it lists, the
 //! mitigations that it suggests, and its estimate of failure probability over time.
 
-use faultlab::causes::counterfactual::remedies;
+use faultlab::causes::counterfactual::remedy_search;
 use faultlab::causes::{
     CauseAnalysis, Chain, FailureProbability, Remedies, Remedy, episodes, harmless,
 };
@@ -57,7 +57,7 @@ fn check_quorum_remedies_an_asymmetric_partition() {
     assert_eq!(outcome_of(&of_chain, "CheckQuorum"), "prevented");
     assert_eq!(outcome_of(&of_chain, "PreVote"), "no difference");
     assert_eq!(all.dormant(&chain, &of_chain), ["CheckQuorum disabled"]);
-    let said = &remedies::tell(&of_chain)[0];
+    let said = &remedy_search::tell(&of_chain)[0];
     assert!(said.starts_with("With CheckQuorum on, this would not have happened"), "{said}");
 }
 

@@ -15,14 +15,14 @@ mod replica_data;
 mod service_calls;
 #[cfg(test)]
 mod tests;
-mod transactions;
+mod transactions_and_other_events;
 
 use std::fmt::Debug;
 
 use super::Observation;
 use super::condition_log::ConditionLog;
 use crate::lab::Scenario;
-use crate::lab::scenario::build;
+use crate::lab::scenario::build_simulation;
 use crate::sim::{MessageSummary, TraceLevel, TraceSink};
 
 /// Detects one family of abnormal conditions in a trace. Rules are independent of each other.
@@ -44,7 +44,7 @@ pub(super) fn all(scenario: &Scenario) -> Vec<Box<dyn Rule>> {
     rules.push(Box::new(client_requests::Requests::new(scenario)));
     rules.push(Box::new(replica_data::Replicas::new(scenario)));
     rules.push(Box::<leadership::Leadership>::default());
-    rules.push(Box::<transactions::Transactions>::default());
+    rules.push(Box::<transactions_and_other_events::Transactions>::default());
     rules.push(Box::<quorum::Quorum>::default());
     rules.push(Box::<failed_rounds::Rounds>::default());
     rules.push(Box::<membership::Membership>::default());
@@ -53,7 +53,7 @@ pub(super) fn all(scenario: &Scenario) -> Vec<Box<dyn Rule>> {
 
 /// Returns whether the feature toggle `switch` exists in the scenario and is initially off.
 fn is_off(scenario: &Scenario, switch: &str) -> bool {
-    let world = build::world(scenario, 0, &mut TraceSink::new(TraceLevel::Nothing));
+    let world = build_simulation::world(scenario, 0, &mut TraceSink::new(TraceLevel::Nothing));
     world.scene().switches.contains(&(switch, false))
 }
 

@@ -11,7 +11,7 @@ use crate::causes::conditions::condition_log::{ConditionLog, Fact};
 use crate::lab::Scenario;
 use crate::oracles::finding_facts::Request;
 use crate::sim::client::DELETED;
-use crate::sim::kernel::faults::disk_stall::NO_ROOM;
+use crate::sim::kernel::faults::disk_writes::NO_ROOM;
 use crate::sim::{
     Address, CallId, ClientReport, EventKind, FaultId, FaultPrimitive, Instant, Op, Outcome,
     ProcessState, ProtocolEvent, StoredVersion,

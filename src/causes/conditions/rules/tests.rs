@@ -107,7 +107,7 @@ fn only_conflicting_messages_are_equivocation() {
 
 #[test]
 fn an_abort_is_charged_to_the_participant_that_did_not_vote() {
-    let rule = |_: &Scenario| transactions::Transactions::default();
+    let rule = |_: &Scenario| transactions_and_other_events::Transactions::default();
     let cluster = "protocol: TwoPhaseCommit(), nodes: 4";
     let conditions = logged(rule, cluster, r#"CrashStop(node: Node("n3"))"#);
     let missing = conditions.iter().filter(|it| it.fact.kind == Kind::VoteMissing);

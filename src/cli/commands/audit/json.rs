@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::fixes::{caller_and_callee, settings};
+use super::findings_text::{caller_and_callee, settings};
 use super::{id, service};
 use crate::cli::output::service_graph::levels_json::{judgement, stats};
 use crate::experiments::audit::{Audit, FaultKind, Fix, Row, Search};

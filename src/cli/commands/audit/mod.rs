@@ -1,6 +1,6 @@
 //! `faultlab audit`: tries every single fault on every service of a service graph.
 
-mod fixes;
+mod findings_text;
 mod json;
 mod text;
 

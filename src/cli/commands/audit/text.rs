@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use unicode_width::UnicodeWidthStr;
 
-use super::{fixes, id, service};
+use super::{findings_text, id, service};
 use crate::cli::output::control_characters::single_line;
 use crate::cli::output::text_layout::{WIDTH, count, hanging, list, padded, paragraph};
 use crate::experiments::audit::{Audit, FaultKind, Row};
@@ -29,7 +29,7 @@ pub(super) fn report(audit: &Audit, rows: &[Row]) -> String {
     let example = id(audit, rows[0].fault);
     let last = format!("{verdict} To open a row in the lab, add `--open 1` or `--open {example}`.");
     let mut sections = vec![setup(audit), table(audit, rows)];
-    sections.extend(fixes::sections(audit, rows));
+    sections.extend(findings_text::sections(audit, rows));
     sections.push(paragraph(&last));
     sections.join("\n")
 }

@@ -11,7 +11,7 @@ use crate::tui::input::action::{Action, TalkAction};
 use crate::tui::input::keymap::Keymap;
 use crate::tui::input::paste_detection::Arrival;
 use crate::tui::input::{Code, Event, Key, Modifiers};
-use crate::tui::talk::presenter_commands;
+use crate::tui::talk::notes_window_commands;
 
 /// How long to wait for the talk to read a command. After that, queued commands are dropped, so
 /// that they do not advance a talk that is restarted later.
@@ -131,7 +131,7 @@ impl Controls {
     /// counts are invalid, shows the error instead, and a second key press discards them. The
     /// talk's own window behaves the same way.
     fn perform(&mut self, action: TalkAction, answers: usize) {
-        let Some(command) = presenter_commands::of(action) else {
+        let Some(command) = notes_window_commands::of(action) else {
             self.counts.get_or_insert_default();
             return;
         };

@@ -1,17 +1,17 @@
 //! The parts of a run's output that only a service graph has.
 
+mod call_statistics;
 pub(crate) mod levels_chart;
 pub(crate) mod levels_json;
 pub(crate) mod levels_table;
 mod queues_and_scaling;
-mod traffic;
 
 use std::fmt::{self, Display};
 use std::ops::ControlFlow;
 
+use call_statistics::Traffic;
 use queues_and_scaling::Operations;
 use serde::Serialize;
-use traffic::Traffic;
 
 use crate::lab::Session;
 use crate::sim::TraceLevel;
@@ -30,7 +30,7 @@ impl Internals {
     /// trace records.
     pub(crate) fn of(session: &Session) -> Internals {
         let Some(layout) = session.scenario().service_graph() else { return Internals::default() };
-        let mut calls = traffic::Counter::new(&layout);
+        let mut calls = call_statistics::Counter::new(&layout);
         let mut operations = queues_and_scaling::Counter::new(&layout);
         let mut trial = session.trial(session.journal().to_vec(), TraceLevel::Everything);
         trial.run(session.clock(), |record, _| {

@@ -3,7 +3,7 @@
 use crate::faults::{Change, FaultSpec, Target};
 use crate::lab::parse::Problem;
 use crate::lab::parse::source_map::Step::{Entry, Field, Item};
-use crate::lab::scenario::{Mechanism, Scenario, services};
+use crate::lab::scenario::{Mechanism, Scenario, service_graph_support};
 use crate::protocols::mesh::{Layout, NeedSpec, PartSpec, ResolvedService};
 use crate::sim::Span;
 
@@ -14,7 +14,7 @@ pub(super) fn warnings(scenario: &Scenario) -> Vec<Problem> {
     let Some(layout) = scenario.service_graph() else { return Vec::new() };
     let mut problems = Vec::new();
     for (index, planned) in scenario.faults.iter().enumerate() {
-        let fault = services::resolve_targets(scenario, &planned.fault);
+        let fault = service_graph_support::resolve_targets(scenario, &planned.fault);
         if let Some((reason, expected)) = of_fault(&layout, fault.inner()) {
             let message = format!("the fault `{}` has no effect, because {reason}", planned.id);
             let path = [Field("faults"), Item(index), Field("fault")];

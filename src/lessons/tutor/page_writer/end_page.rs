@@ -3,7 +3,7 @@
 use super::PageWriter;
 use crate::lab::incidents;
 use crate::lessons::format::{End, LessonStep};
-use crate::lessons::page::Block;
+use crate::lessons::page_content::Block;
 use crate::lessons::progress::Answer;
 use crate::lessons::tutor::Tutor;
 

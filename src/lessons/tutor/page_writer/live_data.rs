@@ -8,7 +8,7 @@ use crate::lab::Session;
 use crate::lab::text::message_label;
 use crate::lessons::conditions::predicate::Who;
 use crate::lessons::format::diagrams_and_metrics::LiveData;
-use crate::lessons::page::Block;
+use crate::lessons::page_content::Block;
 use crate::sim::{
     CallId, ClientReport, EventId, EventKind, Instant, Op, Outcome, ProtocolEvent, Record,
 };

@@ -8,12 +8,14 @@ use super::{CONFIDENCE_MAX, StepState, Tutor};
 use crate::lab::{Names, Session};
 use crate::lessons::conditions::Match;
 use crate::lessons::format::accessors::QuestionRef;
-use crate::lessons::format::comparison::Compare;
-use crate::lessons::format::template::{Field, Filling, NOTHING, Piece, field, pieces};
+use crate::lessons::format::side_runs::Compare;
+use crate::lessons::format::text_placeholders::{Field, Filling, NOTHING, Piece, field, pieces};
 use crate::lessons::format::{
     Choice, Explain, Label, LessonStep, Named, Question, Tag, Task, Watch,
 };
-use crate::lessons::page::{Block, FREE_PLAY, Input, Lane, Offer, OptionState, Page, Reply};
+use crate::lessons::page_content::{
+    Block, FREE_PLAY, Input, Lane, Offer, OptionState, Page, Reply,
+};
 use crate::lessons::progress::Answer;
 
 /// Shown while the run plays, once the learner has done enough to meet the goal.

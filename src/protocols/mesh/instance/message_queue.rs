@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::mem;
 
 use super::Step;
-use super::disk::{DiskContents, DiskWrite};
+use super::durable_state::{DiskContents, DiskWrite};
 use super::state::{Request, WorkOrigin};
 use crate::protocols::mesh::{Answer, Kind, ResolvedService, Timer};
 use crate::sim::display_names::{BACKLOG, DEAD_LETTERS, EXPIRED_MESSAGES, REDELIVERING};

@@ -6,7 +6,7 @@ mod autoscaler;
 mod cache;
 mod call_order;
 mod connection_limit;
-pub(super) mod disk;
+pub(super) mod durable_state;
 mod health_probes;
 mod incoming_requests;
 mod lifecycle;
@@ -17,11 +17,11 @@ mod readiness;
 pub(super) mod state;
 pub(super) mod status_report;
 
-use disk::DiskContents;
+use durable_state::DiskContents;
 use state::{Request, State, WorkOrigin};
 
 use super::message::Message;
-use super::service_graph::{Kind, ResolvedService};
+use super::resolved_graph::{Kind, ResolvedService};
 use super::{Mesh, Timer};
 use crate::sim::{Event, Outbox, ProbeKind, Span};
 

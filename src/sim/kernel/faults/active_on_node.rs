@@ -6,7 +6,7 @@ use crate::sim::address::Address;
 use crate::sim::injection::fault_primitive::{
     Content, CorruptionSite, Direction, DiskFault, FaultId, FaultPrimitive, Lie,
 };
-use crate::sim::model::node::{CrashDurability, ProcessState};
+use crate::sim::model::node_state::{CrashDurability, ProcessState};
 use crate::sim::protocol::service_events::Rejection;
 use crate::sim::protocol::signatures::ByzantineSigner;
 use crate::sim::rng::{Identity, KeyedRng, Purpose};

@@ -5,14 +5,14 @@
 //! background and repairs checksum failures from a mirror.
 
 use super::active_on_node::{ActiveProcessFault, Flips};
-use super::disk_stall::WATCHDOG;
+use super::disk_writes::WATCHDOG;
 use crate::sim::address::Address;
 use crate::sim::client::Outcome;
 use crate::sim::injection::fault_primitive::{CorruptionSite, FaultId};
 use crate::sim::kernel::Kernel;
 use crate::sim::kernel::host::MessageHandle;
 use crate::sim::kernel::schedule::pending_event::Pending;
-use crate::sim::model::node::ProcessState;
+use crate::sim::model::node_state::ProcessState;
 use crate::sim::model::work_queue::INBOX_FIRST;
 use crate::sim::protocol::events::ProtocolEvent;
 use crate::sim::rng::{Identity, Purpose, mix};

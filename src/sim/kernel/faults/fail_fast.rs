@@ -9,7 +9,7 @@ use crate::sim::client::Outcome;
 use crate::sim::kernel::Kernel;
 use crate::sim::kernel::host::HostEvent;
 use crate::sim::kernel::schedule::pending_event::{Envelope, Payload, Pending};
-use crate::sim::model::node::ProcessState;
+use crate::sim::model::node_state::ProcessState;
 use crate::sim::protocol::service_events::{Exit, Rejection};
 use crate::sim::rng::{Identity, Purpose, mix};
 use crate::sim::trace::{CausalParent, Causes, DropReason, EventId, TraceSink};

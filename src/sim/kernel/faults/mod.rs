@@ -4,7 +4,7 @@
 pub(crate) mod active_on_node;
 pub(crate) mod byzantine;
 pub mod corruption;
-pub mod disk_stall;
+pub mod disk_writes;
 pub(crate) mod fail_fast;
 pub mod gray_reads;
 pub(crate) mod load_surge;
@@ -25,7 +25,7 @@ use crate::sim::injection::fault_primitive::{
 };
 use crate::sim::injection::trigger::{AwaitingTrigger, TriggerEvent};
 use crate::sim::model::network::Overlay;
-use crate::sim::model::node::{HeldMessage, ProcessState};
+use crate::sim::model::node_state::{HeldMessage, ProcessState};
 use crate::sim::model::topology::Domain;
 use crate::sim::model::work_queue::Worker;
 use crate::sim::protocol::WriteId;

@@ -7,7 +7,7 @@ use std::fmt::Debug;
 use crate::sim::client::{Client, ClientEvent, ClientOutbox};
 use crate::sim::collections::Table;
 use crate::sim::kernel::faults::load_surge::ActiveSurge;
-use crate::sim::model::node::{ArmedTimer, MissedMessage};
+use crate::sim::model::node_state::{ArmedTimer, MissedMessage};
 
 /// A client or monitor, with its kernel-side state.
 #[derive(Clone, Debug)]

@@ -16,7 +16,7 @@ use super::faults::active_on_node::SwitchOverride;
 use crate::sim::address::Address;
 use crate::sim::client::{CallId, HealthMessage, Op, Outcome};
 use crate::sim::model::disk::AnyDisk;
-use crate::sim::model::node::ArmedTimer;
+use crate::sim::model::node_state::ArmedTimer;
 use crate::sim::protocol::events::ProtocolEvent;
 use crate::sim::protocol::service_events::{CallEvent, Exit, Rejection};
 use crate::sim::protocol::signatures::ByzantineSigner;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::causes::{CauseAnalysis, Chain, contained, episodes, pending_request};
+use crate::causes::{CauseAnalysis, Chain, contained, episodes, explain_pending_request};
 use crate::lab::Seek;
 use crate::oracles::{Finding, Severity, Subject};
 use crate::tui::app::state::{Overlay, State};
@@ -18,7 +18,7 @@ pub(crate) fn open(state: &mut State) {
     let Some(lab) = state.shown_lab() else { return };
     // Discard cached explanations of why a request is still pending, because that request may have
     // completed by now.
-    lab.chains.retain(|chain| !pending_request::is_of_one(chain));
+    lab.chains.retain(|chain| !explain_pending_request::is_of_one(chain));
     lab.step = None;
     let finding = lab.finding_in_question();
     if let Some(chain) = explain_pending_request(lab, finding.as_ref()) {
@@ -80,7 +80,7 @@ pub(crate) fn refresh(state: &mut State) {
     let Some(lab) = state.shown_lab().filter(|lab| lab.inquiry.is_none()) else { return };
     let is_outdated = match lab.chains.first() {
         None => lab.finding_in_question().is_some(),
-        Some(chain) if pending_request::is_of_one(chain) => {
+        Some(chain) if explain_pending_request::is_of_one(chain) => {
             let mut open = lab.session().panel().truth().history().open();
             !open.any(|it| Subject::Call(it.call.0, it.call.1) == chain.finding.subject)
         }
@@ -97,7 +97,7 @@ pub(crate) fn refresh(state: &mut State) {
 /// Explains why the oldest pending request is still waiting. Returns `None` if there is a failure
 /// to explain instead, or if the request is within its SLO and no fault is blocking it.
 fn explain_pending_request(lab: &Lab, finding: Option<&Finding>) -> Option<Chain> {
-    let (waited, slo) = pending_request::longest_wait(lab.session())?;
+    let (waited, slo) = explain_pending_request::longest_wait(lab.session())?;
     let is_asked = match finding {
         None => true,
         Some(finding) => {
@@ -105,7 +105,7 @@ fn explain_pending_request(lab: &Lab, finding: Option<&Finding>) -> Option<Chain
             finding.grade == Severity::Deviation && waited > slo && !is_selected
         }
     };
-    let chain = is_asked.then(|| pending_request::waiting(lab.session()))??;
+    let chain = is_asked.then(|| explain_pending_request::waiting(lab.session()))??;
     (waited > slo || !chain.faults.is_empty()).then_some(chain)
 }
 

@@ -225,7 +225,7 @@ pub(crate) fn record_votes(state: &mut State, text: &str) -> Result<(), String> 
 pub(crate) fn run_notes_command(state: &mut State) -> bool {
     let Some(asked) = (state.options.asked)() else { return false };
     let Some(show) = &state.show else { return false };
-    match crate::tui::talk::presenter_commands::parse(&asked) {
+    match crate::tui::talk::notes_window_commands::parse(&asked) {
         Some(action) => perform(state, action),
         None if show.answers() > 0 => {
             if let Err(wrong) = record_votes(state, &asked) {

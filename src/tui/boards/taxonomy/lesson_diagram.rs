@@ -3,13 +3,13 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::classes::{PROFILES, Profile};
+use super::class_descriptions::{PROFILES, Profile};
 use super::view::{draw_nested, draw_others, nest_height};
 use crate::lessons::glossary::See;
 use crate::lessons::{COURSE, LESSONS};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::paragraphs::split;
-use crate::tui::widgets::text::{Row, rows};
+use crate::tui::widgets::styled_row::{Row, rows};
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Minimum width for drawing the nested boxes of failure classes beside the list of the remaining

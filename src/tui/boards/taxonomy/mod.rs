@@ -4,13 +4,13 @@
 //! that shows it. The screen's table uses the same simulation runs as the full table of protocols
 //! and failure classes.
 
-mod classes;
+mod class_descriptions;
 mod lesson_diagram;
 mod view;
 
 pub(in crate::tui) use lesson_diagram::{draw_overview, overview_height};
 
-use self::classes::{NESTED, PROFILES, Profile};
+use self::class_descriptions::{NESTED, PROFILES, Profile};
 use super::{NOT_YET, Request, Table};
 use crate::faults::describe;
 use crate::lab::Origin;

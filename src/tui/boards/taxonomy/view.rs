@@ -7,7 +7,7 @@ use ratatui::widgets::{Block, BorderType, Widget};
 use unicode_width::UnicodeWidthStr;
 
 use super::Taxonomy;
-use super::classes::{NESTED, PROFILES, Profile};
+use super::class_descriptions::{NESTED, PROFILES, Profile};
 use crate::faults::{Class, Variant};
 use crate::lessons::glossary::See;
 use crate::tui::boards;
@@ -19,7 +19,7 @@ use crate::tui::screen::{Context, builtin_content};
 use crate::tui::views::view_inputs::Drawn;
 use crate::tui::widgets::drawing::put;
 use crate::tui::widgets::paragraphs::{Prose, split};
-use crate::tui::widgets::text::Row;
+use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// Minimum width for drawing the failure classes beside the panel that describes the selection.

@@ -3,17 +3,17 @@
 //! Ordinary actions and those that control a talk are bound separately, so a key can have one of
 //! each.
 //!
-//! `key` parses and formats keys, and `file` parses keymap text. Performing actions and reading the
-//! file from disk happen elsewhere.
+//! `key_names` parses and formats keys, and `parse_file` parses keymap text. Performing actions and
+//! reading the file from disk happen elsewhere.
 
-mod file;
-mod key;
+mod key_names;
+mod parse_file;
 
 use std::fmt;
 
-use file::{Change, File};
-pub use key::parse;
-use key::{display_name, normalize};
+pub use key_names::parse;
+use key_names::{display_name, normalize};
+use parse_file::{Change, File};
 
 use super::{Code, Key, Modifiers};
 use crate::tui::input::action::{ACTIONS, Action, TalkAction};
@@ -165,7 +165,7 @@ impl Keymap {
     /// Returns the digit on the same physical key as the character `written`, such as `2` for `é`
     /// on a French keyboard.
     pub fn digit(&mut self, written: char) -> Option<char> {
-        key::digit(written, &mut self.digit_layout)
+        key_names::digit(written, &mut self.digit_layout)
     }
 
     /// Returns the display names of an action's keys.
@@ -215,7 +215,7 @@ fn is_unchanged(action: Action, changes: &[Change]) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::key::parse;
+    use super::key_names::parse;
     use super::*;
 
     #[test]

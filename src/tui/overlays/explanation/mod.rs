@@ -1,15 +1,15 @@
 //! The explanation panel, opened with the `w` (why) key. It traces a problem from fault to error to
 //! failure, and lists possible fixes.
 
-mod chain;
+mod causal_chain_sections;
 
 use std::collections::BTreeSet;
 
-use chain::{Section, sections};
+use causal_chain_sections::{Section, sections};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::causes::{CauseAnalysis, Chain, Progress, pending_request};
+use crate::causes::{CauseAnalysis, Chain, Progress, explain_pending_request};
 use crate::lab::text::message_label;
 use crate::oracles::finding_facts;
 use crate::sim::Instant;
@@ -102,7 +102,7 @@ fn conclusion(lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
     let mut lines = Vec::new();
     let evidence = lab.session().evidence(&chain.finding);
     let request = evidence.requests().pop_first();
-    if let Some((client, serial)) = request.filter(|_| !pending_request::is_of_one(chain)) {
+    if let Some((client, serial)) = request.filter(|_| !explain_pending_request::is_of_one(chain)) {
         let mut text =
             format!("{client}#{serial} is request number {serial} from client {client}.");
         if evidence.bad_read().is_some() && !evidence.is_invented_value() {
@@ -135,7 +135,7 @@ fn fixes(context: &Context<'_>, lab: &Lab, chain: &Chain) -> Vec<Paragraph> {
     if lab.inquiry.is_some() {
         return Vec::new();
     }
-    if pending_request::is_of_one(chain) {
+    if explain_pending_request::is_of_one(chain) {
         let text = "Fixes can be tested once the pending request has finished.";
         return vec![Paragraph::new(4, StyleRole::Muted, text)];
     }

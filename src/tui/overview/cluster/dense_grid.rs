@@ -10,7 +10,7 @@ use crate::sim::{Address, NodeSnapshot, ProcessState, Role};
 use crate::tui::overview::summary::RunSummary;
 use crate::tui::views::view_inputs::{Hit, Pane, Selection};
 use crate::tui::widgets::canvas::{BorderStyle, Canvas};
-use crate::tui::widgets::event_text::are_equals;
+use crate::tui::widgets::event_glyphs::are_equals;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Candidate cell sizes per node as (width, height), largest first. Only the widest cells show the

@@ -2,13 +2,13 @@
 //!
 //! `layout` positions the nodes, `node_box` draws one, `select_messages` selects the messages to
 //! show and `message_lines` draws them. `dense_grid` draws clusters that are too large for boxes,
-//! and `partition` draws a partitioned cluster.
+//! and `partition_diagram` draws a partitioned cluster.
 
 pub mod dense_grid;
 mod layout;
 mod message_lines;
 pub mod node_box;
-pub(crate) mod partition;
+pub(crate) mod partition_diagram;
 mod select_messages;
 
 use layout::{BOX_WIDTH, BOXES_MAX, ClusterLayout};

@@ -19,7 +19,7 @@ use crate::tui::overview::summary::quorum_counts::Votes;
 use crate::tui::overview::summary::{RunSummary, quorum_counts};
 use crate::tui::views::view_inputs::ViewOptions;
 use crate::tui::widgets::canvas::{BorderStyle, Canvas};
-use crate::tui::widgets::event_text::span;
+use crate::tui::widgets::event_glyphs::span;
 use crate::tui::widgets::theme::StyleRole;
 
 /// A node's log is highlighted as lagging if it is at least this many entries behind the longest

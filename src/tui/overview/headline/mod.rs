@@ -6,11 +6,11 @@
 //! failure.
 
 pub(crate) mod former_names;
-pub(crate) mod oracle_headlines;
 mod service_graph;
+pub(crate) mod violation_headlines;
 
-pub use oracle_headlines::{BELIEFS, BROKEN, Kind, MILD, TOLD_OTHERWISE};
-use oracle_headlines::{LOG_DIVERGENCE, PERMANENT};
+pub use violation_headlines::{BELIEFS, BROKEN, Kind, MILD, TOLD_OTHERWISE};
+use violation_headlines::{LOG_DIVERGENCE, PERMANENT};
 
 use super::cluster::dense_grid::Squares;
 use super::summary::error_and_failure::{BACKLOG, Diagnosis, Error, Failure, Symptom, backlog};
@@ -27,8 +27,10 @@ use crate::lab::{FaultStatus, MilestoneEvent};
 use crate::oracles::finding::counted;
 use crate::oracles::{Finding, Severity};
 use crate::sim::{Instant, NodeSnapshot, ProcessState, Role, Span};
-use crate::tui::widgets::event_text::{are_equals, awaits_leader, exact, format_over_bound, span};
-use crate::tui::widgets::text::capitalised;
+use crate::tui::widgets::event_glyphs::{
+    are_equals, awaits_leader, exact, format_over_bound, span,
+};
+use crate::tui::widgets::styled_row::capitalised;
 use crate::tui::widgets::theme::StyleRole;
 
 /// How long after the last slow or failed request a run is reported as recovered, unless other

@@ -4,7 +4,7 @@
 
 mod measured_values;
 mod monitor_vs_clients;
-mod queues;
+mod queue_length_bars;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -24,7 +24,7 @@ use crate::tui::views::view_inputs::{Hit, RunView, ViewOptions};
 use crate::tui::views::{cluster_title, sequence_diagram};
 use crate::tui::widgets::big_text::Size;
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_text::instant;
+use crate::tui::widgets::event_glyphs::instant;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum height of the latency chart in a lesson figure, in rows.
@@ -91,7 +91,7 @@ impl Figure<'_> {
     fn shows_several(&self, run: &RunView<'_>) -> bool {
         match self.picture {
             Picture::Queues => run.scene.nodes.iter().any(|node| node.inbox >= BACKLOG),
-            Picture::Network => super::cluster::partition::sides(run) > 2,
+            Picture::Network => super::cluster::partition_diagram::sides(run) > 2,
             _ => false,
         }
     }
@@ -123,7 +123,7 @@ impl Figure<'_> {
             Picture::Symptoms => monitor_vs_clients::HEIGHT + CHART_MIN,
             Picture::Messages => DIAGRAM_MIN,
             _ if super::is_service_graph(run) => GRAPH_MIN,
-            Picture::Network => super::cluster::partition::min_height(run).unwrap_or(nodes),
+            Picture::Network => super::cluster::partition_diagram::min_height(run).unwrap_or(nodes),
             _ => nodes,
         }
     }
@@ -291,7 +291,7 @@ impl Figure<'_> {
                 height = rows.remaining.height;
             }
             Picture::Queues => {
-                queues::draw(summary, self.target, options, rows.top(nodes), buf, hits);
+                queue_length_bars::draw(summary, self.target, options, rows.top(nodes), buf, hits);
                 rows.top(1);
                 height = 0;
             }
@@ -327,9 +327,9 @@ impl Figure<'_> {
         buf: &mut Buffer,
         hits: &mut Vec<Hit>,
     ) {
-        let is_split = super::cluster::partition::min_height(summary.moment).is_some();
+        let is_split = super::cluster::partition_diagram::min_height(summary.moment).is_some();
         if self.picture == Picture::Network && is_split {
-            super::cluster::partition::draw(summary, options, self.target, area, buf, hits);
+            super::cluster::partition_diagram::draw(summary, options, self.target, area, buf, hits);
         } else if self.panels.iter().any(|it| cluster::needs_list(&it.run, area))
             && cluster::has_list(summary.moment)
         {

@@ -72,7 +72,7 @@ mod tests {
     use rand::{RngExt, SeedableRng};
     use ratatui::layout::{Rect, Size};
 
-    use super::super::layers::Layers;
+    use super::super::assign_columns::Layers;
     use super::super::layout::{Placement, place};
     use super::*;
 

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use ratatui::layout::{Rect, Size};
 
-use super::layers::{ColumnItem, Layers};
+use super::assign_columns::{ColumnItem, Layers};
 
 /// Maximum width to which a column of services grows if there is spare room.
 const COLUMN_WIDTH: u16 = 21;

@@ -1,25 +1,25 @@
 //! The live service graph: services from traffic sources to storage, and the calls between them.
 //!
-//! `graph_state` reads the state of the services and edges, and `subgraph` chooses which of them
-//! fit. `layers` and `layout` position them. `edge_glyphs`, `edge_labels` and `service_box` draw
-//! them.
+//! `graph_state` reads the state of the services and edges, and `select_subgraph` chooses which of
+//! them fit. `assign_columns` and `layout` position them. `edge_glyphs`, `edge_labels` and
+//! `service_box` draw them.
 //!
 //! A service's error rate and its health check status are always shown separately, because the user
 //! needs to see when they disagree.
 
+mod assign_columns;
 mod edge_glyphs;
 mod edge_labels;
 mod graph_state;
-mod layers;
 mod layout;
+mod select_subgraph;
 mod service_box;
-mod subgraph;
 
 use edge_glyphs::Emphasis;
 use graph_state::GraphState;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use subgraph::{Subgraph, View};
+use select_subgraph::{Subgraph, View};
 
 use super::Rows;
 use super::summary::RunSummary;

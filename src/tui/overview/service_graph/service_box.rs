@@ -6,7 +6,7 @@ use unicode_width::UnicodeWidthStr;
 use super::graph_state::{Instance, InstanceStatus, Service};
 use crate::oracles::finding::counted;
 use crate::tui::widgets::canvas::{BorderStyle, Canvas};
-use crate::tui::widgets::text::first_fit;
+use crate::tui::widgets::styled_row::first_fit;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Maximum number of instances that are drawn as individual squares.

@@ -13,7 +13,7 @@ use crate::sim::{Address, Op, Outcome, ProcessState, Span};
 use crate::tui::overview::summary::{RunSummary, SHORT};
 use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_text::{format_over_bound, span};
+use crate::tui::widgets::event_glyphs::{format_over_bound, span};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Maximum number of clients and monitors shown side by side in the one-row status bar.

@@ -16,7 +16,7 @@ use crate::oracles::finding::counted;
 use crate::oracles::{Signal, Subject, display_names};
 use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 use crate::tui::widgets::canvas::Canvas;
-use crate::tui::widgets::event_text::{are_equals, exact, span};
+use crate::tui::widgets::event_glyphs::{are_equals, exact, span};
 use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum and maximum height of the latency chart when it is in the sidebar.

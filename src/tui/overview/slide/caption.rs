@@ -11,7 +11,7 @@ use crate::talks::audience_votes::label;
 use crate::tui::overview::Rows;
 use crate::tui::views::view_inputs::ViewOptions;
 use crate::tui::widgets::paragraphs::wrapped;
-use crate::tui::widgets::text::Row;
+use crate::tui::widgets::styled_row::Row;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Maximum caption height, which leaves room for the diagram on a 30-row screen.

@@ -13,7 +13,7 @@ use equivocation::Equivocation;
 use error_and_failure::corrupts_state;
 use service_levels::Levels;
 
-use super::headline::oracle_headlines;
+use super::headline::violation_headlines;
 #[doc(hidden)]
 pub use crate::compat::types::tui_overview_summary::*;
 use crate::lab::query::service_traffic::Flow;
@@ -26,7 +26,7 @@ use crate::oracles::{Finding, Operation, Severity, Signal, Subject};
 use crate::sim::{Address, Instant, NodeSnapshot, ProcessState, Role, Span};
 use crate::tui::views::phase;
 use crate::tui::views::view_inputs::RunView;
-use crate::tui::widgets::event_text::{exact, gave_up, instant};
+use crate::tui::widgets::event_glyphs::{exact, gave_up, instant};
 
 /// Maximum number of milestones (notable events, such as elections and faults) scanned per frame.
 pub(super) const MILESTONES_MAX: usize = 20_000;
@@ -164,7 +164,7 @@ impl<'a> RunSummary<'a> {
             match signal {
                 Signal::Raised(finding) if finding.grade == Severity::Failure => {
                     let is_recent = finding.at >= violations_since
-                        || oracle_headlines::PERMANENT.contains(&finding.property)
+                        || violation_headlines::PERMANENT.contains(&finding.property)
                         || self.is_rate_violated(finding);
                     let is_more_serious =
                         self.broken.is_none_or(|current| rank(finding) <= rank(current));
@@ -214,7 +214,8 @@ impl<'a> RunSummary<'a> {
     /// likelier cause than a crash or a partition, even a newer one. Returns `None` if it is the
     /// fault that the overview already shows.
     pub(super) fn corrupting_fault(&self, violation: Option<&Finding>) -> Option<ShownFault<'a>> {
-        let violation = violation.filter(|it| !oracle_headlines::RATES.contains(&it.property))?;
+        let violation =
+            violation.filter(|it| !violation_headlines::RATES.contains(&it.property))?;
         let (session, faults) = (self.moment.session, self.moment.faults.iter());
         let has_acted =
             |fault: &Fault| session.activation_of(fault.id).is_some_and(|at| at <= violation.event);
@@ -229,7 +230,7 @@ impl<'a> RunSummary<'a> {
     /// Returns whether a finding violates a rate-based property, such as the success rate, and is
     /// still active.
     fn is_rate_violated(&self, finding: &Finding) -> bool {
-        oracle_headlines::RATES.contains(&finding.property)
+        violation_headlines::RATES.contains(&finding.property)
             && self.moment.standing.iter().any(|active| active.same(finding))
     }
 
@@ -312,7 +313,7 @@ impl<'a> RunSummary<'a> {
         self.moment
             .standing
             .iter()
-            .any(|finding| oracle_headlines::LOG_DIVERGENCE.contains(&finding.property))
+            .any(|finding| violation_headlines::LOG_DIVERGENCE.contains(&finding.property))
     }
 
     /// Returns the number of nodes that have not crashed, and are not on standby or starting.
@@ -359,7 +360,7 @@ impl<'a> RunSummary<'a> {
 
 /// Returns a violation's position in the headline priority order. Lower is more serious.
 fn rank(finding: &Finding) -> usize {
-    let mut kinds = oracle_headlines::BROKEN.iter();
+    let mut kinds = violation_headlines::BROKEN.iter();
     kinds.position(|kind| kind.property == finding.property).unwrap_or(usize::MAX)
 }
 

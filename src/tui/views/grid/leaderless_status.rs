@@ -8,8 +8,8 @@ use super::node_facts::NodeFacts;
 use crate::oracles::Subject;
 use crate::sim::{NodeStatus, ProcessState, Role, WorldSnapshot};
 use crate::tui::views::view_inputs::RunView;
-use crate::tui::widgets::event_text;
-use crate::tui::widgets::text::count;
+use crate::tui::widgets::event_glyphs;
+use crate::tui::widgets::styled_row::count;
 use crate::tui::widgets::theme::StyleRole;
 
 /// A glyph, its style role and its legend text.
@@ -102,7 +102,7 @@ impl LeaderlessKind {
                 Some(format!("{}, {decided} hot", count(length as usize, "key")))
             }
             LeaderlessKind::Gossip { .. } => {
-                let newest = event_text::span(crate::sim::Span(epoch));
+                let newest = event_glyphs::span(crate::sim::Span(epoch));
                 Some(format!("{} at {newest}, {decided} hot", count(length as usize, "key")))
             }
             LeaderlessKind::Members if !roomy => Some(format!("{length} alive, ?{decided}")),

@@ -23,9 +23,9 @@ use unicode_width::UnicodeWidthStr;
 use super::view_inputs::{Hit, Pane, RunView, Selection, View, ViewOptions};
 use super::{draw_pane_border, messages_in_flight, note_width};
 use crate::sim::{Address, NodeSnapshot, ProcessState, Role};
-use crate::tui::widgets::text::{Row, count};
+use crate::tui::widgets::styled_row::{Row, count};
 use crate::tui::widgets::theme::StyleRole;
-use crate::tui::widgets::{event_text as words, text};
+use crate::tui::widgets::{event_glyphs as words, styled_row};
 
 /// Minimum width at which messages are listed beside the nodes rather than below.
 const SIDE_LIST_MIN_WIDTH: u16 = 100;
@@ -253,7 +253,7 @@ fn draw_nodes(
         }
         if options.target == target {
             let head = Rect { height: 1, width: place.width.saturating_sub(1).max(1), ..*place };
-            text::select(head, options.theme, buf);
+            styled_row::select(head, options.theme, buf);
         }
         hits.push(Hit { area: *place, pane: Pane::Grid, target });
         used = used.max(place.bottom());

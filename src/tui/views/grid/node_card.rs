@@ -14,10 +14,10 @@ use crate::tui::views::fault_chain::status_style;
 use crate::tui::views::node_health;
 use crate::tui::views::node_health::Status;
 use crate::tui::views::view_inputs::{RunView, ViewOptions};
-use crate::tui::widgets::event_text::{awaits_leader, group, life_mark, role_mark};
-use crate::tui::widgets::text::{Row, rows};
+use crate::tui::widgets::event_glyphs::{awaits_leader, group, life_mark, role_mark};
+use crate::tui::widgets::styled_row::{Row, rows};
 use crate::tui::widgets::theme::StyleRole;
-use crate::tui::widgets::{event_text, text};
+use crate::tui::widgets::{event_glyphs, styled_row};
 
 /// The legend for single-glyph nodes.
 pub(super) const LEGEND: [(char, StyleRole, &str); 6] = [
@@ -135,7 +135,7 @@ impl Node<'_> {
             (_, true) => ('⊘', StyleRole::Active),
             _ => (glyph, style),
         };
-        text::glyph((area.x, area.y), glyph, style, options.theme, buf);
+        styled_row::glyph((area.x, area.y), glyph, style, options.theme, buf);
     }
 
     /// Returns the status of the faults that target this node: `Active` if any of them is active,
@@ -178,8 +178,10 @@ impl Node<'_> {
         let mark = if selected { "▸" } else { "" };
         let wordings =
             [format!("{mark}{name} {glyph} {word}"), format!("{mark}{name}{glyph}{word}")];
-        let text =
-            text::first_fit(wordings.into_iter().chain([format!("{mark}{name} {glyph}")]), width);
+        let text = styled_row::first_fit(
+            wordings.into_iter().chain([format!("{mark}{name} {glyph}")]),
+            width,
+        );
         let mut row = Row::new(options.theme).say(style, text);
         let place = self.run.scene.places.get(self.snapshot.address.index());
         if let Some(place) =
@@ -208,7 +210,7 @@ impl Node<'_> {
             .into_iter()
             .filter(|least| *least <= width);
         let texts = wordings.map(|room| format!("{was}{}", self.numbers(room)));
-        row.say(StyleRole::Muted, text::first_fit(texts.chain([String::new()]), width))
+        row.say(StyleRole::Muted, styled_row::first_fit(texts.chain([String::new()]), width))
     }
 
     /// Builds the card row for a protocol-specific field of the node's state report, such as "in
@@ -222,7 +224,7 @@ impl Node<'_> {
         let rows = node.map(|node| node.report.rows).unwrap_or_default();
         let matching = rows.into_iter().filter(|(name, _)| *name == wanted);
         let matching = matching
-            .map(|(name, value)| text::first_fit([format!("{name}: {value}"), value], width));
+            .map(|(name, value)| styled_row::first_fit([format!("{name}: {value}"), value], width));
         matching.map(|text| Row::new(options.theme).say(StyleRole::Text, text)).collect()
     }
 
@@ -301,7 +303,7 @@ impl Node<'_> {
         if !wordings.is_empty() {
             row.add(
                 StyleRole::Active,
-                format!("⊘ {}", text::first_fit(wordings, width.saturating_sub(2))),
+                format!("⊘ {}", styled_row::first_fit(wordings, width.saturating_sub(2))),
             );
         }
         for fault in facts.cut_by.iter().take(2).map(|fault| format!(" {fault}")) {
@@ -324,7 +326,7 @@ impl Node<'_> {
         }
         let row = Row::new(options.theme);
         let by = |most| format!("? suspected by {}", group(who.iter().copied(), most));
-        let text = text::first_fit([by(4), by(1), "? suspected".to_owned()], width);
+        let text = styled_row::first_fit([by(4), by(1), "? suspected".to_owned()], width);
         Some(row.say(StyleRole::Candidate, text))
     }
 
@@ -367,7 +369,7 @@ impl Node<'_> {
             Some(leader) => Some(row.say(StyleRole::Muted, format!("{one} {leader}"))),
             None if awaits_leader(role) => Some(row.say(
                 StyleRole::Candidate,
-                text::first_fit(["no leader known", "no leader"], width),
+                styled_row::first_fit(["no leader known", "no leader"], width),
             )),
             None => None,
         }
@@ -381,11 +383,11 @@ impl Node<'_> {
             row.add(StyleRole::Paused, format!("{} queued ", scene.inbox));
         }
         if scene.service > Span::ZERO {
-            row.add(StyleRole::Active, format!("slow by {} ", event_text::span(scene.service)));
+            row.add(StyleRole::Active, format!("slow by {} ", event_glyphs::span(scene.service)));
         }
         if scene.clock_offset_us != 0 || scene.clock_drift_ppm != 0 {
             let sign = if scene.clock_offset_us < 0 { '-' } else { '+' };
-            let offset = event_text::span(Span(scene.clock_offset_us.unsigned_abs()));
+            let offset = event_glyphs::span(Span(scene.clock_offset_us.unsigned_abs()));
             row.add(StyleRole::Active, format!("clock {sign}{offset}"));
         }
         (!row.is_empty()).then_some(row)

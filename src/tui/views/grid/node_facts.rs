@@ -10,7 +10,7 @@ use crate::sim::{
 };
 use crate::tui::views::RECORDS_READ_MAX;
 use crate::tui::views::view_inputs::RunView;
-use crate::tui::widgets::event_text;
+use crate::tui::widgets::event_glyphs;
 
 /// Facts about one node that come from its peers and links, rather than from its own status report.
 #[derive(Clone, Debug, Default)]
@@ -47,7 +47,7 @@ impl ClusterFacts {
         let mut about = ClusterFacts {
             nodes: vec![NodeFacts::default(); nodes.len()],
             leaderless_kind: LeaderlessKind::from_run(run),
-            is_leaderless: event_text::are_equals(nodes),
+            is_leaderless: event_glyphs::are_equals(nodes),
         };
         about.leaders(run.scene);
         about.links(run.scene);

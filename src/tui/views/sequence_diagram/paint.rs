@@ -19,7 +19,7 @@ use crate::sim::{
 };
 use crate::tui::views::view_inputs::{Hit, Pane, Selection, ViewOptions};
 
-use crate::tui::widgets::text;
+use crate::tui::widgets::styled_row;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Maximum number of votes or acknowledgements drawn as squares. Larger counts are shown as
@@ -46,7 +46,7 @@ impl Paint<'_> {
     fn glyph(&mut self, x: u16, y: u16, glyph: char, style: StyleRole) {
         if self.area.contains((x, y).into()) {
             let glyph = if self.options.theme.ascii { ascii(glyph) } else { glyph };
-            text::glyph((x, y), glyph, style, self.options.theme, self.buf);
+            styled_row::glyph((x, y), glyph, style, self.options.theme, self.buf);
         }
     }
 
@@ -71,7 +71,7 @@ impl Paint<'_> {
                 Column::Node(node) => {
                     (self.options.theme.tell(node.to_string()).into_owned(), Some(*node))
                 }
-                Column::Others(left) => (text::count(*left, "other"), None),
+                Column::Others(left) => (styled_row::count(*left, "other"), None),
             };
             let (state, style) = match column {
                 Column::Node(node) => self.state(*node),
@@ -92,7 +92,7 @@ impl Paint<'_> {
                 let place = Rect { x: left, y, width: distance, height: 2 };
                 if self.options.target == target {
                     let name = Rect { x: x.saturating_sub(1), y, width: 3, height: 1 };
-                    text::select(name, self.options.theme, self.buf);
+                    styled_row::select(name, self.options.theme, self.buf);
                 }
                 hits.push(Hit { area: place.intersection(self.area), pane: Pane::Grid, target });
             }
@@ -192,7 +192,7 @@ impl Paint<'_> {
                 self.put(
                     self.columns.caption_x,
                     row,
-                    &text::clip(&caption, room),
+                    &styled_row::clip(&caption, room),
                     StyleRole::Muted,
                 );
             }
@@ -208,7 +208,7 @@ impl Paint<'_> {
             let caption_area = self.columns.caption_x.min(place.right());
             let caption_area =
                 Rect { x: caption_area, width: place.right() - caption_area, ..place };
-            text::select(caption_area, self.options.theme, self.buf);
+            styled_row::select(caption_area, self.options.theme, self.buf);
         }
         // A message's row covers several trace records, such as its send and its delivery. If one
         // of them is selected, a click on the row keeps that selection.
@@ -249,7 +249,7 @@ impl Paint<'_> {
         };
         let room = usize::from(self.area.right().saturating_sub(x));
         let alternatives = alternatives.iter().map(|caption| self.options.theme.tell(caption));
-        self.put(x, row, &text::first_fit(alternatives, room), style);
+        self.put(x, row, &styled_row::first_fit(alternatives, room), style);
     }
 
     /// Draws votes or acknowledgements as squares, or as a number if there are many.

@@ -10,8 +10,8 @@ use super::rows::{DiagramRow, RowContent};
 use super::trace_window::TraceWindow;
 use crate::sim::client::ANSWER;
 use crate::sim::{ClientReport, EventId, EventKind, Instant, ProcessState, Record, Span};
-use crate::tui::widgets::event_text::span;
-use crate::tui::widgets::text::count;
+use crate::tui::widgets::event_glyphs::span;
+use crate::tui::widgets::styled_row::count;
 use crate::tui::widgets::theme::StyleRole;
 
 /// Minimum diagram height at which blank lines are inserted between groups of related rows.

@@ -452,7 +452,7 @@ fn format_events<P: Scriptable>(node: u16, run: &[ProtocolEvent]) -> String {
             let (who, what) = (Some(Address::Node(node)), EventKind::Noted(other.clone()));
             let because = Causes::new();
             let record = Record { at: Instant::ZERO, id: EventId(0), who, because, what };
-            let told = faultlab::tui::widgets::event_text::describe(&record, &P::ENTRY.words);
+            let told = faultlab::tui::widgets::event_glyphs::describe(&record, &P::ENTRY.words);
             told.trim_start_matches(&format!("n{node}")).trim_start_matches([' ', ':']).to_owned()
         }
     }

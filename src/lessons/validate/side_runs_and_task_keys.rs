@@ -10,8 +10,8 @@ use crate::lab::parse::source_map::Step::{Field, Item};
 use crate::lab::scenario::overrides;
 use crate::lessons::conditions::predicate::Predicate;
 use crate::lessons::format::Key;
-use crate::lessons::format::comparison::{Compare, Scene};
 use crate::lessons::format::learner_experiment::{PROBES_MAX, Probe};
+use crate::lessons::format::side_runs::{Compare, Scene};
 use crate::sim::Span;
 
 /// Maximum number of runs that fit side by side.

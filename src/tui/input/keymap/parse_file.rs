@@ -9,7 +9,7 @@ use ron::Value;
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
-use super::key::parse;
+use super::key_names::parse;
 use super::{KEYMAP_MAX_BYTES, KeysError};
 use crate::lab::parse::diagnostics::did_you_mean;
 use crate::lab::parse::source_map;

@@ -10,7 +10,7 @@ use super::incorrect_reads::bad_reads;
 use crate::cli::output::text_layout::{capitalised, count, thousands};
 use crate::experiments::harness::request_counts::RequestOutcome;
 use crate::oracles::display_names::{Category, FailureClass, Names};
-use crate::oracles::failures::success_rate::{FAST, FRESH, SERVED, WHOLE};
+use crate::oracles::failures::windowed_slos::{FAST, FRESH, SERVED, WHOLE};
 use crate::oracles::failures::{available, latency_slo, linearizable, regular_register};
 use crate::oracles::progress::consensus_progress;
 use crate::oracles::{Finding, Severity, Subject, display_names};

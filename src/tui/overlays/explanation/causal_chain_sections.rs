@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::causes::{Chain, Step, pending_request};
+use crate::causes::{Chain, Step, explain_pending_request};
 use crate::faults;
 use crate::faults::FaultSpec;
 use crate::lab::text::fault_descriptions;
@@ -132,7 +132,7 @@ fn has_acted(lab: &Lab) -> bool {
 fn failure(lab: &Lab, chain: Option<&Chain>) -> Content {
     let failed = chain.filter(|chain| {
         matches!(chain.finding.grade, Severity::Failure | Severity::Stall)
-            && !pending_request::is_of_one(chain)
+            && !explain_pending_request::is_of_one(chain)
     });
     if let Some(chain) = failed {
         return (failure_name(&chain.finding), vec![(Some(chain.finding.at), chain.opening())]);

@@ -19,7 +19,7 @@ use crate::sim::display_names::thousands;
 use crate::tui::input::action::Arrow;
 use crate::tui::screen::startup_options::Start;
 use crate::tui::widgets::paragraphs::{Prose, split};
-use crate::tui::widgets::text::count;
+use crate::tui::widgets::styled_row::count;
 use crate::tui::widgets::theme::{StyleRole, Theme};
 
 /// The seeds that are simulated for each failure class. The `faultlab remedies` command uses more.

@@ -1,9 +1,9 @@
 //! Builds the simulated world, the oracles and the input schedule for a scenario.
 
-use super::services::Names;
+use super::service_graph_support::Names;
 use super::{
     LatencySpec, Mechanism, NetworkSpec, PlannedFault, Scenario, TopologySpec, VersionsSpec,
-    services,
+    service_graph_support,
 };
 use crate::faults;
 use crate::faults::FaultSpec;
@@ -26,7 +26,7 @@ use crate::protocols::tendermint::Tendermint;
 use crate::protocols::three_phase_commit::ThreePhaseCommit;
 use crate::protocols::two_phase_commit::TwoPhaseCommit;
 use crate::sim::kernel::faults::corruption::{CHECKSUM, SCRUB};
-use crate::sim::kernel::faults::disk_stall::WATCHDOG;
+use crate::sim::kernel::faults::disk_writes::WATCHDOG;
 use crate::sim::kernel::faults::misconfiguration::STAGED_ROLLOUT;
 use crate::sim::model::disk::DiskSpec as SimDisk;
 use crate::sim::model::work_queue::{BULKHEAD, CAPACITY_LIMIT, DEADLINES, INBOX_FIRST, SHEDDING};
@@ -96,7 +96,8 @@ pub fn world(scenario: &Scenario, seed: u64, sink: &mut TraceSink) -> Box<dyn Si
         }
         ProtocolSpec::Mesh(spec) => {
             let mesh = Mesh::new(spec);
-            let users = services::users(&mesh.layout).into_iter().map(Actor::Users).collect();
+            let users =
+                service_graph_support::users(&mesh.layout).into_iter().map(Actor::Users).collect();
             world_with_clients(mesh, users, scenario, seed, sink)
         }
     }
@@ -307,7 +308,8 @@ pub fn hampers_disks(scenario: &Scenario) -> bool {
 
 /// Builds the injection plan for a fault. `heal_after` overrides the fault's own duration.
 pub fn plan(scenario: &Scenario, fault: &FaultSpec, heal_after: Option<Span>) -> Plan {
-    let mut plan = faults::plan(&services::resolve_targets(scenario, fault), scenario.nodes);
+    let mut plan =
+        faults::plan(&service_graph_support::resolve_targets(scenario, fault), scenario.nodes);
     for (_, primitive) in &mut plan.steps {
         if let FaultPrimitive::Turn { switch: Some(switch), .. } = primitive {
             *switch = switch_id(switch).to_owned();
@@ -321,7 +323,7 @@ pub fn plan(scenario: &Scenario, fault: &FaultSpec, heal_after: Option<Span>) ->
 pub fn bounds(scenario: &Scenario) -> Bounds {
     Bounds {
         deadline: match &scenario.protocol {
-            ProtocolSpec::Mesh(spec) => services::client_deadline(spec),
+            ProtocolSpec::Mesh(spec) => service_graph_support::client_deadline(spec),
             _ => scenario.workload.deadline(),
         },
         on_time: scenario.bounds.on_time,

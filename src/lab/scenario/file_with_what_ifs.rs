@@ -5,7 +5,7 @@ use std::fmt;
 use std::ops::ControlFlow;
 
 use super::validate::{EXPECTATIONS_MAX, require};
-use super::{Expectation, Scenario, overrides, services};
+use super::{Expectation, Scenario, overrides, service_graph_support};
 use crate::lab::parse::diagnostics::Wording;
 use crate::lab::parse::source_map::Step::{Entry, Field, Item};
 use crate::lab::parse::{Problem, Report, source_map};
@@ -84,7 +84,7 @@ pub fn read_described(name: &str, text: &str) -> Result<ScenarioFile, Report> {
 
 fn read(name: &str, text: &str, part: &str) -> Result<Scenario, Report> {
     let mut scenario: Scenario = parse::read_part(name, text, part)?;
-    services::infer_node_count(&mut scenario, name, text)?;
+    service_graph_support::infer_node_count(&mut scenario, name, text)?;
     scenario.expect.iter_mut().for_each(|one| one.resolve(scenario.protocol.entry().judged));
     scenario.check().map_err(|problem| problem.report(name, text))?;
     Ok(scenario)

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::group_violations::Incident;
 use super::{Fix, Note};
-use crate::causes::counterfactual::remedy_evidence::Grade;
+use crate::causes::counterfactual::confirm_remedy::Grade;
 use crate::causes::{Chain, Remedies};
 use crate::lab::Change;
 use crate::oracles::client_harm::Harm;

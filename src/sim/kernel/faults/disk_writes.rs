@@ -10,7 +10,7 @@ use crate::sim::address::Address;
 use crate::sim::injection::fault_primitive::DiskFault;
 use crate::sim::kernel::Kernel;
 use crate::sim::kernel::schedule::pending_event::{Envelope, Payload, Pending};
-use crate::sim::model::node::ProcessState;
+use crate::sim::model::node_state::ProcessState;
 use crate::sim::protocol::events::ProtocolEvent;
 use crate::sim::protocol::{MessageClass, WriteId};
 use crate::sim::rng::{Identity, mix};

@@ -4,8 +4,8 @@ use smallvec::SmallVec;
 
 use super::NEWS_MAX;
 use super::message::{Claim, Health, MembershipUpdate};
+use super::probing::Step;
 use super::state::{Delta, Member};
-use super::step::Step;
 use crate::sim::{Address, ProtocolEvent, Signed};
 
 impl Step<'_> {

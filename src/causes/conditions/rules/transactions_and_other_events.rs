@@ -9,7 +9,7 @@ use crate::causes::conditions::cluster_state::Trigger;
 use crate::causes::conditions::condition_kind::Kind;
 use crate::causes::conditions::condition_log::{ConditionLog, Fact};
 use crate::oracles::finding_facts::Request;
-use crate::sim::kernel::faults::disk_stall::{NO_ROOM, WAITS};
+use crate::sim::kernel::faults::disk_writes::{NO_ROOM, WAITS};
 use crate::sim::{Address, CallId, EventKind, MessageClass, MessageSummary, ProtocolEvent};
 
 /// Protocol events that are not logged, because they are routine or another rule covers them.

@@ -5,8 +5,8 @@ use std::collections::{BTreeSet, VecDeque};
 
 use ratatui::layout::{Rect, Size};
 
+use super::assign_columns::Layers;
 use super::graph_state::GraphState;
-use super::layers::Layers;
 use super::layout::{Placement, place};
 use super::service_box::{Node, Shape, full_height};
 

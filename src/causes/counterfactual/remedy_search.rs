@@ -7,14 +7,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::confirm_remedy::{AGREEING_MIN, Comparison, Fix, Grade, is_reduced, size};
 use super::incremental_run::IncrementalRun;
 use super::remedy_candidates::{self, SafetyEffect, safety_effect};
-use super::remedy_evidence::{AGREEING_MIN, Comparison, Fix, Grade, is_reduced, size};
 use super::rerun::GRACE;
 use crate::causes::analysis::Progress;
 use crate::causes::chain::Chain;
 pub use crate::causes::render::fixes::tell;
-use crate::lab::scenario::build::journal;
+use crate::lab::scenario::build_simulation::journal;
 use crate::lab::session::scenario_variant::as_written;
 use crate::lab::{Change, CustomProtocol, Scenario, Session, Trial};
 use crate::oracles::Subject;
