@@ -40,7 +40,7 @@ pub(crate) const DEAD_LETTERS: &str = "it dead-letters messages after their last
 pub(crate) const EXPIRED_MESSAGES: &str = "it drops messages that are older than their TTL";
 
 // Trace texts for service instances that are impaired by a failover, a bad update or a restore (see
-// `mesh::instance::recovery`).
+// `mesh::instance::long_outage`).
 pub(crate) const NO_LEASE: &str = "its lease has expired, so it rejects requests";
 pub(crate) const DEMOTED: &str = "it is no longer the primary, so it refuses requests";
 pub(crate) const DIVERGED: &str = "it has writes that the new primary lacks, and cannot replicate";
